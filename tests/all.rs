@@ -18,5 +18,6 @@ mod native;
 mod open_format;
 mod record;
 mod security;
+mod source;
 mod ui_build;
 mod uploads;

@@ -115,6 +115,17 @@ fn a_cluster_names_the_frames_of_heads_and_of_blocks() {
     trial.check_names(&reads);
 }
 
+/// Starts debuginfod on loopback, for the files of a folder.
+pub(crate) fn start_debuginfod(folder: &std::path::Path) -> Process {
+    Process::start(|address, _| {
+        let mut command = Command::new("debuginfod");
+        command.env("LD_PRELOAD", programs::make("loopback.so").join("loopback.so"));
+        command.arg(format!("--port={}", address.port()));
+        command.args(["--database=:memory:", "--scan-file-dir"]).arg(folder).env("DEBUGINFOD_URLS", "");
+        command
+    })
+}
+
 #[test]
 #[ignore = "needs LLVM, a C++ compiler, dwz and debuginfod"]
 fn names_come_from_debuginfod_without_an_upload() {
@@ -132,13 +143,7 @@ fn names_come_from_debuginfod_without_an_upload() {
         "-ec",
         "cp program twin; dwz --multifile shared program twin library; rm twin; readelf -n shared | sed -n 's/.*Build ID: //p'",
     ]));
-    let debuginfod = Process::start(|address, _| {
-        let mut command = Command::new("debuginfod");
-        command.env("LD_PRELOAD", programs::make("loopback.so").join("loopback.so"));
-        command.arg(format!("--port={}", address.port()));
-        command.args(["--database=:memory:", "--scan-file-dir"]).arg(files.path()).env("DEBUGINFOD_URLS", "");
-        command
-    });
+    let debuginfod = start_debuginfod(files.path());
     let url = format!("http://{}", debuginfod.addr());
     // The server would remember a miss during the first scan.
     for build_id in trial.build_ids().chain([shared.trim()]) {

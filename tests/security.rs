@@ -2,6 +2,7 @@
 
 mod admin_port;
 mod isolation;
+mod login;
 mod outbound;
 mod refusals;
 mod rotation;

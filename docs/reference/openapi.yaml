@@ -275,6 +275,77 @@ paths:
           description: The files and lines of each build, with links to the repository.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
+  /api/v1/source:
+    get:
+      operationId: source
+      tags: [query]
+      summary: Get the text of a profiled file at the profiled revision
+      description: "[api-extensions.md](api-extensions.md#source-text) describes the fields."
+      parameters:
+        - { name: file, in: query, required: true, schema: { type: string }, example: /app/cart/cart.go, description: "As the profile names it." }
+        - { name: repository, in: query, schema: { type: string }, example: git.example.org/acme/shop }
+        - { name: gitRef, in: query, schema: { type: string }, example: v1.5.0, description: "A commit or a tag." }
+        - { name: rootPath, in: query, schema: { type: string } }
+        - { name: buildId, in: query, schema: { type: string }, description: "For debuginfod." }
+        - { name: function, in: query, schema: { type: string }, example: cart.Add }
+        - { name: line, in: query, schema: { type: integer }, example: 22, description: "The last line with a cost." }
+      responses:
+        "200":
+          description: The text, or the reason why there is none.
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  source:
+                    type: object
+                    required: [path, text]
+                    properties:
+                      path: { type: string }
+                      repository: { type: string }
+                      commit: { type: string }
+                      url: { type: string }
+                      text: { type: string }
+                  absent:
+                    type: object
+                    required: [reason, message]
+                    properties:
+                      reason:
+                        enum: ["off", no-label, not-listed, unknown-revision, invalid-path, external, not-found, ambiguous, mismatch, too-large, binary, denied, rate-limited, unavailable]
+                      message: { type: string }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/commits:
+    get:
+      operationId: commits
+      tags: [query]
+      summary: Get the link to the commits between two selections
+      description: "[api-extensions.md](api-extensions.md#source-text) describes the fields."
+      parameters:
+        - { name: leftQuery, in: query, schema: { type: string }, example: '{service_name="checkout", version="1.4"}' }
+        - { name: leftFrom, in: query, schema: { type: string } }
+        - { name: leftUntil, in: query, schema: { type: string } }
+        - { name: rightQuery, in: query, schema: { type: string }, example: '{service_name="checkout", version="1.5"}' }
+        - { name: rightFrom, in: query, schema: { type: string } }
+        - { name: rightUntil, in: query, schema: { type: string } }
+        - { name: query, in: query, schema: { type: string }, description: "For a side without its own query." }
+        - { $ref: "#/components/parameters/from" }
+        - { $ref: "#/components/parameters/until" }
+      responses:
+        "200":
+          description: "`commits` is null unless each side has one revision, and the two differ."
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  commits:
+                    type: [object, "null"]
+                    properties:
+                      repository: { type: string }
+                      from: { type: string }
+                      to: { type: string }
+                      url: { type: string }
+        default: { $ref: "#/components/responses/Error" }
   /api/v1/debuginfo/missing:
     get:
       operationId: missingNames
@@ -712,6 +783,34 @@ paths:
       summary: Log out
       responses:
         "204": { description: "The cookie is deleted." }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/login:
+    get:
+      operationId: startLogin
+      tags: [ui]
+      summary: Send a browser to an identity provider; needs no credential
+      description: "[login.md](../operations/login.md) describes the login."
+      parameters:
+        - { name: provider, in: query, schema: { type: string }, description: "As in `providers` of the session. Default: the first one." }
+        - { name: next, in: query, schema: { type: string }, example: "explore?query=checkout", description: "The page of the UI after the login, at most 2000 bytes. Anything else leads to the first page." }
+      responses:
+        "303": { description: "To the provider, or back to the UI after a failure." }
+        "400": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/login/callback:
+    get:
+      operationId: finishLogin
+      tags: [ui]
+      summary: Take a browser back from an identity provider; needs no credential
+      parameters:
+        - { name: code, in: query, schema: { type: string } }
+        - { name: state, in: query, schema: { type: string } }
+        - { name: iss, in: query, schema: { type: string } }
+        - { name: error, in: query, schema: { type: string } }
+        - { name: error_description, in: query, schema: { type: string } }
+      responses:
+        "303": { description: "To the UI. `Set-Cookie` has the session, or the cause of a failure." }
+        "400": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
   /runtime_config:
     get:
@@ -1465,6 +1564,15 @@ components:
         tenants: { type: array, items: { type: string }, description: "Empty with `allTenants`." }
         allTenants: { type: boolean }
         multitenancy: { type: boolean }
+        endsAtMs: { type: integer, description: "The end of a session from an identity provider." }
+        providers:
+          type: array
+          description: The identity providers for a login. Omitted if there are none.
+          items:
+            type: object
+            properties:
+              name: { type: string }
+              url: { type: string, description: "Starts the login. It is absolute, or relative to the root of the UI." }
     Error:
       type: object
       properties:

@@ -9,15 +9,15 @@ use flamestore_tests::Server;
 use flamestore_tests::client::Client;
 use serde_json::{Value, json};
 
-const MINUTE: i64 = 60;
+pub(crate) const MINUTE: i64 = 60;
 
 /// Returns the start of the current minute, in seconds.
-fn now() -> i64 {
+pub(crate) fn now() -> i64 {
     SystemClock::default().now_nanos() / 1_000_000_000 / MINUTE * MINUTE
 }
 
 /// Pushes a CPU profile of one minute. A stack with 100 takes one core.
-fn push(client: &Client, name: &str, from: i64, stacks: &[(&str, i64)]) {
+pub(crate) fn push(client: &Client, name: &str, from: i64, stacks: &[(&str, i64)]) {
     let body: String = stacks.iter().map(|(stack, percent)| format!("{stack} {}\n", percent * MINUTE)).collect();
     let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
     let path = format!("/ingest?name={name}&format=folded&from={from}&until={}&sampleRate=100", from + MINUTE);

@@ -48,7 +48,7 @@ fn gate(keys: &[u8]) -> Option<Gate> {
         session_key_file: None,
         multitenancy: false,
         clock: ManualClock::at_nanos(NOW_SECONDS * 1_000_000_000),
-        fetch: Arc::new(|_| unreachable!("the keys are in a file")),
+        call: Arc::new(|_| unreachable!("the keys are in a file")),
     });
     Some(Gate::new(Arc::new(authenticator.ok()?), Arc::new(Silent)))
 }

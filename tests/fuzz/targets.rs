@@ -6,6 +6,8 @@ mod credentials;
 mod import;
 #[path = "native.rs"]
 mod native;
+#[path = "source.rs"]
+mod source;
 
 use std::sync::Arc;
 use std::sync::OnceLock;
@@ -51,6 +53,7 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("query_text", query_text),
     ("selector", selector),
     ("signed_jwt", credentials::signed_jwt),
+    ("source", source::search),
     ("speedscope", |bytes| upload("speedscope", "", bytes)),
     ("tree", tree),
     ("trie", |bytes| upload("trie", "", bytes)),

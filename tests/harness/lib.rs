@@ -5,6 +5,7 @@ pub mod certificates;
 pub mod cgroup;
 pub mod client;
 mod files;
+pub mod gitea;
 pub mod golden;
 pub mod gzip;
 pub mod history;

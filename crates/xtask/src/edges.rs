@@ -19,7 +19,7 @@ const LAYERS: &[[&str; 3]] = &[
     ["index scan", "detect ingest", ""],
     ["block head", "compare contract", "ring ui"],
     ["debuginfo recovery", "bucket-config flamegraph record", "rpc trust"],
-    ["objstore", "config formats stacks telemetry", "auth"],
+    ["objstore", "config formats source stacks telemetry", "auth"],
     ["wal", "import limits memory pprof report symtab tasks", ""],
     ["", "clock codec model", "proto"],
     ["", "workspace-hack", ""],

@@ -1,9 +1,11 @@
-//! `flamectl lines`: shows the cost of each line of a function, with the source text from a local checkout.
+//! `flamectl lines`: shows the cost of each line of a function, with the source text from the server or a local checkout.
 
 mod checkout;
 mod listing;
 mod revision;
+mod served;
 mod source_text;
+mod texts;
 
 use std::path::PathBuf;
 
@@ -19,24 +21,30 @@ use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::query;
+use crate::sample_filter::SampleFilter;
 use crate::series::write_json;
-use checkout::Checkout;
 use listing::Listing;
+use texts::Text;
 
 const PATH: &str = "/api/v1/lines";
 
 /// Show the cost of each line of a function, with its source text.
 ///
-/// Values are the sums of the selected profiles. Each build has its own listing. The text comes from a local checkout; a
-/// warning says if that has another revision than the label service_git_ref. Needs a Flamestore server.
+/// Values are the sums of the selected profiles. Each build has its own listing. The text is that of the profiled
+/// revision if the server may read the repository. Otherwise it comes from a local checkout; a warning says if that has
+/// another revision than the label service_git_ref. Needs a Flamestore server.
 #[derive(Debug, Args)]
 pub(crate) struct Lines {
     #[command(flatten)]
     subject: FunctionArgs,
 
-    /// Folder with the source code. Files are found by the end of their paths, and only inside this folder.
-    #[arg(long, value_name = "DIR", default_value = ".")]
-    source: PathBuf,
+    #[command(flatten)]
+    samples: SampleFilter,
+
+    /// Folder with the source code. Files are found by the end of their paths, and only inside this folder. Default: the
+    /// text from the server, or else the current folder.
+    #[arg(long, value_name = "DIR")]
+    source: Option<PathBuf>,
 
     /// Lines of source text before and after each line with a cost.
     #[arg(long, value_name = "LINES", default_value_t = 3)]
@@ -73,12 +81,17 @@ struct Build {
     service: String,
     version: String,
     build_ids: Vec<String>,
+    repository: String,
     git_ref: String,
+    root_path: String,
     #[serde(rename = "self")]
     own: i64,
     total: i64,
     files: Vec<SourceFile>,
     omitted_lines: usize,
+    /// For each file, its text or the reason why it has none.
+    #[serde(skip)]
+    texts: Vec<Result<Text, String>>,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -104,8 +117,10 @@ struct SourceLine {
 
 pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<Exit, Failure> {
     let (wanted, range) = args.subject.read()?;
-    std::fs::read_dir(&args.source).map_err(|e| Failure::file(&args.source.display().to_string(), &e))?;
-    let selection = Selection::of(client, wanted, range)?;
+    if let Some(folder) = &args.source {
+        std::fs::read_dir(folder).map_err(|e| Failure::file(&folder.display().to_string(), &e))?;
+    }
+    let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let (mut response, mut report) = fetch(client, &selection, &args.subject.function)?;
     if report.builds.is_empty() {
         let name = query::functions(client, &selection, Weights::Equal)?.whole_name(&args.subject.function)?;
@@ -115,10 +130,10 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     match args.output {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table => {
-            let checkout = Checkout::scan(&args.source, report.builds.iter().flat_map(|build| &build.files));
+            let warnings = texts::add(client, &mut report, args.source.as_deref())?;
             let listing = Listing { report: &report, context: args.context.into(), paint: Paint::for_stdout(color) };
-            listing.write(&mut out, &selection, |file| checkout.read(file))?;
-            for warning in revision::warnings(&checkout, &report.builds) {
+            listing.write(&mut out, &selection)?;
+            for warning in warnings {
                 eprintln!("flamectl: warning: {}", plain(&warning));
             }
         }
@@ -136,7 +151,9 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
 }
 
 fn fetch(client: &Client, selection: &Selection, function: &str) -> Result<(Value, Report), Failure> {
-    let response: Value = client.post_json(PATH, &json!({"selection": selection.json(), "function": function}))?;
+    let mut wanted = selection.json();
+    selection.samples.add_to(&mut wanted);
+    let response: Value = client.post_json(PATH, &json!({"selection": wanted, "function": function}))?;
     let report = Report::deserialize(&response).map_err(Failure::bad_answer)?;
     Ok((response, report))
 }

@@ -21,6 +21,7 @@ use crate::paint::Paint;
 use crate::series::write_json;
 use crate::times::{self, Range, RangeArgs};
 
+mod commits;
 mod gate;
 mod table;
 
@@ -168,7 +169,10 @@ fn fetch(client: &Client, args: &Regressions, selector: &Selector, range: Range)
 fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
     let mut out = Output::open_painted(None)?;
     match form {
-        Form::Table => table::write(&mut out, report, client.url(), Paint::for_stdout(color))?,
+        Form::Table => {
+            let commits = commits::urls(client, &report.regressions);
+            table::write(&mut out, report, client.url(), &commits, Paint::for_stdout(color))?;
+        }
         Form::Json => write_json(&mut out, &json!(report))?,
     }
     out.finish()

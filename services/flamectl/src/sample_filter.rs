@@ -5,6 +5,7 @@ use std::fmt;
 use clap::Args;
 use flamestore_model::AnyId;
 use flamestore_proto::types::v1::{FrameFilter, StackTraceSelector};
+use serde_json::{Value, json};
 
 use crate::merged::Weights;
 
@@ -49,6 +50,24 @@ impl SampleFilter {
         };
         let is_used = filter != FrameFilter::default();
         is_used.then(|| StackTraceSelector { frame_filter: Some(filter), ..StackTraceSelector::default() })
+    }
+
+    /// Adds the filter to a selection in JSON.
+    pub(crate) fn add_to(&self, selection: &mut Value) {
+        if let Some(filter) = self.stacks().and_then(|stacks| stacks.frame_filter) {
+            selection["stackTraceSelector"] = json!({"frameFilter": {
+                "includeFunctionNames": filter.include_function_names,
+                "excludeFunctionNames": filter.exclude_function_names,
+                "includeFunctionNameRegexes": filter.include_function_name_regexes,
+                "excludeFunctionNameRegexes": filter.exclude_function_name_regexes,
+            }});
+        }
+        for (kind, field) in [("profile", "profileIdSelector"), ("span", "spanSelector"), ("trace", "traceIdSelector")]
+        {
+            if let Some(id) = self.ids(kind).pop() {
+                selection[field] = json!([id]);
+            }
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use flamestore_model::{Fault, FaultId, Missing, TenantId};
 use flamestore_ring::Role;
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
+use flamestore_source::Sources;
 use flamestore_tasks::{Priority, QueryPermit, QueryQueue};
 use flamestore_telemetry::metrics::metrics;
 
@@ -34,6 +35,7 @@ pub struct Frontend {
     own_queue: Arc<QueryQueue>,
     /// Limits the number of exports, because each one holds memory for as long as its client reads.
     pub(crate) exports: TenantSlots,
+    pub(crate) sources: Arc<Sources>,
 }
 
 impl Frontend {
@@ -43,7 +45,8 @@ impl Frontend {
         let querier = &context.config.querier;
         let own_queue =
             QueryQueue::new(querier.max_concurrent, querier.max_queued, context.clock.clone(), Arc::new(()));
-        Frontend { context, pool, queue, own_queue, exports }
+        let sources = Arc::new(crate::source::sources(&context));
+        Frontend { context, pool, queue, own_queue, exports, sources }
     }
 
     /// Returns the client of a request that has passed the RPC layer.

@@ -1,5 +1,5 @@
 //! Plain HTTP endpoints for queries: `/pyroscope/render`, `/pyroscope/render-diff` and `/pyroscope/label-values`, also
-//! without the prefix, `/api/v1/query`, and those of [`advice`], [`code`], [`costs`], [`growth`], [`spans`] and [`times`].
+//! without the prefix, `/api/v1/query`, and those of [`advice`], [`code`], [`costs`], [`growth`], [`source`], [`spans`] and [`times`].
 
 mod advice;
 mod code;
@@ -7,6 +7,7 @@ pub(crate) mod compare;
 mod costs;
 mod growth;
 pub(crate) mod regressions;
+mod source;
 mod spans;
 mod times;
 
@@ -48,6 +49,8 @@ pub fn routes(frontend: Arc<Frontend>) -> HttpRoutes {
         .get("/api/v1/costs", Access::Read, costs::costs)
         .get("/api/v1/lines", Access::Read, code::lines)
         .post("/api/v1/lines", Access::Read, code::lines)
+        .get("/api/v1/source", Access::Read, source::source)
+        .get("/api/v1/commits", Access::Read, source::commits)
         .get("/api/v1/debuginfo/missing", Access::Read, code::missing_names)
         .post("/api/v1/debuginfo/missing", Access::Read, code::missing_names)
         .with_state(frontend)

@@ -5,6 +5,7 @@ mod dispatch;
 pub mod frontend;
 mod pool;
 mod role;
+mod source;
 mod split;
 
 pub mod about;

@@ -83,7 +83,7 @@ impl Component for FrontendRole {
         public.add_http(crate::http::compare::routes(frontend.clone()));
         public.add_http(crate::http::regressions::routes(frontend.clone()));
         public.add_http(watch::routes(self.watch.clone()));
-        public.add_http(flamestore_mcp::routes(context.clone(), frontend.clone()));
+        public.add_http(flamestore_mcp::routes(context.clone(), frontend.clone(), frontend.sources.clone()));
         public.add_http(adhoc::routes(bucket.clone()));
         // Other roles serve these endpoints too, and a path can have only one handler.
         if !config.target.runs(Role::Distributor) {

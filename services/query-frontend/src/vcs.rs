@@ -1,5 +1,5 @@
-//! `vcs.v1.VCSService`, disabled: the server does not fetch source code from repositories. All calls fail immediately,
-//! and user interfaces continue without source code.
+//! `vcs.v1.VCSService`, disabled: its clients first want a login at github.com. All calls fail immediately, and Grafana
+//! continues without source code. The own UI uses `/api/v1/source`.
 
 use flamestore_model::{Fault, Kind};
 use flamestore_proto::vcs::v1 as wire;

@@ -115,7 +115,7 @@ test('the first page has advice, which leads to the stacks of the waste', async 
   await expect(page.getByRole('region', { name: 'Regressions' }).getByRole('heading')).toHaveText('Not judged yet');
   await expect(advice.filter({ hasText: 'storefront' }).first()).toContainText(/template.*renderPage/);
   const cost = Number.parseFloat(await advice.first().locator('.numeric b').innerText());
-  await advice.first().getByRole('link').click();
+  await advice.first().getByRole('link').first().click();
   await expect(page.getByRole('region', { name: 'Own code' }).getByRole('listitem').first()).toContainText(
     'cart.Validate',
   );

@@ -1,11 +1,11 @@
 /** The jobs of a user, each from the first page and with its number of clicks, on one small fleet of Go services. */
 
 import type { Locator, Page } from '@playwright/test';
-import { Profile, StringTable } from 'pprof-format';
 import { expectReadable } from './appearance';
 import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
+import { type Sample, sendGo } from './go-profiles';
 import { address, cells, every, HOUR, MINUTE, query, send, times } from './scenes';
-import { push, type Server } from './server';
+import type { Server } from './server';
 
 /** In seconds. The clock of the browser stands here. */
 const END = Math.floor(Date.now() / 1000 / (2 * MINUTE)) * 2 * MINUTE;
@@ -13,49 +13,6 @@ const TRACED = END - 3 * HOUR;
 const [TRACE, SPAN] = ['4bf92f3577b34da6a3ce929d0e0e4736', '00f067aa0ba902b7'];
 const REPOSITORY = 'https://github.com/acme/shop';
 const SERVE = 'net/http.(*conn).serve;main.handle:20';
-
-/** Frames from the root, each with its line after a colon; seconds of CPU; labels. */
-type Sample = readonly [string, number, Record<string, string>?];
-
-/** Sends a profile as the Go SDK does: with files, lines, and the types `samples` and `cpu`. */
-function sendGo(url: string, name: string, from: number, seconds: number, samples: readonly Sample[]) {
-  const stringTable = new StringTable();
-  const text = (value: string) => stringTable.dedup(value);
-  const frames = [...new Set(samples.flatMap(([stack]) => stack.split(';')))];
-  const fileOf = (frame: string) =>
-    frame.startsWith('main.')
-      ? 'github.com/acme/shop/main.go'
-      : frame.startsWith('github.com/')
-        ? 'github.com/klauspost/compress@v1.18.0/gzip/gzip.go'
-        : `${frame.split('.')[0]}/source.go`;
-  const cpu = { type: text('cpu'), unit: text('nanoseconds') };
-  const profile = new Profile({
-    stringTable,
-    sampleType: [{ type: text('samples'), unit: text('count') }, cpu],
-    periodType: cpu,
-    period: 1e7,
-    sample: samples.map(([stack, value, labels = {}]) => ({
-      locationId: stack
-        .split(';')
-        .map((frame) => frames.indexOf(frame) + 1)
-        .reverse(),
-      value: [Math.round(value * 100), Math.round(value * 1e9)],
-      label: Object.entries(labels).map(([key, one]) => ({ key: text(key), str: text(one) })),
-    })),
-    location: frames.map((frame, i) => ({
-      id: i + 1,
-      line: [{ functionId: i + 1, line: Number(frame.split(':')[1] ?? 1) }],
-    })),
-    function: frames.map((frame, i) => ({
-      id: i + 1,
-      name: text(frame.split(':')[0] ?? ''),
-      filename: text(fileOf(frame)),
-    })),
-    timeNanos: BigInt(from) * 1_000_000_000n,
-    durationNanos: seconds * 1e9,
-  });
-  return push(url, { name, format: 'pprof' }, new Uint8Array(profile.encode()));
-}
 
 /** The cores of one pod of checkout. Version 2 adds `validateCart`. */
 const CHECKOUT: readonly Sample[] = [

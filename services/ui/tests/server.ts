@@ -11,7 +11,7 @@ import { gunzipSync } from 'node:zlib';
 import { Client } from '../web/api/client';
 import { prepareDemo } from '../web/demo/push';
 
-const ROOT = resolve(import.meta.dirname, '../../..');
+export const ROOT = resolve(import.meta.dirname, '../../..');
 const START_TRIES = 4800;
 
 /** The folder of the server and of flamectl. */
@@ -23,7 +23,7 @@ export const RECORDINGS = join(ROOT, 'crates/profiles/formats/tests/fixtures/jfr
 export const CPU = 'process_cpu:cpu:nanoseconds:cpu:nanoseconds';
 
 /** A test that fails may not come to stop its server. */
-const running = new Set<ChildProcess>();
+export const running = new Set<ChildProcess>();
 process.on('exit', () => {
   for (const child of running) child.kill('SIGKILL');
 });
@@ -81,7 +81,7 @@ export async function start(flags: readonly string[], configuration = ''): Promi
   throw new Error(`the server is not ready:\n${log}`);
 }
 
-function ended(child: ChildProcess): Promise<void> {
+export function ended(child: ChildProcess): Promise<void> {
   return new Promise((done) => {
     if (child.exitCode !== null || child.signalCode !== null) return done();
     child.once('exit', () => done());

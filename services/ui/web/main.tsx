@@ -14,6 +14,7 @@ import './style/tables.css';
 import './style/charts.css';
 import './style/flame.css';
 import './style/costs.css';
+import './style/source.css';
 import './style/services.css';
 import './style/comparison.css';
 import './style/regressions.css';

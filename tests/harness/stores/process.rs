@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::net::{SocketAddr, TcpStream};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::thread;
 use std::time::Duration;
@@ -48,6 +49,10 @@ impl Process {
 
     pub fn addr(&self) -> SocketAddr {
         self.port.addr()
+    }
+
+    pub fn dir(&self) -> &Path {
+        self.dir.path()
     }
 
     fn log(&self) -> String {

@@ -35,7 +35,7 @@ fn check(bencher: Bencher, header: fn(&str) -> String, is_valid: bool) {
         session_key_file: None,
         multitenancy: true,
         clock: Arc::new(SystemClock::default()),
-        fetch: Arc::new(|_| Box::pin(async { Err("no issuers".into()) })),
+        call: Arc::new(|_| Box::pin(async { Err("no issuers".into()) })),
     })
     .unwrap();
 

@@ -12,12 +12,13 @@ use parking_lot::Mutex;
 use crate::credentials::{Credential, Credentials};
 use crate::error::CredentialsError;
 use crate::jwt::{Jwt, invalid};
+use crate::login::{FinishedLogin, Login, LoginReply, Provider, StartedLogin};
 use crate::passwords::{Attempt, Passwords};
 use crate::presented::{Authorization, Presented};
 use crate::principal::{AuthMethod, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
-use crate::session::SealedCookie;
+use crate::session::{SESSION_LIFETIME, SealedCookie};
 use crate::settings::AuthSettings;
 
 /// A secret is revoked if its file is empty or absent for this long. A file that is being replaced is so for a moment.
@@ -143,9 +144,43 @@ impl Authenticator {
             "" => check.token(secret).ok_or_else(unknown_token)?.unexpired(check.now_ms)?,
             name => check.basic(name, secret).await?,
         };
-        let cookie = credentials.sessions.seal(&found.credential.name, &found.secret.verifier, secret, check.now_ms);
+        let cookie = credentials.sessions.seal(
+            &found.credential.name,
+            &found.secret.verifier,
+            secret,
+            check.now_ms,
+            SESSION_LIFETIME,
+        );
         let cookie = cookie.ok_or_else(|| RefusalReason::Busy.because("the session cannot be started: try again"))?;
         Ok((found.credential.principal(AuthMethod::Session, Some(found.secret)), cookie))
+    }
+
+    /// Returns the providers for a login with OpenID Connect.
+    pub fn providers(&self) -> Vec<Provider> {
+        let credentials = self.credentials.load();
+        credentials.issuers.iter().filter_map(|issuer| Some(issuer.login.as_ref()?.provider.clone())).collect()
+    }
+
+    /// Starts a login at a provider, which sends the browser back to `redirect_uri`. The end of the login returns `next`.
+    ///
+    /// # Errors
+    /// The provider is unknown, wrongly configured or down.
+    pub async fn start_login(
+        &self,
+        provider: &str,
+        redirect_uri: &str,
+        next: &str,
+    ) -> Result<StartedLogin, AuthRefusal> {
+        let credentials = self.credentials.load_full();
+        let login = Login::find(&credentials, provider, self.settings.clock.now_millis());
+        let login = login.ok_or_else(|| RefusalReason::LoginFailed.because("auth.file has no such provider"))?;
+        login.start(redirect_uri, next).await.map_err(|refusal| login.refused(refusal))
+    }
+
+    /// Checks the reply of a provider. `attempt` is the cookie of the start, which any process may have made.
+    pub async fn finish_login(&self, attempt: Option<&str>, reply: &LoginReply) -> FinishedLogin {
+        let credentials = self.credentials.load_full();
+        Login::finish(&credentials, attempt, reply, self.settings.clock.now_millis()).await
     }
 
     fn check<'a>(&'a self, credentials: &'a Credentials, address: Option<IpAddr>) -> Check<'a> {
@@ -258,9 +293,13 @@ impl<'a> Check<'a> {
     async fn session(&self, cookie: &str) -> Result<Principal, AuthRefusal> {
         let ended = || RefusalReason::SessionEnded.because("the session has ended: log in again");
         let cookie = SealedCookie::parse(cookie).ok_or_else(ended)?;
+        if let Some(principal) = Login::resume(self.credentials, &cookie, self.now_ms) {
+            return Ok(principal);
+        }
         let credential = self.credentials.by_name.get(cookie.name.as_str()).ok_or_else(ended)?;
         for secret in credential.secrets.iter().filter(|secret| !secret.has_expired(self.now_ms)) {
-            let Some(sent) = self.credentials.sessions.open(&cookie, &secret.verifier, self.now_ms) else { continue };
+            let opened = self.credentials.sessions.open(&cookie, &secret.verifier, self.now_ms, SESSION_LIFETIME);
+            let Some(sent) = opened.map(|opened| opened.content) else { continue };
             let is_right = match &secret.verifier {
                 Verifier::Token(hash) => sha256(&sent) == *hash,
                 Verifier::Password(hash) => {
@@ -294,13 +333,14 @@ mod tests {
             session_key_file: None,
             multitenancy: false,
             clock: ManualClock::at_nanos(0),
-            fetch: Arc::new(|_| Box::pin(async { Err(String::new()) })),
+            call: Arc::new(|_| Box::pin(async { Err(String::new()) })),
         })
         .unwrap();
         let credentials = authenticator.credentials.load_full();
         for secret in &credentials.by_name["a"].secrets {
             for sent in ["right", "guess", &token, &password] {
-                let cookie = credentials.sessions.seal("a", &secret.verifier, sent.as_bytes(), 0).unwrap();
+                let cookie =
+                    credentials.sessions.seal("a", &secret.verifier, sent.as_bytes(), 0, SESSION_LIFETIME).unwrap();
                 let session = authenticator.check(&credentials, None).session(&cookie).await;
                 assert_eq!(session.is_ok(), sent == "right", "{sent}");
             }

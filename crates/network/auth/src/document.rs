@@ -42,9 +42,20 @@ pub(crate) struct SecretEntry {
 #[serde(deny_unknown_fields)]
 pub(crate) struct IssuerEntry {
     pub issuer: String,
-    pub audiences: Vec<String>,
-    pub keys: String,
+    pub audiences: Option<Vec<String>>,
+    pub keys: Option<String>,
+    pub login: Option<LoginEntry>,
     pub grants: Vec<Spanned<GrantEntry>>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct LoginEntry {
+    pub client_id: String,
+    pub client_secret_file: Option<String>,
+    pub name: Option<String>,
+    pub scopes: Option<Vec<String>>,
+    pub session_lifetime: Option<String>,
 }
 
 #[derive(Deserialize)]

@@ -3,6 +3,8 @@
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use base64::Engine;
+use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http::Uri;
 
 use crate::document::{GrantEntry, IssuerEntry, line_of, permission};
@@ -10,28 +12,32 @@ use crate::error::{CredentialsError, fail};
 use crate::files::Files;
 use crate::jwk::{KeySet, Signed};
 use crate::jwt::{Jwt, invalid};
-use crate::key_cache::KeyCache;
+use crate::key_cache::{KeyCache, Keys};
+use crate::login::LoginClient;
 use crate::principal::{AuthMethod, Permission, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
+use crate::secret::sha256;
 use crate::settings::AuthSettings;
+
+const GRANT_ID_BYTES: usize = 6;
 
 pub(crate) struct Issuer {
     /// The value of `iss`.
     pub name: Arc<str>,
+    /// Empty if the issuer is only for logins. No JWT in a request is accepted then.
     audiences: Vec<String>,
-    keys: Keys,
-    grants: Vec<Grant>,
+    /// Without keys, a login uses those that the provider names.
+    pub keys: Option<Keys>,
+    pub login: Option<LoginClient>,
+    pub grants: Vec<Grant>,
 }
 
-enum Keys {
-    File(KeySet),
-    Url(Arc<KeyCache>),
-}
-
-struct Grant {
+pub(crate) struct Grant {
+    /// A hash of `claim` and `has`, by which a session remembers the grant.
+    pub id: String,
     claim: String,
     has: String,
-    permission: Permission,
+    pub permission: Permission,
 }
 
 impl Issuer {
@@ -44,30 +50,33 @@ impl Issuer {
         if entry.issuer.is_empty() || entry.issuer.contains(|c: char| c.is_control() || matches!(c, '"' | '\\')) {
             return fail("`issuer` must be the value of the claim `iss`");
         }
-        if entry.audiences.is_empty() || entry.audiences.iter().any(String::is_empty) {
-            return fail("`audiences` must have the accepted values of the claim `aud`");
+        match &entry.audiences {
+            None if entry.login.is_none() => return fail("the key `audiences` is missing, and so is `login`"),
+            Some(audiences) if audiences.is_empty() || audiences.iter().any(String::is_empty) => {
+                return fail("`audiences` must have the accepted values of the claim `aud`");
+            }
+            Some(_) if entry.keys.is_none() => return fail("the key `keys` is missing, which `audiences` needs"),
+            _ => {}
         }
         if entry.grants.is_empty() {
             return fail("`grants` is empty, so every JWT would be refused");
         }
-        let keys = if entry.keys.contains("://") {
-            if !entry.keys.parse::<Uri>().is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https"))) {
-                return fail("`keys` must be an https or http URL, or the path of a file");
-            }
-            let kept = previous.iter().filter_map(Issuer::cache).find(|cache| cache.url == entry.keys).cloned();
-            Keys::Url(kept.unwrap_or_else(|| KeyCache::new(&entry.keys, &settings.fetch, &settings.clock)))
-        } else {
-            Keys::File(files.parse(&entry.keys, KeySet::parse).map_err(|e| e.at("`keys`"))?)
-        };
+        let keys = entry.keys.as_ref().map(|place| read_keys(place, settings, previous, files)).transpose()?;
+        let login = entry.login.as_ref().map(|login| LoginClient::read(&entry.issuer, login, settings, files));
         let grants = entry.grants.iter().map(|grant| {
             Grant::read(&grant.value, settings.multitenancy).map_err(|e| e.at(format!("grant in {}", line_of(grant))))
         });
-        let grants = grants.collect::<Result<_, _>>()?;
-        Ok(Issuer { name: entry.issuer.as_str().into(), audiences: entry.audiences.clone(), keys, grants })
+        Ok(Issuer {
+            name: entry.issuer.as_str().into(),
+            audiences: entry.audiences.clone().unwrap_or_default(),
+            keys,
+            login: login.transpose().map_err(|e| e.at("`login`"))?,
+            grants: grants.collect::<Result<_, _>>()?,
+        })
     }
 
     fn cache(&self) -> Option<&Arc<KeyCache>> {
-        match &self.keys {
+        match self.keys.as_ref()? {
             Keys::Url(cache) => Some(cache),
             Keys::File(_) => None,
         }
@@ -75,7 +84,8 @@ impl Issuer {
 
     /// Returns a warning if somebody on the network could replace the keys.
     pub(crate) fn warning(&self) -> Option<String> {
-        let url: Uri = self.cache()?.url.parse().ok()?;
+        let url = if self.keys.is_some() { &self.cache()?.url } else { &*self.name };
+        let url: Uri = url.parse().ok()?;
         let host = url.host()?.trim_matches(['[', ']']);
         let is_loopback = host == "localhost" || host.parse().is_ok_and(|address: IpAddr| address.is_loopback());
         (url.scheme_str() == Some("http") && !is_loopback)
@@ -85,24 +95,50 @@ impl Issuer {
     /// Checks a JWT that names this issuer.
     pub(crate) async fn verify(&self, jwt: &Jwt<'_>, now_ms: i64) -> Result<Principal, AuthRefusal> {
         jwt.check(&self.audiences, now_ms)?;
-        let signed = match &self.keys {
-            Keys::File(keys) => keys.check(jwt),
-            Keys::Url(cache) => cache.check(jwt).await.map_err(|why| AuthRefusal {
-                detail: Some(why),
-                ..RefusalReason::KeysUnavailable.because("the keys of the JWT's issuer cannot be fetched: try again")
-            })?,
-        };
-        if signed != Signed::Yes {
-            return Err(invalid("no key of its issuer has signed it"));
-        }
-        let matching = self.grants.iter().filter(|grant| jwt.has(&grant.claim, &grant.has));
-        let permissions: Arc<[Permission]> = matching.map(|grant| grant.permission.clone()).collect();
+        check_signature(self.keys.as_ref().ok_or_else(|| invalid("its issuer has no `keys`"))?, jwt).await?;
+        let permissions: Arc<[Permission]> = self.matching(jwt).map(|grant| grant.permission.clone()).collect();
         if permissions.is_empty() {
             return Err(RefusalReason::NoGrant.because("the JWT is valid, but its claims match no grant"));
         }
         let principal = Principal::new(Arc::clone(&self.name), AuthMethod::Jwt, permissions);
         Ok(Principal { subject: jwt.subject().map(Arc::from), ..principal })
     }
+
+    pub(crate) fn matching<'a>(&'a self, jwt: &'a Jwt<'_>) -> impl Iterator<Item = &'a Grant> {
+        self.grants.iter().filter(|grant| jwt.has(&grant.claim, &grant.has))
+    }
+
+    /// Returns the claims that the grants name.
+    pub(crate) fn claims(&self) -> impl Iterator<Item = &str> {
+        self.grants.iter().map(|grant| grant.claim.as_str())
+    }
+}
+
+fn read_keys(
+    place: &str,
+    settings: &AuthSettings,
+    previous: &[Issuer],
+    files: &mut Files,
+) -> Result<Keys, CredentialsError> {
+    if !place.contains("://") {
+        return files.parse(place, KeySet::parse).map(Keys::File).map_err(|e| e.at("`keys`"));
+    }
+    if !place.parse::<Uri>().is_ok_and(|url| matches!(url.scheme_str(), Some("http" | "https"))) {
+        return fail("`keys` must be an https or http URL, or the path of a file");
+    }
+    let kept = previous.iter().filter_map(Issuer::cache).find(|cache| cache.url == place).cloned();
+    Ok(Keys::Url(kept.unwrap_or_else(|| KeyCache::new(place, &settings.call, &settings.clock))))
+}
+
+pub(crate) async fn check_signature(keys: &Keys, jwt: &Jwt<'_>) -> Result<(), AuthRefusal> {
+    let signed = match keys {
+        Keys::File(keys) => keys.check(jwt),
+        Keys::Url(cache) => cache.check(jwt).await.map_err(|why| AuthRefusal {
+            detail: Some(why),
+            ..RefusalReason::KeysUnavailable.because("the keys of the JWT's issuer cannot be fetched: try again")
+        })?,
+    };
+    if signed == Signed::Yes { Ok(()) } else { Err(invalid("no key of its issuer has signed it")) }
 }
 
 impl Grant {
@@ -111,6 +147,8 @@ impl Grant {
             return fail("`claim` and `has` must not be empty");
         }
         let permission = permission(&entry.roles, entry.tenants.as_deref(), entry.all_tenants, multitenancy)?;
-        Ok(Grant { claim: entry.claim.clone(), has: entry.has.clone(), permission })
+        let hash = sha256(format!("{}\0{}", entry.claim, entry.has).as_bytes());
+        let id = BASE64_URL_SAFE_NO_PAD.encode(&hash[..GRANT_ID_BYTES]);
+        Ok(Grant { id, claim: entry.claim.clone(), has: entry.has.clone(), permission })
     }
 }

@@ -55,7 +55,22 @@ impl<'a> Jwt<'a> {
     }
 
     pub(crate) fn issuer(&self) -> Option<&str> {
-        self.claims.get("iss")?.as_str()
+        self.text("iss")
+    }
+
+    pub(crate) fn text(&self, claim: &str) -> Option<&str> {
+        self.claims.get(claim)?.as_str()
+    }
+
+    pub(crate) fn has_claim(&self, claim: &str) -> bool {
+        find(&self.claims, claim).is_some_and(|value| !value.is_null())
+    }
+
+    /// Adds claims from another source. Those of the token take precedence.
+    pub(crate) fn add_missing(&mut self, claims: Map<String, Value>) {
+        for (name, value) in claims {
+            self.claims.entry(name).or_insert(value);
+        }
     }
 
     /// Returns `sub` in a form that is safe for logs.

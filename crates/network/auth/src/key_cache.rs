@@ -1,6 +1,5 @@
 //! The keys of an issuer that publishes them at a URL.
 
-use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,11 +10,13 @@ use tokio::sync::watch;
 use crate::files::decode_text;
 use crate::jwk::{KeySet, Signed};
 use crate::jwt::Jwt;
+use crate::network::{CallIssuer, IssuerRequest, IssuerResponse};
 
-/// Returns the body of a GET request for a URL, or the reason for its failure. The function must limit the time and the
-/// size of the response.
-pub type FetchKeys = Arc<dyn Fn(&str) -> FetchedKeys + Send + Sync>;
-type FetchedKeys = Pin<Box<dyn Future<Output = Result<Vec<u8>, String>> + Send>>;
+/// The keys with which the JWTs of an issuer are checked.
+pub(crate) enum Keys {
+    File(KeySet),
+    Url(Arc<KeyCache>),
+}
 
 /// Keys of this age are fetched again in the background.
 const REFRESH_AGE: Duration = Duration::from_secs(15 * 60);
@@ -28,7 +29,7 @@ const FAILURE_PAUSE: Duration = Duration::from_secs(2);
 
 pub(crate) struct KeyCache {
     pub url: String,
-    fetch: FetchKeys,
+    call: CallIssuer,
     clock: Arc<dyn Clock>,
     state: Mutex<State>,
 }
@@ -45,9 +46,13 @@ struct State {
 }
 
 impl KeyCache {
-    pub(crate) fn new(url: &str, fetch: &FetchKeys, clock: &Arc<dyn Clock>) -> Arc<Self> {
-        let (fetch, clock) = (Arc::clone(fetch), Arc::clone(clock));
-        Arc::new(KeyCache { url: url.to_owned(), fetch, clock, state: Mutex::default() })
+    pub(crate) fn new(url: &str, call: &CallIssuer, clock: &Arc<dyn Clock>) -> Arc<Self> {
+        Arc::new(KeyCache {
+            url: url.to_owned(),
+            call: Arc::clone(call),
+            clock: Arc::clone(clock),
+            state: Mutex::default(),
+        })
     }
 
     /// Checks a signature. The error is the reason why the keys cannot be fetched.
@@ -112,7 +117,8 @@ impl KeyCache {
 
     async fn fetch_now(&self) {
         let parse = |body: Vec<u8>| decode_text(&body).and_then(|text| KeySet::parse(&text)).map_err(|e| e.to_string());
-        let fetched = (self.fetch)(&self.url).await.and_then(parse);
+        let fetched =
+            (self.call)(IssuerRequest::get(&self.url)).await.and_then(IssuerResponse::into_body).and_then(parse);
         let (mut state, now) = (self.state.lock(), self.clock.monotonic_nanos());
         match fetched {
             Ok(keys) => (state.keys, state.failure) = (Some((now, Arc::new(keys))), None),

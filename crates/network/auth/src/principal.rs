@@ -61,11 +61,20 @@ pub(crate) struct Permission {
     pub tenants: TenantScope,
 }
 
+/// A person who has logged in at an identity provider.
+#[derive(Debug, Clone)]
+pub struct User {
+    /// The name for people. It need not be unique.
+    pub name: Arc<str>,
+    pub session_end_ms: i64,
+}
+
 /// An authenticated caller. Clones share their data.
 #[derive(Debug, Clone)]
 pub struct Principal {
     pub(crate) name: Arc<str>,
     pub(crate) subject: Option<Arc<str>>,
+    pub(crate) user: Option<User>,
     /// The label of the secret that matched.
     pub(crate) secret: Option<Arc<str>>,
     pub(crate) method: AuthMethod,
@@ -75,7 +84,7 @@ pub struct Principal {
 
 impl Principal {
     pub(crate) fn new(name: Arc<str>, method: AuthMethod, permissions: Arc<[Permission]>) -> Self {
-        Principal { name, subject: None, secret: None, method, permissions }
+        Principal { name, subject: None, user: None, secret: None, method, permissions }
     }
 
     /// The name of the credential, the issuer of the JWT, or `anonymous`. It is from the file, so it can be a label.
@@ -88,7 +97,11 @@ impl Principal {
         self.subject.as_deref()
     }
 
-    /// The position of the matching secret in `secrets`, from 1, or `certificate`, `jwt` or `none`.
+    pub fn user(&self) -> Option<&User> {
+        self.user.as_ref()
+    }
+
+    /// The position of the matching secret in `secrets`, from 1, or `certificate`, `jwt`, `session` or `none`.
     pub fn secret(&self) -> &str {
         match (&self.secret, self.method) {
             (Some(position), _) => position,
@@ -166,6 +179,7 @@ impl Principal {
                 return RefusalReason::Missing.because(format!("no credentials: this request needs {needed}"));
             }
             AuthMethod::Jwt => "this JWT of",
+            _ if self.user.is_some() => "this user of",
             _ => "the credential",
         };
         reason.because(format!("{holder} {} does not have {needed}", self.name)).of(&self.name)

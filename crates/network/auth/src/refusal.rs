@@ -27,10 +27,14 @@ pub enum RefusalReason {
     KeysUnavailable,
     /// The queue of password checks is full.
     Busy,
+    /// A login with OpenID Connect has a wrong reply, or a wrong setting.
+    LoginFailed,
+    /// The provider of such a login does not answer.
+    ProviderUnavailable,
 }
 
 impl RefusalReason {
-    pub const ALL: [RefusalReason; 13] = [
+    pub const ALL: [RefusalReason; 15] = [
         Self::Missing,
         Self::Malformed,
         Self::SeveralHeaders,
@@ -44,6 +48,8 @@ impl RefusalReason {
         Self::ForeignTenant,
         Self::KeysUnavailable,
         Self::Busy,
+        Self::LoginFailed,
+        Self::ProviderUnavailable,
     ];
 
     pub const fn as_str(self) -> &'static str {
@@ -61,6 +67,8 @@ impl RefusalReason {
             Self::ForeignTenant => "foreign_tenant",
             Self::KeysUnavailable => "keys_unavailable",
             Self::Busy => "busy",
+            Self::LoginFailed => "login_failed",
+            Self::ProviderUnavailable => "provider_unavailable",
         }
     }
 
@@ -74,9 +82,10 @@ impl RefusalReason {
             | Self::WrongPassword
             | Self::Expired
             | Self::InvalidJwt
-            | Self::SessionEnded => Kind::Unauthenticated,
+            | Self::SessionEnded
+            | Self::LoginFailed => Kind::Unauthenticated,
             Self::NoGrant | Self::MissingRole | Self::ForeignTenant => Kind::Forbidden,
-            Self::KeysUnavailable | Self::Busy => Kind::Unavailable,
+            Self::KeysUnavailable | Self::Busy | Self::ProviderUnavailable => Kind::Unavailable,
         }
     }
 

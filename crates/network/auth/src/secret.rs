@@ -14,7 +14,7 @@ use crate::files::Files;
 /// The longest token. A session cookie with it stays below the 4 KiB that browsers store.
 pub(crate) const MAX_TOKEN_BYTES: usize = 2048;
 /// Shorter tokens can be guessed, because their checks are not slowed down.
-const STRONG_TOKEN_BYTES: usize = 16;
+pub(crate) const STRONG_TOKEN_BYTES: usize = 16;
 /// A check of the highest cost takes seconds.
 const BCRYPT_COSTS: RangeInclusive<u32> = 4..=16;
 
@@ -131,7 +131,7 @@ pub(crate) fn random<const N: usize>() -> Result<[u8; N], CredentialsError> {
     SystemRandom::new().fill(&mut bytes).map_or_else(|_| fail("the system provides no random numbers"), |()| Ok(bytes))
 }
 
-fn hex(bytes: &[u8]) -> String {
+pub(crate) fn hex(bytes: &[u8]) -> String {
     bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 

@@ -2,7 +2,7 @@
 //!
 //! A cookie is the secret of the login, encrypted with a key that is derived from the stored hash of that secret. The
 //! secret is checked again at each request. So a reader of the credentials file cannot make a cookie, and the holder of a
-//! cookie cannot read the secret.
+//! cookie cannot read the secret. A login with OpenID Connect has cookies of the same form, with JSON in place of the secret.
 //!
 //! ```text
 //! base64url( version:u8  name_length:u8  name  nonce:[u8; 12]  ChaCha20-Poly1305( end_ms:i64  length:u16  secret  padding ) )
@@ -48,6 +48,12 @@ pub(crate) struct SealedCookie {
     sealed: Vec<u8>,
 }
 
+/// The content of a valid cookie.
+pub(crate) struct Opened<T> {
+    pub content: T,
+    pub end_ms: i64,
+}
+
 impl SealedCookie {
     pub(crate) fn parse(value: &str) -> Option<Self> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(Some(value).filter(|v| v.len() <= MAX_COOKIE_BYTES)?).ok()?;
@@ -68,8 +74,15 @@ impl Sessions {
     }
 
     /// Returns the cookie for a login at `now_ms`. `None` means that the system has no randomness.
-    pub(crate) fn seal(&self, name: &str, verifier: &Verifier, secret: &[u8], now_ms: i64) -> Option<String> {
-        let end_ms = now_ms.saturating_add(SESSION_LIFETIME.as_millis() as i64);
+    pub(crate) fn seal(
+        &self,
+        name: &str,
+        verifier: &Verifier,
+        secret: &[u8],
+        now_ms: i64,
+        lifetime: Duration,
+    ) -> Option<String> {
+        let end_ms = now_ms.saturating_add(lifetime.as_millis() as i64);
         let mut content =
             [&end_ms.to_be_bytes()[..], &u16::try_from(secret.len()).ok()?.to_be_bytes(), secret].concat();
         content.resize(content.len().next_multiple_of(PADDED_BYTES), 0);
@@ -82,7 +95,13 @@ impl Sessions {
     }
 
     /// Returns the secret in a cookie, if the cookie was made for this verifier and its session has not ended.
-    pub(crate) fn open(&self, cookie: &SealedCookie, verifier: &Verifier, now_ms: i64) -> Option<Vec<u8>> {
+    pub(crate) fn open(
+        &self,
+        cookie: &SealedCookie,
+        verifier: &Verifier,
+        now_ms: i64,
+        lifetime: Duration,
+    ) -> Option<Opened<Vec<u8>>> {
         let mut sealed = cookie.sealed.clone();
         let nonce = Nonce::assume_unique_for_key(cookie.nonce);
         let content = self.key(verifier)?.open_in_place(nonce, Aad::from(&cookie.name), &mut sealed).ok()?;
@@ -90,8 +109,9 @@ impl Sessions {
         let (length, padded) = rest.split_first_chunk()?;
         let secret = padded.get(..usize::from(u16::from_be_bytes(*length)))?;
         // A session that ends much later than a new one was started with a wrong clock.
-        let left_ms = i64::from_be_bytes(*end_ms).saturating_sub(now_ms);
-        (1..=(SESSION_LIFETIME + MAX_SKEW).as_millis() as i64).contains(&left_ms).then(|| secret.to_vec())
+        let end_ms = i64::from_be_bytes(*end_ms);
+        let is_running = (1..=(lifetime + MAX_SKEW).as_millis() as i64).contains(&end_ms.saturating_sub(now_ms));
+        is_running.then(|| Opened { content: secret.to_vec(), end_ms })
     }
 
     fn key(&self, verifier: &Verifier) -> Option<LessSafeKey> {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_clock::Clock;
 
-use crate::key_cache::FetchKeys;
+use crate::network::CallIssuer;
 
 pub struct AuthSettings {
     /// The credentials file.
@@ -14,5 +14,5 @@ pub struct AuthSettings {
     pub session_key_file: Option<PathBuf>,
     pub multitenancy: bool,
     pub clock: Arc<dyn Clock>,
-    pub fetch: FetchKeys,
+    pub call: CallIssuer,
 }

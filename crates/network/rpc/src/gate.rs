@@ -7,7 +7,10 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use axum::body::Body;
-use flamestore_auth::{AccessRole, AuthRefusal, Authenticator, ID_TOKEN_HEADER, Presented, Principal, RefusalReason};
+use flamestore_auth::{
+    AccessRole, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginReply, Presented, Principal, Provider,
+    RefusalReason, StartedLogin,
+};
 use flamestore_model::{Fault, FaultId, Kind};
 use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, USER_AGENT, VARY, WWW_AUTHENTICATE};
 use http::request::Parts;
@@ -22,6 +25,9 @@ use crate::tenant::{TENANT_HEADER, Tenancy, Tenants};
 
 /// Name of the cookie with the session of the UI.
 pub const SESSION_COOKIE: &str = "flamestore_session";
+
+/// Name of the cookie with a login that waits for its provider.
+pub const LOGIN_COOKIE: &str = "flamestore_login";
 
 const BEARER: HeaderValue = HeaderValue::from_static("Bearer realm=\"flamestore\"");
 const BASIC: HeaderValue = HeaderValue::from_static("Basic realm=\"flamestore\", charset=\"UTF-8\"");
@@ -81,7 +87,7 @@ impl Gate {
         let presented = Presented {
             headers: &parts.headers,
             certificate: connection.and_then(|connection| connection.certificate.as_deref()),
-            session: session(&parts.headers),
+            session: cookie(&parts.headers, SESSION_COOKIE),
             address: connection.map(|connection| connection.address.ip()),
         };
         match self.authenticator.authenticate(presented).await {
@@ -102,6 +108,34 @@ impl Gate {
         let (principal, session) = found.map_err(|refusal| self.refuse(&visit, &refusal))?;
         self.observer.admitted(&principal);
         Ok((principal, session))
+    }
+
+    pub fn providers(&self) -> Vec<Provider> {
+        self.authenticator.providers()
+    }
+
+    /// Starts a login with OpenID Connect, as [`Authenticator::start_login`] does.
+    ///
+    /// # Errors
+    /// If the provider is unknown, wrongly configured or down.
+    pub async fn start_login(
+        &self,
+        parts: &Parts,
+        provider: &str,
+        redirect_uri: &str,
+        next: &str,
+    ) -> Result<StartedLogin, Fault> {
+        let started = self.authenticator.start_login(provider, redirect_uri, next).await;
+        started.map_err(|refusal| self.refuse(&Visit::of(parts, Access::Public, "login".into()), &refusal))
+    }
+
+    pub async fn finish_login(&self, parts: &Parts, reply: &LoginReply) -> FinishedLogin {
+        let finished = self.authenticator.finish_login(cookie(&parts.headers, LOGIN_COOKIE), reply).await;
+        match &finished.session {
+            Ok(session) => self.observer.admitted(&session.principal),
+            Err(refusal) => _ = self.refuse(&Visit::of(parts, Access::Public, "login".into()), refusal),
+        }
+        finished
     }
 
     /// Checks a request, and attaches its tenants and its [`Requester`]. Removes its secrets, so that no handler can
@@ -217,12 +251,12 @@ fn any_role(principal: &Principal, named: Option<&Tenants>) -> Option<AccessRole
     held().find(covers).or_else(|| held().next())
 }
 
-/// Returns the value of the session cookie. Browsers send the cookie with the longest path first.
-fn session(headers: &HeaderMap) -> Option<&str> {
+/// Returns the value of a cookie. Browsers send the cookie with the longest path first.
+fn cookie<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     // Cookies of other applications on this host can contain any bytes.
     let cookies = headers.get_all(COOKIE).into_iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
     let mut cookies = cookies.filter_map(|cookie| str::from_utf8(cookie.trim_ascii()).ok());
-    cookies.find_map(|cookie| cookie.strip_prefix(SESSION_COOKIE)?.strip_prefix('=')).filter(|value| !value.is_empty())
+    cookies.find_map(|cookie| cookie.strip_prefix(name)?.strip_prefix('=')).filter(|value| !value.is_empty())
 }
 
 /// Adds the authentication schemes to a response with status 401. `Basic` makes a browser open its own dialog.
@@ -248,7 +282,7 @@ mod tests {
     fn the_session_is_found_among_other_cookies() {
         let found = |lines: &[&[u8]]| {
             let lines = lines.iter().map(|line| (COOKIE, HeaderValue::from_bytes(line).unwrap()));
-            session(&HeaderMap::from_iter(lines)).map(str::to_owned)
+            cookie(&HeaderMap::from_iter(lines), SESSION_COOKIE).map(str::to_owned)
         };
         assert_eq!(found(&[b"a=\xff; flamestore_session=one;flamestore_session=two"]).as_deref(), Some("one"));
         assert_eq!(found(&[b"a=b", b"flamestore_session=one"]).as_deref(), Some("one"));

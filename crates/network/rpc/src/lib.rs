@@ -50,7 +50,9 @@ pub use dispatch::ProcessService;
 pub use encoding::accepts_encoding;
 pub use errors::{plain_message, plain_response, to_status};
 pub use escape::{header_text, html_text};
-pub use gate::{AccessObserver, AuditDetail, Connection, Gate, RefusedRequest, Requester, SESSION_COOKIE, challenge};
+pub use gate::{
+    AccessObserver, AuditDetail, Connection, Gate, LOGIN_COOKIE, RefusedRequest, Requester, SESSION_COOKIE, challenge,
+};
 pub use internal::is_internal;
 pub use observe::{ObservedRequest, RequestObserver};
 pub use origin::OwnOrigins;

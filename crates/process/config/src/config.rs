@@ -32,7 +32,8 @@ section! {
         memory_limit: u64 = "0", ours("memory_limit", "memory-limit");
         /// Path under which a reverse proxy serves the UI. Changes links, not routes.
         base_url: String = "", active("api.base-url", "api.base-url"), without_last_slash;
-        /// URL at which people open the UI, such as `https://profiles.example.org`. Links in alerts start with it.
+        /// URL at which people open the UI, such as `https://profiles.example.org`. Links in alerts start with it,
+        /// and identity providers send users back to it.
         external_url: String = "", ours("api.external-url", "api.external-url"), external_url;
         /// Origins of pages that may show the UI in a frame, such as `https://portal.example.org` or
         /// `https://*.example.org`.
@@ -56,6 +57,7 @@ section! {
         querier: QuerierSection,
         regressions: RegressionsSection,
         debug_info: DebugInfoSection,
+        source: SourceSection,
         outbound: OutboundSection,
         limits: Limits,
         runtime_config: RuntimeConfigSection,

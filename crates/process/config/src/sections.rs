@@ -9,6 +9,7 @@ mod outbound;
 mod query;
 mod security;
 mod server;
+mod source;
 mod storage;
 mod tls;
 
@@ -20,6 +21,7 @@ pub use outbound::*;
 pub use query::*;
 pub use security::*;
 pub use server::*;
+pub use source::*;
 pub use storage::*;
 pub use tls::*;
 

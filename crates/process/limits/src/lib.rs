@@ -11,6 +11,7 @@ pub mod rate;
 pub mod recording_rule;
 pub mod relabel;
 pub mod source_hosts;
+pub mod source_repositories;
 pub mod structured;
 mod table;
 pub mod usage_groups;

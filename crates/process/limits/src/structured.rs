@@ -12,6 +12,7 @@ use crate::limit_value::{LimitKind, LimitValue};
 use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule};
 use crate::source_hosts::SourceHosts;
+use crate::source_repositories::SourceRepositories;
 use crate::usage_groups::UsageGroups;
 
 /// A quota by hour, day or month, usually set by an external billing system.
@@ -146,6 +147,7 @@ structured!(
     Option<IngestLimit>,
     Option<DistributorSampling>,
     SourceHosts,
+    SourceRepositories,
     SymbolizerLimits,
     UsageGroups,
     Vec<RelabelRule>,

@@ -14,6 +14,7 @@ use crate::nearest::nearest;
 use crate::recording_rule::ProvisionedRules;
 use crate::relabel::{DefaultRules, RelabelRule, default_rules};
 use crate::source_hosts::SourceHosts;
+use crate::source_repositories::SourceRepositories;
 use crate::structured::{DistributorSampling, IngestLimit, KeepOrDropRules, SymbolizerLimits};
 use crate::usage_groups::UsageGroups;
 
@@ -184,9 +185,14 @@ limits! {
     price_gib_month: f64 = 0.0, Some("querier.price-gib-month"), ENFORCED;
     /// The currency of the prices, such as `EUR`.
     price_currency: String = String::new(), Some("querier.price-currency"), ENFORCED;
-    /// Hosts of repositories for links to source lines, each with `github`, `gitlab`, `gitea` or a URL template.
+    /// Hosts of repositories for source text and links to it, each with `github`, `gitlab`, `gitea` or a URL template.
     /// github.com, gitlab.com, gitea.com and codeberg.org need no entry.
     source_hosts: SourceHosts = SourceHosts::default(), Some("query-frontend.source-hosts"), ENFORCED;
+    /// Repositories whose source text every reader of the tenant can see, such as `https://github.com/acme/shop` or
+    /// `https://github.com/acme/*`.
+    source_repositories: SourceRepositories = SourceRepositories::default(), Some("query-frontend.source-repositories"), ENFORCED;
+    /// Lets every reader of the tenant see all source text that the servers in `symbolizer.debuginfod_url` have.
+    source_from_debuginfod: bool = false, Some("query-frontend.source-from-debuginfod"), ENFORCED;
     /// Maximum series of one push processed concurrently.
     push_max_concurrency: u64 = 256, Some("distributor.push.max-concurrency"),
         Effect::None("the series of a push are decoded one after another and written in one batch");

@@ -1,21 +1,21 @@
-//! Loads the file of credentials, and gives it access to the keys of JWT issuers.
+//! Loads the file of credentials, and gives it access to the issuers of JWTs.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_auth::{AuthSettings, Authenticator};
+use flamestore_auth::{AuthSettings, Authenticator, IssuerRequest, IssuerResponse};
 use flamestore_clock::Clock;
 use flamestore_config::Config;
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 
-use crate::outbound::Outbound;
+use crate::outbound::{Outbound, bounded_body, too_long};
 use crate::reload::Reloadable;
 
-/// Time limit for fetching the keys of an issuer.
-const KEYS_TIMEOUT: Duration = Duration::from_secs(5);
-const MAX_KEYS_BYTES: usize = 1 << 20;
+/// Time limit for a request to an issuer.
+const ISSUER_TIMEOUT: Duration = Duration::from_secs(5);
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
 
 /// Returns `None` without `auth.file`.
 ///
@@ -32,14 +32,29 @@ pub(crate) fn load(
         session_key_file: config.auth.session_key_file.clone(),
         multitenancy: config.multitenancy_enabled,
         clock: clock.clone(),
-        fetch: Arc::new(move |url: &str| {
-            let (outbound, url) = (outbound.clone(), url.to_owned());
-            Box::pin(async move { outbound.fetch(&url, KEYS_TIMEOUT, MAX_KEYS_BYTES).await.map_err(|e| e.to_string()) })
+        call: Arc::new(move |request| {
+            let outbound = outbound.clone();
+            Box::pin(async move { call_issuer(&outbound, request).await.map_err(|e| e.to_string()) })
         }),
     };
     let authenticator = Authenticator::load(settings).map_err(invalid)?;
     log_warnings(&authenticator);
     Ok(Some(Arc::new(authenticator)))
+}
+
+async fn call_issuer(outbound: &Outbound, request: IssuerRequest) -> Result<IssuerResponse, Fault> {
+    let destination = outbound.unlogged_destination(&request.url, ISSUER_TIMEOUT)?;
+    let mut headers = Vec::from_iter(request.authorization.as_deref().map(|value| ("authorization", value)));
+    let response = match request.form {
+        Some(form) => {
+            headers.extend([("content-type", "application/x-www-form-urlencoded"), ("accept", "application/json")]);
+            destination.post(&headers, form).await?
+        }
+        None => destination.get("", &headers).await?,
+    };
+    let status = response.status();
+    let body = bounded_body(response, MAX_RESPONSE_BYTES).await?.ok_or_else(|| too_long(MAX_RESPONSE_BYTES))?;
+    Ok(IssuerResponse { status, body })
 }
 
 #[async_trait]

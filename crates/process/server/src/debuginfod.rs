@@ -42,7 +42,7 @@ impl DebugFileServer for Debuginfod {
             Artifact::Executable => "executable",
         };
         Box::pin(async move {
-            let response = match self.0.get(&format!("/buildid/{build_id}/{name}")).await {
+            let response = match self.0.get(&format!("/buildid/{build_id}/{name}"), &[]).await {
                 Ok(response) => response,
                 Err(fault) if fault.kind == Kind::Unavailable => return ServerAnswer::Down(fault),
                 Err(fault) => return ServerAnswer::Failed(fault),

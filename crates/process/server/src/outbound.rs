@@ -1,5 +1,5 @@
-//! The HTTP client for servers that the operator has configured: Alertmanagers, remote write, keys of JWT issuers,
-//! debuginfod and runtime files. No error repeats a URL, which may have a password.
+//! The HTTP client for servers that the operator has configured: Alertmanagers, remote write, identity providers,
+//! hosts of repositories, debuginfod and runtime files. No error repeats a URL, which may have a password.
 
 mod rules;
 #[cfg(test)]
@@ -15,7 +15,7 @@ use flamestore_config::sections::OutboundSection;
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use flamestore_trust::{Cas, ServerTrust};
-use http::header::LOCATION;
+use http::header::{AUTHORIZATION, LOCATION};
 use reqwest::redirect::Policy;
 use reqwest::{Body, Client, ClientBuilder, RequestBuilder, Response, Url};
 use rustls::ClientConfig;
@@ -71,21 +71,38 @@ impl Outbound {
         Ok(Destination { outbound: self.clone(), url, credentials_file: credentials_file.map(Path::to_owned), timeout })
     }
 
-    /// Returns a small file. Its URL may have `@` in the path, as those of Google's key sets do.
+    /// Like [`Outbound::destination`], for a URL that may have `@` in its path, as those of Google's key sets do.
+    pub(crate) fn unlogged_destination(&self, url: &str, timeout: Duration) -> Result<Destination, Fault> {
+        Ok(Destination { outbound: self.clone(), url: parse(url)?, credentials_file: None, timeout })
+    }
+
+    /// Returns a small file.
     pub(crate) async fn fetch(&self, url: &str, timeout: Duration, max_bytes: usize) -> Result<Vec<u8>, Fault> {
-        let destination = Destination { outbound: self.clone(), url: parse(url)?, credentials_file: None, timeout };
-        let (mut response, mut body) = (destination.follow(destination.url.clone()).await?, Vec::new());
+        let response = self.unlogged_destination(url, timeout)?.get("", &[]).await?;
         if !response.status().is_success() {
             return Err(Fault::unavailable(format!("the server answers {}", response.status())));
         }
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
-            if body.len() + chunk.len() > max_bytes {
-                return Err(Fault::invalid(format!("it is longer than {max_bytes} bytes")));
-            }
-            body.extend_from_slice(&chunk);
-        }
-        Ok(body)
+        bounded_body(response, max_bytes).await?.ok_or_else(|| too_long(max_bytes))
     }
+}
+
+/// Reads the body of a response. Returns `None`, and reads no further, if it is too long.
+///
+/// # Errors
+/// `Unavailable` if the response breaks off.
+pub async fn bounded_body(mut response: Response, max_bytes: usize) -> Result<Option<Vec<u8>>, Fault> {
+    let mut body = Vec::new();
+    while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        if body.len() + chunk.len() > max_bytes {
+            return Ok(None);
+        }
+        body.extend_from_slice(&chunk);
+    }
+    Ok(Some(body))
+}
+
+pub(crate) fn too_long(max_bytes: usize) -> Fault {
+    Fault::invalid(format!("it is longer than {max_bytes} bytes"))
 }
 
 /// A URL with its credentials. `Display` omits them.
@@ -111,19 +128,23 @@ impl Destination {
     /// Follows no redirect. Configured headers replace those of the caller.
     pub async fn post(&self, headers: &[(&str, &str)], body: impl Into<Body>) -> Result<Response, Fault> {
         let request = self.outbound.client.post(self.url.clone()).timeout(self.timeout).body(body);
-        let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
-        self.send(request, &self.url).await
+        self.send(request, &self.url, headers).await
     }
 
-    /// Requests a path below the URL, and follows redirects.
-    pub(crate) async fn get(&self, path: &str) -> Result<Response, Fault> {
+    /// Requests a path below the URL, and follows redirects. The path is percent-encoded, and may have a query. An empty
+    /// one means the URL itself.
+    pub async fn get(&self, path: &str, headers: &[(&str, &str)]) -> Result<Response, Fault> {
         let mut url = self.url.clone();
-        url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
-        self.follow(url).await
+        let (path, query) = path.split_once('?').map_or((path, None), |(path, query)| (path, Some(query)));
+        if !path.is_empty() {
+            url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
+        }
+        url.set_query(query.or(self.url.query()));
+        self.follow(url, headers).await
     }
 
     /// Once a redirect has left the origin, another server chooses the URLs. So they get no credentials and no headers.
-    async fn follow(&self, mut url: Url) -> Result<Response, Fault> {
+    async fn follow(&self, mut url: Url, headers: &[(&str, &str)]) -> Result<Response, Fault> {
         let (started, mut has_left) = (Instant::now(), false);
         for _ in 0..=MAX_REDIRECTS {
             has_left |= url.origin() != self.url.origin();
@@ -133,7 +154,7 @@ impl Destination {
             }
             let request = self.outbound.client.get(url.clone()).timeout(self.timeout.saturating_sub(started.elapsed()));
             let response = match has_left {
-                false => self.send(request, &url).await?,
+                false => self.send(request, &url, headers).await?,
                 true => request.send().await.map_err(|e| bad_redirect(format_args!("fails: {}", failed(e))))?,
             };
             let location = response
@@ -151,10 +172,12 @@ impl Destination {
     }
 
     /// Reads the file of credentials each time, so that its content can be rotated.
-    async fn send(&self, mut request: RequestBuilder, url: &Url) -> Result<Response, Fault> {
+    async fn send(&self, request: RequestBuilder, url: &Url, headers: &[(&str, &str)]) -> Result<Response, Fault> {
+        let mut request = headers.iter().fold(request, |request, (name, value)| request.header(*name, *value));
         let rules = &self.outbound.rules;
         // The client moves a user and a password from the URL to the header.
-        let file = self.credentials_file.as_deref().or(rules.credentials_file(url)).filter(|_| !has_credentials(url));
+        let is_authorized = has_credentials(url) || headers.iter().any(|(name, _)| AUTHORIZATION == *name);
+        let file = self.credentials_file.as_deref().or(rules.credentials_file(url)).filter(|_| !is_authorized);
         if let Some(path) = file.map(Path::to_owned) {
             let credentials = blocking(move || read_credentials(&path)).await??;
             request = match credentials.split_once(':') {

@@ -20,7 +20,7 @@ impl OpenResponse {
         token_file: Option<&Path>,
         timeout: Duration,
     ) -> Result<Self, Fault> {
-        client.destination(url, token_file, timeout)?.get("").await.map(OpenResponse)
+        client.destination(url, token_file, timeout)?.get("", &[]).await.map(OpenResponse)
     }
 
     pub fn status(&self) -> StatusCode {

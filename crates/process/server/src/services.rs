@@ -52,7 +52,7 @@ pub(crate) fn build(
     let queries_url = Some(config.external_url.as_str()).filter(|url| !answers_queries && !url.is_empty());
     public.add_http(
         flamestore_ui::routes(&config.base_url, &config.frame_ancestors, queries_url)
-            .merge(session::routes(config, gate.clone())),
+            .merge(session::routes(context.clone(), gate.clone())),
     );
     public.add_http(targets::routes(context.clone()));
     for component in components {

@@ -1,5 +1,7 @@
 //! The session of the UI at `/api/v1/session`: GET describes the caller, POST logs in, and DELETE logs out.
 
+mod login;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,7 +9,6 @@ use axum::Json;
 use axum::extract::{Request, State};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use flamestore_auth::{AccessRole, AuthMethod, Principal, SESSION_LIFETIME, TenantScope};
-use flamestore_config::Config;
 use flamestore_model::{Fault, Kind};
 use flamestore_rpc::{
     Access, Connection, Gate, HttpRoutes, PathPrefix, SESSION_COOKIE, challenge, plain_response, read_body,
@@ -17,11 +18,14 @@ use http::request::Parts;
 use http::{StatusCode, Uri};
 use serde_json::{Value, json};
 
+use crate::context::Context;
+
 const PATH: &str = "/api/v1/session";
 /// Anybody can send a login, so its body is small.
 const MAX_LOGIN_BYTES: usize = 8 << 10;
 
 struct Sessions {
+    context: Arc<Context>,
     gate: Option<Gate>,
     multitenancy: bool,
     /// The path of `api.base-url`, if it has one.
@@ -30,17 +34,21 @@ struct Sessions {
     allows_frames: bool,
 }
 
-pub(crate) fn routes(config: &Config, gate: Option<Gate>) -> HttpRoutes {
+pub(crate) fn routes(context: Arc<Context>, gate: Option<Gate>) -> HttpRoutes {
+    let config = &context.config;
     let sessions = Sessions {
         gate,
         multitenancy: config.multitenancy_enabled,
         base_path: base_path(&config.base_url),
         allows_frames: !config.frame_ancestors.is_empty(),
+        context,
     };
     HttpRoutes::new()
         .get(PATH, Access::Public, show)
         .post(PATH, Access::Public, log_in)
         .delete(PATH, Access::Public, log_out)
+        .get("/api/v1/login", Access::Public, login::start)
+        .get("/api/v1/login/callback", Access::Public, login::finish)
         .with_state(Arc::new(sessions))
 }
 
@@ -100,8 +108,10 @@ impl Sessions {
             AuthMethod::Token | AuthMethod::Password | AuthMethod::Jwt => Some("header"),
             AuthMethod::Anonymous => None,
         });
+        let user = principal.and_then(Principal::user);
         let name = principal.filter(|_| method.is_some()).map(|known| known.subject().unwrap_or(known.name()));
-        let description = json!({
+        let name = user.map(|user| &*user.name).or(name);
+        let mut description = json!({
             "authEnabled": self.gate.is_some(),
             "authenticated": method.is_some(),
             "method": method,
@@ -111,13 +121,25 @@ impl Sessions {
             "allTenants": !self.multitenancy || matches!(scope, TenantScope::All),
             "multitenancy": self.multitenancy,
         });
+        if let Some(user) = user {
+            description["endsAtMs"] = user.session_end_ms.into();
+        }
+        let providers = self.providers();
+        if !providers.is_empty() {
+            description["providers"] = providers.into();
+        }
         ([(CACHE_CONTROL, "no-store")], Json(description)).into_response()
     }
 
-    /// Returns the value of `Set-Cookie`. The path keeps the cookie from other applications on the same host.
-    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration, for_frames: bool) -> String {
+    /// The path keeps cookies from other applications on the same host.
+    fn cookie_path<'a>(&'a self, parts: &'a Parts) -> &'a str {
         let prefix = parts.extensions.get::<PathPrefix>().map(|prefix| &*prefix.0);
-        let path = self.base_path.as_deref().or(prefix).unwrap_or("/");
+        self.base_path.as_deref().or(prefix).unwrap_or("/")
+    }
+
+    /// Returns the value of `Set-Cookie`.
+    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration, for_frames: bool) -> String {
+        let path = self.cookie_path(parts);
         // Browsers send this header, and accept a secure cookie, with HTTPS and on loopback addresses.
         let accepts_secure = is_https(parts) || parts.headers.contains_key("sec-fetch-site");
         let same_site = if for_frames && accepts_secure {

@@ -6,6 +6,7 @@
 pub mod advice;
 pub mod arrow;
 mod caller;
+pub mod commits;
 pub mod compare;
 pub mod costs;
 pub mod diff;

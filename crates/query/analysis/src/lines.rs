@@ -1,8 +1,6 @@
 //! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/using/lines.md.
 
 mod builds;
-mod paths;
-mod repository;
 
 use std::cmp::Reverse;
 
@@ -10,14 +8,16 @@ use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
+use flamestore_source::{Origin, Repository};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;
 use crate::session::Session;
-use builds::{GIT_REF, REPOSITORY, ROOT_PATH};
-use paths::Origin;
-use repository::Repository;
+
+pub(crate) const REPOSITORY: &str = "service_repository";
+pub(crate) const GIT_REF: &str = "service_git_ref";
+const ROOT_PATH: &str = "service_root_path";
 
 /// Maximum number of builds that are read, and that are listed.
 const MAX_BUILDS: usize = 8;
@@ -55,6 +55,8 @@ pub struct Build {
     pub repository: String,
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub git_ref: String,
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub root_path: String,
     #[serde(flatten)]
     pub sums: Sums,
     pub files: Vec<SourceFile>,
@@ -173,6 +175,7 @@ impl Build {
             build_ids: Some(clipped(&binary.build_id)).into_iter().filter(|id| !id.is_empty()).collect(),
             repository: repository.as_ref().map(Repository::to_string).unwrap_or_default(),
             git_ref: label(GIT_REF).to_owned(),
+            root_path: root_path.to_owned(),
             sums: binary.cost.into(),
             files: binary.files.iter().map(source_file).collect(),
             omitted_lines,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_analysis::advice::AdviceRequest;
+use flamestore_model::frame::without_position;
 use flamestore_model::{Fault, QueryText, TypeWanted};
 use flamestore_report::advice::AdviceReport;
 
@@ -53,7 +54,11 @@ impl Toolbox {
         });
         let function = first.stacks_with.last().unwrap_or(&first.function);
         let tool = if Some(function) == first.caller.as_ref() { Tool::Lines } else { Tool::CallersCallees };
-        let next = same.with("service", &*first.service).with("function", names::argument(function));
+        let mut next = same.with("service", &*first.service).with("function", names::argument(function));
+        if tool == Tool::Lines {
+            // Only the lines that cause the waste are left then.
+            next.set("stacks_with", without_position(&first.function));
+        }
         let mut link = [vec![pair("query", &first.query)], period.link_parameters()].concat();
         link.extend(first.stacks_with.iter().map(|function| pair("keep", function)));
         Ok(Page { notes, tables, next: (tool, next), link: self.links.to("explore", link) })

@@ -15,6 +15,7 @@ use crate::functions::all_names;
 use crate::links::pair;
 use crate::page::{Page, Table, fraction, header, percentage};
 use crate::scope::HOUR_MS;
+use crate::source::Listing;
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
@@ -58,9 +59,14 @@ impl Toolbox {
         notes.extend(caveats(&report));
         notes.push(format!("Function: {}", arguments.shown(&function)));
         notes.extend(found.first().and_then(|(.., line)| line.url.as_ref()).map(|url| format!("First line: {url}")));
+        let listing = match report.builds.first() {
+            Some(build) => self.listing(&function, build, report.total, arguments.max_rows()).await,
+            None => Listing::default(),
+        };
+        notes.extend(listing.note);
         Ok(Page {
             notes,
-            tables: vec![builds, lines],
+            tables: [builds, lines].into_iter().chain(listing.table).collect(),
             next: (Tool::CallersCallees, scope.arguments.clone().with("function", names::argument(&frame))),
             link: self.links.to("explore", [scope.link_parameters(), vec![pair("fn", &frame)]].concat()),
         })

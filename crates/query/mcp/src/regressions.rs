@@ -1,11 +1,12 @@
 //! The tool `regressions`.
 
 use flamestore_analysis::regressions::RegressionRequest;
+use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, Missing, ProfileType, QueryText};
 use flamestore_report::regressions::{
-    CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
+    ALL_FUNCTIONS, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
 };
 
 use crate::arguments::Arguments;
@@ -60,6 +61,11 @@ impl Toolbox {
             let link = self.links.to("", period.link_parameters());
             return Ok(Page { notes, tables: vec![table], next: (tool, next), link });
         };
+        let commits = self.caller.commits(&first.baseline, &first.comparison).await?;
+        notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
+        if first.function != ALL_FUNCTIONS {
+            notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));
+        }
         let query = first.link.split_once('?').map_or("", |(_, query)| query);
         let parameters = form_urlencoded::parse(query.as_bytes()).into_owned().filter(|(name, _)| name != "tenant");
         let link = self.links.to("regression", parameters.collect());
@@ -105,6 +111,17 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         names::list(regression.version.as_deref(), 1),
         arguments.shown(&regression.function) + &arguments.shown(&regression.details()),
     ]
+}
+
+/// Returns the arguments of `lines` for the own code of a regression: its function, or the calls of that.
+fn own_lines(regression: &Regression) -> Result<Arguments, Fault> {
+    let after = comparison(regression)?.only(&["service", "profile_type", "labels", "from", "until"]);
+    Ok(match &regression.caller {
+        Some(caller) => {
+            after.with("function", names::argument(caller)).with("stacks_with", without_position(&regression.function))
+        }
+        None => after.with("function", names::argument(&regression.function)),
+    })
 }
 
 /// Returns the arguments of `compare` for the two sides of a regression.

@@ -153,7 +153,7 @@ impl Tool {
             Tool::CallersCallees => "Lists the direct callers and callees of one function, with their shares.",
             Tool::Lines => {
                 "Lists the source lines of one function by cost, as file:line, with the version and revision of each \
-                 build."
+                 build. Shows the source text of the first build, if the server may read it."
             }
             Tool::Series => {
                 "Shows the cost of a service or of one function over time, optionally for each value of a label. Also \

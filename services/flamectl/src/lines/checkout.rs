@@ -7,14 +7,15 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
+use flamestore_source::{Overlap, comparable_names};
+
+use super::texts::Text;
 use super::{SourceFile, source_text};
 
 /// The walk ends after this many files and folders. It visits the deepest ones last.
 const MAX_ENTRIES: usize = 500_000;
 /// Large folders that are searched only if a wanted path has them.
 const SKIPPED: [&str; 3] = [".git", "node_modules", "target"];
-/// The server derives `.java` files from the names of classes, which other languages have too.
-const JVM_EXTENSIONS: [&str; 3] = [".kt", ".scala", ".groovy"];
 
 pub(super) struct Checkout {
     pub(super) root: PathBuf,
@@ -22,16 +23,10 @@ pub(super) struct Checkout {
     files: Vec<String>,
 }
 
-/// A file of the checkout.
-pub(super) struct LocalFile {
-    pub(super) path: String,
-    pub(super) lines: Vec<String>,
-}
-
 impl Checkout {
     /// Folders that cannot be read are skipped.
-    pub(super) fn scan<'a>(root: &Path, wanted: impl Iterator<Item = &'a SourceFile>) -> Checkout {
-        let names: BTreeSet<String> = wanted.flat_map(|file| from_end(&file.file)).collect();
+    pub(super) fn scan(root: &Path, wanted: &[String]) -> Checkout {
+        let names: BTreeSet<String> = wanted.iter().flat_map(|file| comparable_names(file)).collect();
         let (mut files, mut folders, mut left) = (Vec::new(), VecDeque::from([String::new()]), MAX_ENTRIES);
         while let Some(folder) = folders.pop_front().filter(|_| left > 0) {
             for entry in fs::read_dir(root.join(&folder)).into_iter().flatten().flatten().take(left) {
@@ -39,7 +34,7 @@ impl Checkout {
                 let (Ok(name), Ok(kind)) = (entry.file_name().into_string(), entry.file_type()) else { continue };
                 if kind.is_dir() && (!SKIPPED.contains(&name.as_str()) || names.contains(&name)) {
                     folders.push_back(format!("{folder}{name}/"));
-                } else if kind.is_file() && names.contains(&comparable(&name)) {
+                } else if kind.is_file() && comparable_names(&name).iter().any(|name| names.contains(name)) {
                     files.push(format!("{folder}{name}"));
                 }
             }
@@ -49,10 +44,10 @@ impl Checkout {
     }
 
     /// The error says why there is no text.
-    pub(super) fn read(&self, wanted: &SourceFile) -> Result<LocalFile, String> {
+    pub(super) fn read(&self, wanted: &SourceFile) -> Result<Text, String> {
         let path = self.find(wanted)?;
         let lines = source_text::read(&self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
-        Ok(LocalFile { path: path.to_owned(), lines })
+        Ok(Text { origin: path.to_owned(), url: None, lines })
     }
 
     /// Returns the file with the path that the server names, or else the one whose path ends most like the profiled one.
@@ -60,13 +55,12 @@ impl Checkout {
         if let Some(path) = self.files.iter().find(|path| **path == wanted.path) {
             return Ok(path);
         }
-        let profiled = from_end(&wanted.file);
+        let profiled = comparable_names(&wanted.file);
         let rank = |path: &str| {
-            let local = from_end(path);
-            let common = local.iter().zip(&profiled).take_while(|(a, b)| a == b).count();
-            let is_suffix = common == local.len().min(profiled.len());
+            let Overlap { common, has_whole_path, has_whole_profiled } = Overlap::of(path, &profiled);
+            let is_suffix = has_whole_path || has_whole_profiled;
             // The name alone is weak evidence: libraries have a `server.go` too.
-            (common > 1 || (common == 1 && is_suffix && !wanted.external)).then_some((common, common == local.len()))
+            (common > 1 || (common == 1 && is_suffix && !wanted.external)).then_some((common, has_whole_path))
         };
         let best = self.files.iter().filter_map(|path| rank(path)).max();
         let mut found = self.files.iter().filter(|path| best.is_some() && rank(path) == best);
@@ -76,17 +70,6 @@ impl Checkout {
             (None, _) => Err(format!("not found in {}: set --source", self.root.display())),
         }
     }
-}
-
-/// Returns the name of the file and then its folders.
-fn from_end(path: &str) -> Vec<String> {
-    path.rsplit(['/', '\\']).filter(|name| !matches!(*name, "" | ".")).map(comparable).collect()
-}
-
-fn comparable(name: &str) -> String {
-    let class = JVM_EXTENSIONS.iter().chain(&[".java"]).find_map(|extension| name.strip_suffix(extension));
-    // Kotlin puts the functions of `Cart.kt` into the class `CartKt`.
-    class.map_or_else(|| name.to_owned(), |class| format!("{}.java", class.strip_suffix("Kt").unwrap_or(class)))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use flamestore_model::measure::{Column, Gauge, Measure, percent};
 
-use super::checkout::LocalFile;
+use super::texts::Text;
 use super::{Build, Report, SourceFile, SourceLine};
 use crate::columns::plain;
 use crate::merged::Selection;
@@ -19,21 +19,16 @@ pub(super) struct Listing<'a> {
 }
 
 impl Listing<'_> {
-    pub(super) fn write(
-        &self,
-        out: &mut impl Write,
-        selection: &Selection,
-        source: impl Fn(&SourceFile) -> Result<LocalFile, String>,
-    ) -> io::Result<()> {
+    pub(super) fn write(&self, out: &mut impl Write, selection: &Selection) -> io::Result<()> {
         let Listing { report, paint, .. } = *self;
-        writeln!(out, "{} {}", selection.type_id(), selection.labels)?;
+        writeln!(out, "{} {}{}", selection.type_id(), selection.labels, plain(&selection.samples.to_string()))?;
         writeln!(out, "{}, total {}", selection.range, self.show(report.total))?;
         for build in &report.builds {
             writeln!(out, "\n{}", paint.head(&plain(&self.title(build))))?;
             let part = |value| format!("{} ({:.2}%)", self.show(value), percent(value, report.total));
             writeln!(out, "self {}, total {}", part(build.own), part(build.total))?;
-            for file in build.files.iter().filter(|file| !file.lines.is_empty()) {
-                self.write_file(out, file, source(file))?;
+            for (file, text) in build.files.iter().zip(&build.texts).filter(|(file, _)| !file.lines.is_empty()) {
+                self.write_file(out, file, text)?;
             }
             if build.omitted_lines > 0 {
                 writeln!(out, "{}", paint.faint(&format!("… and {} cheaper lines", build.omitted_lines)))?;
@@ -58,19 +53,22 @@ impl Listing<'_> {
         format!("{} in {}", self.report.function, facts.join(", "))
     }
 
-    fn write_file(&self, out: &mut impl Write, file: &SourceFile, local: Result<LocalFile, String>) -> io::Result<()> {
+    fn write_file(&self, out: &mut impl Write, file: &SourceFile, found: &Result<Text, String>) -> io::Result<()> {
         let last_line = file.lines.last().map_or(0, |line| line.line);
-        let (origin, text) = match &local {
-            Ok(LocalFile { path, lines }) if (lines.len() as i64) < last_line => {
-                (format!("no text: {path} has only {} lines", lines.len()), &[][..])
+        let (origin, text) = match found {
+            Ok(Text { origin, lines, .. }) if (lines.len() as i64) < last_line => {
+                (format!("no text: {origin} has only {} lines", lines.len()), &[][..])
             }
-            Ok(LocalFile { path, lines }) => (format!("text of {path}"), &lines[..]),
+            Ok(Text { origin, lines, .. }) => (format!("text of {origin}"), &lines[..]),
             Err(why) => (format!("no text: {why}"), &[][..]),
         };
         let name = if file.file.is_empty() { "unknown file" } else { &file.file };
         writeln!(out, "\n{}", plain(&format!("{name} ({origin})")))?;
-        if !file.url.is_empty() {
-            writeln!(out, "{}", self.paint.faint(&plain(&file.url)))?;
+        let first_line = file.lines.iter().map(|line| line.line).find(|line| *line > 0).unwrap_or(1);
+        let served_url = found.as_ref().ok().and_then(|text| Some(format!("{}#L{first_line}", text.url.as_ref()?)));
+        let url = served_url.as_ref().unwrap_or(&file.url);
+        if !url.is_empty() {
+            writeln!(out, "{}", self.paint.faint(&plain(url)))?;
         }
         let head = format!("{:>10} {:>7} {:>10} {:>7} {:>6}", "SELF", "SELF %", "TOTAL", "TOTAL %", "LINE");
         writeln!(out, "{}", self.paint.head(&head))?;
@@ -126,14 +124,19 @@ mod tests {
             {"service": "shop\u{1b}", "buildIds": ["abcd"], "self": 40, "total": 50, "omittedLines": 7, "files": [
                 {"file": "/app/cart.go", "lines": [line(40, 30, 40)]}, {"lines": [line(3, 10, 10)]}]},
         ]});
-        let report: Report = serde_json::from_value(report).unwrap();
+        let mut report: Report = serde_json::from_value(report).unwrap();
         let source = |file: &SourceFile| match file.file.as_str() {
             "" => Err("not found in .: set --source".to_owned()),
-            _ => Ok(LocalFile { path: "cart.go".into(), lines: (1..=10).map(|n| format!("text {n}")).collect() }),
+            _ => {
+                Ok(Text { origin: "cart.go".into(), url: None, lines: (1..=10).map(|n| format!("text {n}")).collect() })
+            }
         };
+        for build in &mut report.builds {
+            build.texts = build.files.iter().map(source).collect();
+        }
         let mut out = Vec::new();
         let listing = Listing { report: &report, context: 1, paint: Paint::OFF };
-        listing.write(&mut out, &functions().selection, source).unwrap();
+        listing.write(&mut out, &functions().selection).unwrap();
         golden::check("lines.table", &String::from_utf8(out).unwrap());
     }
 }

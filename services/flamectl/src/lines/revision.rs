@@ -1,38 +1,26 @@
 //! Asks git whether a checkout has the profiled source code.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::{Command, Stdio};
-
-use super::Build;
-use super::checkout::Checkout;
 
 /// The length of a commit in messages.
 const SHORT_DIGITS: usize = 12;
 
-/// Returns a sentence for each reason why the shown text may not be the profiled one.
-pub(super) fn warnings(checkout: &Checkout, builds: &[Build]) -> BTreeSet<String> {
-    let (mut warnings, root) = (BTreeSet::new(), checkout.root.as_path());
+/// Returns a sentence for each reason why the shown files may not be the profiled ones.
+pub(super) fn warnings(root: &Path, git_ref: &str, shown: &[&str]) -> Vec<String> {
     let folder = root.display();
-    for Build { git_ref, files, .. } in builds {
-        let own_files = files.iter().filter(|file| !file.external);
-        let shown: Vec<&str> = own_files.filter_map(|file| checkout.find(file).ok()).collect();
-        if shown.is_empty() || git_ref.is_empty() {
-            continue;
-        }
-        let Some(head) = commit(root, "HEAD") else {
-            warnings.insert(format!("the profiled revision is {git_ref}, and git does not know that of {folder}"));
-            continue;
-        };
-        if commit(root, git_ref).as_ref() != Some(&head) {
-            let head = head.get(..SHORT_DIGITS).unwrap_or(&head);
-            warnings.insert(format!("the profiled revision is {git_ref}, but {folder} has {head}: lines may differ"));
-            continue;
-        }
-        let changed = shown.iter().filter(|path| git(root, &["diff", "--quiet", "HEAD", "--", path]).is_none());
-        warnings.extend(changed.map(|path| format!("{path} was changed since {git_ref}: lines may differ")));
+    if git_ref.is_empty() {
+        return Vec::new();
     }
-    warnings
+    let Some(head) = commit(root, "HEAD") else {
+        return vec![format!("the profiled revision is {git_ref}, and git does not know that of {folder}")];
+    };
+    if commit(root, git_ref).as_ref() != Some(&head) {
+        let head = head.get(..SHORT_DIGITS).unwrap_or(&head);
+        return vec![format!("the profiled revision is {git_ref}, but {folder} has {head}: lines may differ")];
+    }
+    let changed = shown.iter().filter(|path| git(root, &["diff", "--quiet", "HEAD", "--", path]).is_none());
+    changed.map(|path| format!("{path} was changed since {git_ref}: lines may differ")).collect()
 }
 
 fn commit(root: &Path, git_ref: &str) -> Option<String> {

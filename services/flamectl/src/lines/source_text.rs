@@ -4,6 +4,8 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use flamestore_source::decode;
+
 use crate::columns::plain;
 
 const MAX_FILE_BYTES: u64 = 16 << 20;
@@ -17,19 +19,11 @@ pub(super) fn read(path: &Path) -> io::Result<Vec<String>> {
     if bytes.len() as u64 > MAX_FILE_BYTES {
         return Err(io::Error::other(format!("the file is larger than {MAX_FILE_BYTES} bytes")));
     }
-    Ok(lines(&bytes))
+    Ok(lines(&decode(&bytes)))
 }
 
 /// Only line feeds end lines, as for compilers, so the numbers are theirs.
-fn lines(bytes: &[u8]) -> Vec<String> {
-    let utf16 = |bytes: &[u8], unit: fn([u8; 2]) -> u16| {
-        String::from_utf16_lossy(&bytes.as_chunks().0.iter().map(|pair| unit(*pair)).collect::<Vec<_>>())
-    };
-    let text = match bytes {
-        [0xff, 0xfe, rest @ ..] => utf16(rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => utf16(rest, u16::from_be_bytes),
-        [0xef, 0xbb, 0xbf, rest @ ..] | rest => String::from_utf8_lossy(rest).into_owned(),
-    };
+pub(super) fn lines(text: &str) -> Vec<String> {
     let shown = |line: &str| {
         let end = line.char_indices().nth(MAX_LINE_CHARS).map(|(at, _)| at);
         let start = plain(&line[..end.unwrap_or(line.len())].replace('\t', TAB));
@@ -44,6 +38,7 @@ mod tests {
 
     #[test]
     fn lines_keep_their_numbers_in_any_encoding_and_cannot_control_a_terminal() {
+        let lines = |bytes: &[u8]| lines(&decode(bytes));
         assert_eq!(lines(b"\xef\xbb\xbfa\r\n\r\n\tcaf\xe9\x1b[2J\rb\n"), ["a", "", "    caf\u{fffd} [2J b"]);
         assert_eq!(lines(b"\xff\xfea\0\n\0\xe9\0"), ["a", "é"]);
         assert_eq!(lines(b"\xfe\xff\0a\x20\x2e\0b"), ["a b"]);

@@ -1,5 +1,6 @@
 //! Writes regressions as a table.
 
+use std::collections::HashMap;
 use std::io::{self, Write};
 
 use flamestore_model::measure::Column;
@@ -14,7 +15,14 @@ const HEAD: [&str; 9] = ["STATE", "COST", "BEFORE", "AFTER", "INSTANCES", "SINCE
 /// Maximum number of listed services that were not examined.
 const MAX_NOTES: usize = 20;
 
-pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, paint: Paint) -> io::Result<()> {
+/// `commits` has URLs by the id of a regression.
+pub(super) fn write(
+    out: &mut impl Write,
+    report: &RegressionReport,
+    url: &str,
+    commits: &HashMap<&str, String>,
+    paint: Paint,
+) -> io::Result<()> {
     let rows: Vec<[String; 9]> = report.regressions.iter().map(|one| row(one, &report.regressions)).collect();
     let Lines { head, rows } = Lines::of(HEAD, &rows);
     if rows.is_empty() {
@@ -28,6 +36,9 @@ pub(super) fn write(out: &mut impl Write, report: &RegressionReport, url: &str, 
         writeln!(out, "{}", if regression.state == RegressionState::Open { paint.bad(&text) } else { text })?;
         let server = if regression.link.starts_with('/') { url } else { "" };
         writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
+        if let Some(url) = commits.get(regression.id.as_str()) {
+            writeln!(out, "{}", paint.faint(&format!("  commits: {}", plain(url))))?;
+        }
     }
     let notes: Vec<_> = report.services.iter().filter_map(|check| Some((check, check.reason.as_ref()?))).collect();
     for (check, reason) in notes.iter().take(MAX_NOTES) {

@@ -30,6 +30,9 @@ export interface BuildCost {
   /** Differs from the titles of the other builds. */
   title: string;
   repository: string;
+  gitRef: string;
+  rootPath: string;
+  buildId: string;
   total: number;
   files: FileCost[];
   omittedLines: number;
@@ -44,7 +47,7 @@ export interface Lines {
 }
 
 /** Addresses are made from labels, which any client can set. */
-function webAddress(value: unknown): string | undefined {
+export function webAddress(value: unknown): string | undefined {
   const url = string(value);
   return /^https?:\/\//i.test(url) ? url : undefined;
 }
@@ -85,10 +88,26 @@ export function readLines(body: unknown): Lines {
     return {
       title: use > 1 ? `${title} (${use})` : title,
       repository: string(b.repository),
+      gitRef,
+      rootPath: string(b.rootPath),
+      buildId: list(b.buildIds, string)[0] ?? '',
       total: number(b.total),
       files: list(b.files, readFile),
       omittedLines: number(b.omittedLines),
     };
   });
   return { builds, omittedBuilds: number(answer.omittedBuilds), functionsOnly: answer.functionsOnly === true };
+}
+
+/** The known line with the largest total. */
+export function mostExpensive(lines: readonly LineCost[]): number | undefined {
+  return lines.filter(({ line }) => line > 0).sort((a, b) => b.total - a.total)[0]?.line;
+}
+
+/** The line of a file that costs most in `calls`. Titles differ between responses, so the labels identify the build. */
+export function callLineOf(calls: Lines, build: BuildCost, { file }: FileCost): number | undefined {
+  const identity = ({ repository, gitRef, rootPath, buildId }: BuildCost) =>
+    [repository, gitRef, rootPath, buildId].join(' ');
+  const same = calls.builds.find((one) => identity(one) === identity(build));
+  return mostExpensive(same?.files.find((one) => one.file === file)?.lines ?? []);
 }

@@ -1,12 +1,19 @@
 /** `api/v1/session`: the identity of this browser, its login and its logout. */
 
 import { ApiError, type Client } from './client';
-import { fields, list, string } from './decode';
+import { fields, list, number, string } from './decode';
 
 const PATH = 'api/v1/session';
 const ROLES = ['uploader', 'writer', 'reader', 'editor', 'manager', 'monitor', 'admin'] as const;
 
 export type Role = (typeof ROLES)[number];
+
+/** An identity provider for the login. */
+export interface Provider {
+  name: string;
+  /** Starts the login. It is absolute, or relative to the root of the UI. */
+  url: string;
+}
 
 export interface Identity {
   /** Whether the server checks credentials. */
@@ -22,6 +29,9 @@ export interface Identity {
   open?: boolean;
   tenants: readonly string[];
   allTenants: boolean;
+  providers: readonly Provider[];
+  /** The end of a session from a provider, in Unix milliseconds; otherwise 0. */
+  endsAt: number;
 }
 
 /** A server without credentials allows everything. A proxy in front of it may ask for a tenant or a login. */
@@ -33,6 +43,8 @@ export const UNRESTRICTED: Identity = {
   multitenancy: true,
   tenants: [],
   allTenants: true,
+  providers: [],
+  endsAt: 0,
 };
 
 function identityOf(body: unknown): Identity {
@@ -46,6 +58,8 @@ function identityOf(body: unknown): Identity {
     multitenancy: answer.multitenancy === true,
     tenants: list(answer.tenants, string),
     allTenants: answer.allTenants === true,
+    providers: list(answer.providers, (one) => ({ name: string(fields(one).name), url: string(fields(one).url) })),
+    endsAt: number(answer.endsAtMs),
   };
 }
 

@@ -1,9 +1,10 @@
 /** The controls of the header for the tenant and the credential. */
 
 import { useState } from 'preact/hooks';
+import { formatInstant } from '../query/time';
 import { set } from '../state/location';
 import { logOut } from '../state/login';
-import { askLogin, identity, may, preferences, refusal, rememberTenant, tenant } from '../state/session';
+import { askLogin, identity, may, preferences, refusal, rememberTenant, tenant, utc } from '../state/session';
 import { Icon } from './icon';
 import { Problem } from './notices';
 import { type Option, Picker } from './picker';
@@ -31,7 +32,7 @@ export function TenantPicker() {
 }
 
 function Credential() {
-  const { name, method, roles } = identity.value;
+  const { name, method, roles, endsAt } = identity.value;
   const [error, setError] = useState<Error>();
   return (
     <>
@@ -39,6 +40,7 @@ function Credential() {
         Logged in as <strong>{name}</strong>
       </p>
       <p class="quiet">Roles: {roles.join(', ') || 'none'}</p>
+      {endsAt > 0 && <p class="quiet">The session ends {formatInstant(endsAt, utc.value)}.</p>}
       {error && <Problem error={error} />}
       {method === 'session' ? (
         <button type="button" onClick={() => logOut().catch(setError)}>

@@ -43,6 +43,14 @@ function stacksAddress({ stacks }: AdviceItem): string {
   return href('explore', changed(stacks, { tenant: params.get('tenant'), utc: params.get('utc') }));
 }
 
+/** The page has only the stacks of the waste, or the allocations, so the most expensive line of the caller is the cause. */
+function callerAddress(item: AdviceItem): string {
+  const query = item.stacks.get('query') ?? '';
+  const allocations = { query: query.replace(/^[^{]*/, 'alloc_space'), keep: null };
+  const changes = { fn: item.caller, ...(item.rule === GARBAGE_COLLECTION && allocations) };
+  return stacksAddress({ ...item, stacks: changed(item.stacks, changes) });
+}
+
 function Items({ items, withService }: { items: readonly AdviceItem[]; withService: boolean }) {
   const [all, setAll] = useState(false);
   const unit = columnUnit(
@@ -62,7 +70,9 @@ function Items({ items, withService }: { items: readonly AdviceItem[]; withServi
               {item.caller && (
                 <span title={item.caller}>
                   {item.rule === GARBAGE_COLLECTION ? '– most is allocated in' : 'in'}{' '}
-                  <code>{shortName(item.caller)}</code>
+                  <a href={callerAddress(item)} data-page title={`Show the lines of ${item.caller}`}>
+                    <code>{shortName(item.caller)}</code>
+                  </a>
                   {item.otherCallers > 0 && ` and ${countOf(item.otherCallers, 'other caller')}`}
                 </span>
               )}

@@ -1,7 +1,8 @@
 /** The cost of a function by source line, for one build at a time. */
 
-import type { BuildCost, FileCost, Lines } from '../api/lines';
+import { type BuildCost, callLineOf, type FileCost, type Lines } from '../api/lines';
 import type { Selection } from '../api/querier';
+import type { Source } from '../api/source';
 import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
@@ -9,10 +10,12 @@ import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { querier, tenant } from '../state/session';
+import { useCallLines, useSource } from '../state/source';
 import { CopyButton } from './frame-actions';
 import { FunctionTable } from './function-table';
 import { costColumns } from './functions';
-import { Answer } from './notices';
+import { Answer, Problem } from './notices';
+import { SourceListing } from './source-listing';
 
 function SourceLink({ url, text }: { url: string | undefined; text: string }) {
   if (!url) return <>{text}</>;
@@ -23,38 +26,79 @@ function SourceLink({ url, text }: { url: string | undefined; text: string }) {
   );
 }
 
-function FileLines({ file, total, unit }: { file: FileCost; total: number; unit: Unit | undefined }) {
-  const place = file.startLine > 0 ? `${file.file}:${file.startLine}` : file.file;
+interface FileProps {
+  name: string;
+  build: BuildCost;
+  file: FileCost;
+  unit: Unit | undefined;
+  /** The line to show first, in place of the most expensive one. */
+  callLine: number | undefined;
+}
+
+function LineTable({ build, file, unit }: FileProps) {
   return (
-    <div class="costs">
+    <FunctionTable
+      caption={`Lines of ${file.file || 'an unknown file'}`}
+      rows={file.lines}
+      most={file.lines.length}
+      name={({ line }) => String(line)}
+      param="lines"
+      defaultSort="line"
+      search=""
+      columns={[
+        {
+          id: 'line',
+          title: 'Line',
+          key: ({ line }) => line,
+          cell: ({ line, url }) => <SourceLink url={url} text={line > 0 ? String(line) : 'unknown'} />,
+        },
+        ...costColumns(file.lines, build.total, unit),
+      ]}
+    />
+  );
+}
+
+/** Names the file of the text, and that of the profile if it differs, so that a reader can check the match. */
+function SourceOrigin({ source, file }: { source: Source; file: FileCost }) {
+  return (
+    <p class="quiet source-origin">
+      {source.commit ? `${source.repository} at ${source.commit.slice(0, 10)}` : 'From debuginfod'}
+      {source.path !== file.file && `; in the profile: ${file.file}`}
+    </p>
+  );
+}
+
+function FileLines(props: FileProps) {
+  const { name, build, file, unit, callLine } = props;
+  const answer = useSource(name, build, file);
+  const source = answer.data?.source;
+  const absence = answer.data?.absence;
+  const path = source?.path ?? file.file;
+  const place = file.startLine > 0 ? `${path}:${file.startLine}` : path;
+  return (
+    <div class="costs" aria-busy={answer.loading}>
       {file.file && (
         <p class="row source">
           <span class="fill">
-            <SourceLink url={file.url} text={place} />
+            <SourceLink url={source ? source.url : file.url} text={place} />
           </span>
           <CopyButton text={place} />
         </p>
       )}
-      {file.lines.length > 0 && (
-        <FunctionTable
-          caption={`Lines of ${file.file || 'an unknown file'}`}
-          rows={file.lines}
-          most={file.lines.length}
-          name={({ line }) => String(line)}
-          param="lines"
-          defaultSort="line"
-          search=""
-          columns={[
-            {
-              id: 'line',
-              title: 'Line',
-              key: ({ line }) => line,
-              cell: ({ line, url }) => <SourceLink url={url} text={line > 0 ? String(line) : 'unknown'} />,
-            },
-            ...costColumns(file.lines, total, unit),
-          ]}
-        />
+      {source && <SourceOrigin source={source} file={file} />}
+      {source && <SourceListing source={source} file={file} total={build.total} unit={unit} callLine={callLine} />}
+      {!source && file.lines.length > 0 && <LineTable {...props} />}
+      {absence && absence.reason !== 'off' && (
+        <p class="quiet source-origin">
+          No source text: {absence.message}.{' '}
+          {['unavailable', 'rate-limited', 'denied'].includes(absence.reason) && (
+            <button type="button" class="link" onClick={answer.retry}>
+              Try again
+            </button>
+          )}
+        </p>
       )}
+      {answer.error && <Problem error={answer.error} retry={answer.retry} />}
     </div>
   );
 }
@@ -88,7 +132,15 @@ function linkAdvice({ repository, files }: BuildCost): string {
 
 const hasLines = ({ files }: BuildCost) => files.some((file) => file.lines.length > 0);
 
-function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
+interface BuildsProps {
+  name: string;
+  lines: Lines;
+  unit: Unit | undefined;
+  /** The lines in the stacks that have a certain callee. */
+  calls?: Lines | undefined;
+}
+
+function Builds({ name, lines, unit, calls }: BuildsProps) {
   if (lines.functionsOnly) {
     return <p class="quiet">The selection is too large to keep its lines. Choose a shorter time range, or a filter.</p>;
   }
@@ -101,13 +153,20 @@ function Builds({ lines, unit }: { lines: Lines; unit: Unit | undefined }) {
     <div class="stack">
       {several && <BuildChoice lines={lines} chosen={build} />}
       {build.files.map((file, i) => (
-        <FileLines key={`${i} ${file.file}`} file={file} total={build.total} unit={unit} />
+        <FileLines
+          key={`${i} ${file.file}`}
+          name={name}
+          build={build}
+          file={file}
+          unit={unit}
+          callLine={calls && callLineOf(calls, build, file)}
+        />
       ))}
       {hasLines(build) ? (
         <p class="quiet">
           Shares are of the function’s total{several && ' in this build'}.
           {build.omittedLines > 0 && ` Not listed: ${countOf(build.omittedLines, 'cheaper line')}.`}
-          {linkAdvice(build)}
+          <span class="link-advice">{linkAdvice(build)}</span>
         </p>
       ) : (
         <p class="quiet">
@@ -141,14 +200,18 @@ function useLines(selection: Selection, name: string) {
   );
 }
 
-/** The lines of a function with their shares, if its profiles have any. */
-export function LinesCard({ selection, name }: Omit<Props, 'whole'>) {
+/** The lines of a function on the right side of a comparison, if it has any. Its source opens at the call of `callee`. */
+export function LinesCard({ selection, name, callee }: Omit<Props, 'whole'> & { callee?: string | undefined }) {
   const { data } = useLines(selection, name);
-  if (!data?.builds.some(hasLines)) return null;
+  const calls = useCallLines(selection, name, callee);
+  const isWaiting = callee !== undefined && !calls.data && !calls.error;
+  if (isWaiting || !data?.builds.some(hasLines)) return null;
   return (
     <section class="card line-costs" aria-label="Lines">
-      <h2>Lines of {shortName(name)}</h2>
-      <Builds lines={data} unit={undefined} />
+      <h2>
+        Lines of {shortName(name)} <span class="quiet">after the change</span>
+      </h2>
+      <Builds name={name} lines={data} unit={undefined} calls={calls.data} />
     </section>
   );
 }
@@ -158,7 +221,7 @@ export function LineCosts({ selection, name, whole }: Props) {
   return (
     <section class="line-costs" aria-label="Lines">
       <h3>Lines</h3>
-      <Answer of={answer}>{(lines) => <Builds lines={lines} unit={scaledUnit(lines, whole)} />}</Answer>
+      <Answer of={answer}>{(lines) => <Builds name={name} lines={lines} unit={scaledUnit(lines, whole)} />}</Answer>
     </section>
   );
 }

@@ -1,7 +1,9 @@
+import { CommitsLink } from '../components/commits-link';
 import { ComparisonControls } from '../components/comparison-controls';
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { useLabelNames } from '../components/filters';
 import { FunctionChangeCard } from '../components/function-change';
+import { LinesCard } from '../components/line-costs';
 import { href, location } from '../state/location';
 import { carriedParams, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
@@ -32,6 +34,7 @@ export function Difference() {
         selections={{ left: before, right: after }}
         summaries={answer.stale ? {} : { left: answer.data?.comparison.left, right: answer.data?.comparison.right }}
       />
+      {before && after && <CommitsLink left={before} right={after} />}
       {before && after && fn !== null && (
         <FunctionChangeCard left={before} right={after} name={fn}>
           <a href={overTime(fn)} data-page>
@@ -42,6 +45,7 @@ export function Difference() {
           </a>
         </FunctionChangeCard>
       )}
+      {after && fn !== null && <LinesCard selection={after} name={fn} />}
       {before && after && fn === null && (
         <DifferenceCard answer={answer} service={choice.service} overTime={overTime} />
       )}

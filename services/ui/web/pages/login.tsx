@@ -1,7 +1,8 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { logIn, sessionEnded } from '../state/login';
-import { askLogin } from '../state/session';
+import { leaveForProvider, loginProblem } from '../state/provider';
+import { askLogin, identity } from '../state/session';
 
 function describe(error: unknown, name: string): string {
   if (error instanceof ApiError && (error.status === 429 || error.status === 503))
@@ -21,7 +22,9 @@ export function LoginPage({ optional }: { optional: boolean }) {
   // Password managers fill the fields without events, so the values are read from the elements.
   const name = useRef<HTMLInputElement>(null);
   const secret = useRef<HTMLInputElement>(null);
-  useEffect(() => name.current?.focus(), []);
+  const firstProvider = useRef<HTMLButtonElement>(null);
+  const { providers } = identity.value;
+  useEffect(() => (firstProvider.current ?? name.current)?.focus(), []);
 
   const submit = async (event: Event) => {
     event.preventDefault();
@@ -46,6 +49,23 @@ export function LoginPage({ optional }: { optional: boolean }) {
           Your session has ended. Log in to return to this view.
         </p>
       )}
+      {loginProblem && (
+        <p class="notice error" role="alert">
+          The login has failed: {loginProblem}.
+        </p>
+      )}
+      {providers.map((provider, i) => (
+        <button
+          key={provider.url}
+          ref={i === 0 ? firstProvider : null}
+          type="button"
+          class="primary"
+          onClick={() => leaveForProvider(provider)}
+        >
+          Log in with {provider.name}
+        </button>
+      ))}
+      {providers.length > 0 && <p class="quiet alternative">or with a password or a token</p>}
       <label>
         Name
         <input
@@ -75,7 +95,7 @@ export function LoginPage({ optional }: { optional: boolean }) {
           {problem}
         </p>
       )}
-      <button type="submit" class="primary" aria-disabled={busy}>
+      <button type="submit" class={providers.length > 0 ? '' : 'primary'} aria-disabled={busy}>
         {busy ? 'Logging in…' : 'Log in'}
       </button>
       {optional && (

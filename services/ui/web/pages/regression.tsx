@@ -1,4 +1,5 @@
 import { ALL_FUNCTIONS, type QueryWindow, type Regression } from '../api/regressions';
+import { CommitsLink } from '../components/commits-link';
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { FunctionTimeline } from '../components/function-timeline';
@@ -73,6 +74,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
             </button>
           )}
           <StackFilters />
+          <CommitsLink left={left} right={right} />
           <a href={href('diff', sides)} data-page>
             Change the comparison
           </a>
@@ -90,7 +92,9 @@ function Details({ regression, wanted, onAccepted }: Props) {
             group={versionLabel}
             preferred={regression.kind === 'growth' ? 'amount' : 'share'}
           />
-          {lined && <LinesCard selection={right} name={lined} />}
+          {lined && (
+            <LinesCard selection={right} name={lined} callee={lined === regression.caller ? cause : undefined} />
+          )}
           <p class="quiet">
             The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}.
           </p>

@@ -5,6 +5,7 @@ import { Client } from '../api/client';
 import { fields } from '../api/decode';
 import { Sessions, UNRESTRICTED } from '../api/session';
 import { base, location, set } from './location';
+import { loginProblem, returnedFromProvider } from './provider';
 import {
   askLogin,
   forgetUser,
@@ -57,7 +58,8 @@ function check(): Promise<void> {
 export async function startSession() {
   await loadIdentity();
   if (sessionEnded) history.replaceState(null, '');
-  askLogin.value = sessionEnded && identity.value.authEnabled && !identity.value.method;
+  askLogin.value = (sessionEnded || loginProblem !== '') && identity.value.authEnabled && !identity.value.method;
+  if (returnedFromProvider) tabs.postMessage('login');
 
   refusal.subscribe(async (refused) => {
     if (!refused) return;

@@ -6,7 +6,7 @@ use std::time::Duration;
 use base64::Engine;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use flamestore_auth::RefusalReason::{self, Expired, InvalidJwt, KeysUnavailable, NoGrant, UnknownToken};
-use flamestore_auth::{AccessRole, AuthSettings, Authenticator, FetchKeys, TenantScope};
+use flamestore_auth::{AccessRole, AuthSettings, Authenticator, CallIssuer, IssuerResponse, TenantScope};
 use futures::future::join_all;
 use parking_lot::Mutex;
 use ring::hmac;
@@ -16,14 +16,14 @@ use serde_json::{Value, json};
 
 use crate::support::{FILE, NOW, Request, Site, bearer, brief, tenants};
 
-const ISSUER: &str = "https://login.example.org";
+pub(crate) const ISSUER: &str = "https://login.example.org";
 
 fn encoded(bytes: impl AsRef<[u8]>) -> String {
     BASE64_URL_SAFE_NO_PAD.encode(bytes)
 }
 
 /// Returns `base` with the keys of `changes`. A null removes its key.
-fn with(mut base: Value, changes: &Value) -> Value {
+pub(crate) fn with(mut base: Value, changes: &Value) -> Value {
     let object = base.as_object_mut().unwrap();
     object.extend(changes.as_object().unwrap().clone());
     object.retain(|_, value| !value.is_null());
@@ -32,14 +32,14 @@ fn with(mut base: Value, changes: &Value) -> Value {
 
 type Sign = Box<dyn Fn(&[u8]) -> Vec<u8>>;
 
-struct Signer {
+pub(crate) struct Signer {
     header: Value,
-    jwk: Value,
+    pub jwk: Value,
     sign: Sign,
 }
 
 impl Signer {
-    fn new(algorithm: &str, id: &str) -> Signer {
+    pub(crate) fn new(algorithm: &str, id: &str) -> Signer {
         let random = SystemRandom::new();
         let (jwk, sign): (Value, Sign) = if algorithm == "EdDSA" {
             let pair = Ed25519KeyPair::from_pkcs8(Ed25519KeyPair::generate_pkcs8(&random).unwrap().as_ref()).unwrap();
@@ -68,7 +68,7 @@ impl Signer {
     }
 
     /// Returns a valid token with these changes of its claims.
-    fn token(&self, claims: &Value) -> String {
+    pub(crate) fn token(&self, claims: &Value) -> String {
         self.token_with_header(&json!({}), claims)
     }
 
@@ -215,14 +215,16 @@ fn fetching(key: Option<&Signer>) -> (Site, Authenticator, Arc<Mutex<Published>>
     let site = Site::new(&file("https://login.example.org/keys"));
     let published = Arc::new(Mutex::new(Published { key: key.map(|signer| signer.jwk.clone()), fetches: 0 }));
     let shared = Arc::clone(&published);
-    let fetch: FetchKeys = Arc::new(move |url: &str| {
-        assert_eq!(url, "https://login.example.org/keys");
+    let call: CallIssuer = Arc::new(move |request| {
+        assert_eq!(request.url, "https://login.example.org/keys");
         let mut published = shared.lock();
         published.fetches += 1;
         let keys = published.key.as_ref().map(|key| json!({"keys": [key]}).to_string().into_bytes());
-        Box::pin(async { keys.ok_or("down".to_owned()) })
+        Box::pin(async {
+            keys.map(|body| IssuerResponse { status: http::StatusCode::OK, body }).ok_or("down".to_owned())
+        })
     });
-    let authenticator = Authenticator::load(AuthSettings { fetch, ..site.settings() }).unwrap();
+    let authenticator = Authenticator::load(AuthSettings { call, ..site.settings() }).unwrap();
     (site, authenticator, published)
 }
 

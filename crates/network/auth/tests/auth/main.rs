@@ -3,6 +3,7 @@
 mod edit;
 mod file;
 mod jwt;
+mod login;
 mod secrets;
 mod sessions;
 mod support;

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use base64::Engine;
 use base64::prelude::BASE64_STANDARD;
 use flamestore_auth::{
-    AuthRefusal, AuthSettings, Authenticator, FetchKeys, Presented, Principal, RefusalReason, token_sha256,
+    AuthRefusal, AuthSettings, Authenticator, CallIssuer, Presented, Principal, RefusalReason, token_sha256,
 };
 use flamestore_clock::ManualClock;
 use flamestore_model::TenantId;
@@ -35,9 +35,9 @@ impl Site {
     }
 
     pub(crate) fn settings(&self) -> AuthSettings {
-        let (file, fetch): (_, FetchKeys) =
-            (self.dir.path().join(FILE), Arc::new(|_| Box::pin(async { Err("no network".into()) })));
-        AuthSettings { file, session_key_file: None, multitenancy: true, clock: self.clock.clone(), fetch }
+        let file = self.dir.path().join(FILE);
+        let call: CallIssuer = Arc::new(|_| Box::pin(async { Err("no network".into()) }));
+        AuthSettings { file, session_key_file: None, multitenancy: true, clock: self.clock.clone(), call }
     }
 
     #[track_caller]

@@ -35,9 +35,9 @@ impl Requester {
         extensions.get().ok_or_else(|| Fault::internal("a public route has no credential"))
     }
 
-    /// Returns the name of the credential.
+    /// Returns the name of the credential, or of the person who has logged in at a provider.
     pub fn name(&self) -> Option<&str> {
-        self.principal.as_ref().map(Principal::name)
+        self.principal.as_ref().map(|principal| principal.user().map_or(principal.name(), |user| &user.name))
     }
 
     /// Whether the caller has a permission, for at least one tenant.

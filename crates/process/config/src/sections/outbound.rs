@@ -10,8 +10,8 @@ section! {
     /// Requests to other servers.
     #[derive(Default)]
     pub struct OutboundSection {
-        /// PEM files with CAs, beside those of the system, for Alertmanagers, remote write, keys of JWT issuers,
-        /// debuginfod and runtime files.
+        /// PEM files with CAs, beside those of the system, for Alertmanagers, remote write, identity providers,
+        /// hosts of repositories, debuginfod and runtime files.
         ca_files: Vec<PathBuf> = "", ours("outbound.ca_files", "outbound.ca-files");
         /// Entries `URL PATH`. Requests below the URL get the `user:password` or bearer token in the file, which is
         /// read each time.

@@ -8,14 +8,10 @@ use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};
 
-use super::MAX_BUILDS;
+use super::{GIT_REF, MAX_BUILDS, REPOSITORY, ROOT_PATH};
 use crate::regressions::version_label;
 use crate::session::Session;
 use crate::totals::TotalsRequest;
-
-pub(super) const REPOSITORY: &str = "service_repository";
-pub(super) const GIT_REF: &str = "service_git_ref";
-pub(super) const ROOT_PATH: &str = "service_root_path";
 
 pub(super) struct ReadPlan {
     /// The labels of each part, and its query.

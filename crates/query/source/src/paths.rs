@@ -2,7 +2,7 @@
 
 use flamestore_model::frame::without_position;
 
-use super::repository::Repository;
+use crate::repository::Repository;
 
 /// Folders of package managers and build tools, anywhere in a path.
 const FOREIGN_FOLDERS: &str = "node_modules site-packages dist-packages gems vendor .cargo .rustup .cache .conan \
@@ -25,17 +25,17 @@ const RUNNER_FOLDERS: &str = "/home/runner/work /home/runner/_work /__w /Users/r
 const OWN_MODULES: &str = "app src lib main";
 
 /// The facts about a frame that tell where its file is from.
-pub(super) struct Origin<'a> {
-    pub(super) function: &'a str,
+pub struct Origin<'a> {
+    pub function: &'a str,
     /// The path or the name of the executable or library.
-    pub(super) binary: &'a str,
+    pub binary: &'a str,
     /// The label `service_root_path`: the folder of the service in the repository, or the absolute folder of the build.
-    pub(super) root_path: &'a str,
+    pub root_path: &'a str,
 }
 
 impl Origin<'_> {
     /// Whether the file is known to belong to a standard library or a dependency.
-    pub(super) fn is_external(&self, file: &str) -> bool {
+    pub fn is_external(&self, file: &str) -> bool {
         let file = with_slashes(file);
         let starts = |list: &str, text: &str| list.split_whitespace().any(|start| text.starts_with(start));
         let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
@@ -47,17 +47,41 @@ impl Origin<'_> {
             || first_package.is_some_and(|package| is_in(GO_PACKAGES, package))
     }
 
-    /// Returns the path of a file that is not external.
-    pub(super) fn path_in(&self, repository: &Repository, file: &str) -> Option<String> {
+    /// Returns the path of a file below the folder `vendor` of the service. Libraries and Go itself have such folders too.
+    pub(crate) fn vendored(&self, file: &str) -> Option<String> {
+        let file = format!("/{}", with_slashes(file).trim_start_matches('/'));
+        let (before, rest) = file.split_once("/vendor/")?;
+        (!self.is_external(&format!("{before}/")) && !self.function.starts_with("vendor/")).then(|| rest.to_owned())
+    }
+
+    /// Returns the path of a file in the repository, if `root_path` is the absolute folder of the build and has the file.
+    pub(crate) fn below_root(&self, file: &str) -> Option<String> {
         let file = with_slashes(file);
-        let (path, root) = (segments(&file)?, with_slashes(self.root_path));
-        let root_segments = segments(&root)?;
-        if is_absolute(&root) && is_absolute(&file) && path.starts_with(&root_segments) && !root_segments.is_empty() {
-            return joined(&[&path[root_segments.len()..]]);
+        let root = normalised(self.root_path).filter(|_| self.has_absolute_root() && is_absolute(&file))?;
+        Some(normalised(&file)?.strip_prefix(&root)?.strip_prefix('/')?.to_owned())
+    }
+
+    /// Whether `root_path` is the absolute folder of the build, and the file is in another one.
+    pub(crate) fn is_outside_root(&self, file: &str) -> bool {
+        self.has_absolute_root() && is_absolute(&with_slashes(file)) && self.below_root(file).is_none()
+    }
+
+    /// The root `/` stands for the root of the repository.
+    fn has_absolute_root(&self) -> bool {
+        is_absolute(&with_slashes(self.root_path)) && normalised(self.root_path).is_some_and(|root| !root.is_empty())
+    }
+
+    /// Returns the path of a file that is not external.
+    pub fn path_in(&self, repository: &Repository, file: &str) -> Option<String> {
+        if let Some(path) = self.below_root(file) {
+            return Some(path);
         }
-        let is_elsewhere = is_absolute(&root) && is_absolute(&file) && !root_segments.is_empty();
+        let file = with_slashes(file);
+        let root = with_slashes(self.root_path);
+        let path = segments(&file)?;
+        let root_segments = segments(&root)?;
         let service = if is_absolute(&root) { &[][..] } else { &root_segments[..] };
-        let layout = Layout { repository, service, may_guess: !is_elsewhere && !self.is_library() };
+        let layout = Layout { repository, service, may_guess: !self.is_outside_root(&file) && !self.is_library() };
         match (self.go_package(&file), is_absolute(&file)) {
             (Some(package), true) => layout.of_go_package(package, &path).or_else(|| layout.of_absolute(&path)),
             (Some(_), false) => layout.of_go_module(&path),
@@ -168,12 +192,17 @@ fn is_in(list: &str, word: &str) -> bool {
     list.split_whitespace().any(|known| known == word)
 }
 
-fn with_slashes(path: &str) -> String {
+pub(crate) fn with_slashes(path: &str) -> String {
     path.strip_prefix("file://").unwrap_or(path).replace('\\', "/")
 }
 
-fn is_absolute(path: &str) -> bool {
+pub(crate) fn is_absolute(path: &str) -> bool {
     path.starts_with('/') || path.contains(":/")
+}
+
+/// Returns a path without `.`, `..` and a slash at its start. Returns `None` if it leaves its start.
+pub(crate) fn normalised(path: &str) -> Option<String> {
+    Some(segments(&with_slashes(path))?.join("/"))
 }
 
 /// Resolves `.` and `..`. Returns `None` if the path leaves its start.

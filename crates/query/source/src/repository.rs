@@ -8,23 +8,23 @@ use std::fmt::{self, Write};
 use flamestore_limits::source_hosts::{SourceHost, SourceHosts};
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) struct Repository {
+pub struct Repository {
     /// In lower case, with the port of an HTTP address.
-    pub(super) host: String,
+    pub host: String,
     /// The owner and the name, with the groups between them. Not empty.
-    pub(super) segments: Vec<String>,
+    pub segments: Vec<String>,
     is_plain_http: bool,
 }
 
 /// The links to one revision of a repository.
-pub(super) struct RevisionLinks {
+pub struct RevisionLinks {
     /// A URL in which only `{path}` and `{line}` are left to replace.
     template: String,
 }
 
 impl Repository {
     /// Reads a URL, `user@host:owner/name` or `host/owner/name`. Credentials and `.git` are dropped.
-    pub(super) fn parse(text: &str) -> Option<Repository> {
+    pub fn parse(text: &str) -> Option<Repository> {
         let (scheme, rest) = text.trim().split_once("://").unwrap_or(("", text.trim()));
         let scheme = scheme.to_ascii_lowercase();
         let is_http = match scheme.trim_start_matches("git+") {
@@ -53,24 +53,39 @@ impl Repository {
         is_valid.then_some(Repository { host, segments, is_plain_http: scheme.ends_with("http") })
     }
 
-    pub(super) fn name(&self) -> &str {
+    pub fn name(&self) -> &str {
         self.segments.last().map_or("", String::as_str)
     }
 
+    /// Returns `None` for an unknown host.
+    pub(crate) fn kind(&self, hosts: &SourceHosts) -> Option<SourceHost> {
+        hosts.get(&self.host).cloned().or_else(|| known(&self.host))
+    }
+
+    fn scheme(&self, hosts: &SourceHosts) -> &'static str {
+        if self.is_plain_http && hosts.get(&self.host).is_some() { "http" } else { "https" }
+    }
+
+    /// Returns the URL of the page with the commits between two revisions. A host with a template has none.
+    pub fn comparison(&self, from: &str, to: &str, hosts: &SourceHosts) -> Option<String> {
+        let page = match self.kind(hosts)? {
+            SourceHost::GitHub | SourceHost::Gitea => "compare",
+            SourceHost::GitLab => "-/compare",
+            SourceHost::Template(_) => return None,
+        };
+        let range = format!("{}...{}", encoded(revision_name(from)?), encoded(revision_name(to)?));
+        Some(format!("{}://{}/{}/{page}/{range}", self.scheme(hosts), self.host, encoded(&self.segments.join("/"))))
+    }
+
     /// Returns `None` for an unknown host, and without a revision: the lines of another one would be wrong.
-    pub(super) fn links(&self, git_ref: &str, hosts: &SourceHosts) -> Option<RevisionLinks> {
-        let git_ref = ["refs/heads/", "refs/tags/"].iter().find_map(|p| git_ref.strip_prefix(p)).unwrap_or(git_ref);
-        if !git_ref.split('/').all(is_segment) {
-            return None;
-        }
-        let configured = hosts.get(&self.host).cloned();
-        let scheme = if self.is_plain_http && configured.is_some() { "http" } else { "https" };
-        let is_commit = git_ref.len() >= 7 && git_ref.bytes().all(|c| c.is_ascii_hexdigit());
+    pub fn links(&self, git_ref: &str, hosts: &SourceHosts) -> Option<RevisionLinks> {
+        let git_ref = revision_name(git_ref)?;
+        let scheme = self.scheme(hosts);
         let below = |page: &str| format!("{scheme}://{}/{{repository}}/{page}/{{ref}}/{{path}}#L{{line}}", self.host);
-        let template = match configured.or_else(|| known(&self.host))? {
+        let template = match self.kind(hosts)? {
             SourceHost::GitHub => below("blob"),
             SourceHost::GitLab => below("-/blob"),
-            SourceHost::Gitea if is_commit => below("src/commit"),
+            SourceHost::Gitea if is_hash(git_ref) => below("src/commit"),
             // Gitea then looks for a branch or a tag of that name.
             SourceHost::Gitea => below("src"),
             SourceHost::Template(template) => template,
@@ -88,7 +103,7 @@ impl fmt::Display for Repository {
 }
 
 impl RevisionLinks {
-    pub(super) fn to(&self, path: &str, line: i64) -> String {
+    pub fn to(&self, path: &str, line: i64) -> String {
         self.template.replace("{path}", &encoded(path)).replace("{line}", &line.to_string())
     }
 }
@@ -102,13 +117,24 @@ fn known(host: &str) -> Option<SourceHost> {
     }
 }
 
+/// Returns the name that the pages of hosts have for a revision, unless it would change the target of a link.
+fn revision_name(git_ref: &str) -> Option<&str> {
+    let name = ["refs/heads/", "refs/tags/"].iter().find_map(|start| git_ref.strip_prefix(start)).unwrap_or(git_ref);
+    name.split('/').all(is_segment).then_some(name)
+}
+
+/// Whether a text can be the hash of a commit, or its start.
+pub(crate) fn is_hash(text: &str) -> bool {
+    text.len() >= 7 && text.bytes().all(|c| c.is_ascii_hexdigit())
+}
+
 /// A browser resolves `.` and `..`, also if they are encoded.
-fn is_segment(text: &str) -> bool {
+pub(crate) fn is_segment(text: &str) -> bool {
     !matches!(text, "" | "." | "..")
 }
 
 /// Encodes everything but slashes and unreserved characters. So the result has no placeholder.
-fn encoded(text: &str) -> String {
+pub(crate) fn encoded(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for byte in text.bytes() {
         if byte.is_ascii_alphanumeric() || b"/-._~".contains(&byte) {
@@ -160,6 +186,14 @@ mod tests {
         ] {
             assert_eq!(link(repository, git_ref, "m.go").as_deref(), Some(url));
         }
+    }
+
+    #[test]
+    fn a_comparison_needs_a_known_host_and_two_names() {
+        let url = |repository, from| Repository::parse(repository)?.comparison(from, "v2", &SourceHosts::default());
+        assert_eq!(url("github.com/a/b", "refs/tags/v1").unwrap(), "https://github.com/a/b/compare/v1...v2");
+        assert_eq!(url("gitlab.com/a/b/c", "v#1").unwrap(), "https://gitlab.com/a/b/c/-/compare/v%231...v2");
+        assert_eq!([url("example.org/a/b", "v1"), url("github.com/a/b", "../v1")], [None, None]);
     }
 
     #[test]

@@ -1,0 +1,179 @@
+//! The login with OpenID Connect, with the ID tokens and the times that a real provider does not offer.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_auth::RefusalReason::{InvalidJwt, ProviderUnavailable, SessionEnded};
+use flamestore_auth::{
+    ATTEMPT_LIFETIME, AccessRole, AuthRefusal, AuthSettings, Authenticator, CallIssuer, IssuerRequest, IssuerResponse,
+    LoginReply, NewSession,
+};
+use http::StatusCode;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use crate::jwt::{ISSUER, Signer, with};
+use crate::support::{FILE, NOW, Site, bearer, brief, session};
+
+const SECRET: &str = "secret-of-the-client";
+const LOGIN: &str = "client_id: app, client_secret_file: secret, session_lifetime: 8h";
+const READER: &str = "{ claim: groups, has: perf, roles: [reader], tenants: [a] }";
+
+fn file(login: &str, grants: &str) -> String {
+    format!("issuers:\n  - {{ issuer: '{ISSUER}', login: {{ {login} }}, grants: [{grants}] }}")
+}
+
+/// A provider whose responses the test sets.
+struct Setup {
+    site: Site,
+    signer: Signer,
+    /// By path. The provider answers 503 for others.
+    responses: Arc<Mutex<HashMap<&'static str, Value>>>,
+    forms: Arc<Mutex<Vec<String>>>,
+}
+
+impl Setup {
+    fn new() -> Setup {
+        let site = Site::new(&file(LOGIN, READER));
+        site.write("secret", SECRET);
+        let signer = Signer::new("ES256", "1");
+        let responses = HashMap::from([("/keys", json!({"keys": [signer.jwk]}))]);
+        let setup = Setup { site, signer, responses: Arc::new(Mutex::new(responses)), forms: Arc::default() };
+        setup.describe(&json!({}));
+        setup
+    }
+
+    fn describe(&self, changes: &Value) {
+        let at = |path: &str| format!("{ISSUER}{path}");
+        let description = json!({
+            "issuer": ISSUER, "authorization_endpoint": at("/page?policy=a"), "token_endpoint": at("/token"),
+            "jwks_uri": at("/keys"), "userinfo_endpoint": at("/user"),
+        });
+        self.responses.lock().insert("/.well-known/openid-configuration", with(description, changes));
+    }
+
+    fn process(&self) -> Authenticator {
+        let responses = Arc::clone(&self.responses);
+        let forms = Arc::clone(&self.forms);
+        let call: CallIssuer = Arc::new(move |request: IssuerRequest| {
+            forms.lock().extend(request.form);
+            let body = responses.lock().get(request.url.trim_start_matches(ISSUER)).map(Value::to_string);
+            let status = if body.is_some() { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+            Box::pin(async move { Ok(IssuerResponse { status, body: body.unwrap_or_default().into_bytes() }) })
+        });
+        Authenticator::load(AuthSettings { call, ..self.site.settings() }).unwrap()
+    }
+
+    /// Runs a login whose ID token has these changes of its claims. The user takes `delay` at the provider.
+    async fn log_in(&self, signer: &Signer, claims: &Value, delay: Duration) -> Result<NewSession, AuthRefusal> {
+        let first = self.process();
+        let started = first.start_login(&first.providers()[0].id, "https://profiles.example/back", "").await?;
+        let query = started.url.split_once('?').unwrap().1;
+        let parameters: HashMap<_, _> = form_urlencoded::parse(query.as_bytes()).into_owned().collect();
+        assert_eq!([&parameters["policy"], &parameters["code_challenge_method"]], ["a", "S256"]);
+        let mut all_claims = json!({"aud": "app", "nonce": parameters["nonce"], "email": "user@example.org"});
+        all_claims.as_object_mut().unwrap().extend(claims.as_object().unwrap().clone());
+        self.responses.lock().insert("/token", json!({"id_token": signer.token(&all_claims), "access_token": "t"}));
+        self.site.clock.advance(delay);
+        let reply = LoginReply { state: parameters["state"].clone(), code: "code".into(), ..LoginReply::default() };
+        assert_eq!(brief(session(&started.attempt).to(&first).await), Err(SessionEnded));
+        self.process().finish_login(Some(&started.attempt), &reply).await.session
+    }
+
+    async fn with_claims(&self, claims: Value) -> Result<NewSession, AuthRefusal> {
+        self.log_in(&self.signer, &claims, Duration::ZERO).await
+    }
+}
+
+#[track_caller]
+fn refused(result: Result<NewSession, AuthRefusal>, words: &str) {
+    let message = result.err().expect("a refusal").message;
+    assert!(message.contains(words) && !message.contains(SECRET), "{words:?}: {message}");
+}
+
+#[tokio::test]
+async fn an_id_token_needs_the_right_issuer_audience_nonce_time_and_signature() {
+    let setup = Setup::new();
+    assert!(setup.with_claims(json!({"aud": ["app", "other"], "azp": "app"})).await.is_ok());
+    for (claims, words) in [
+        (json!({"iss": "https://other.example"}), "`iss` of the ID token"),
+        (json!({"aud": "other"}), "the audience of the ID token"),
+        (json!({"aud": ["app", "other"], "azp": "other"}), "the audience of the ID token"),
+        (json!({"nonce": "other"}), "`nonce`"),
+        (json!({"nonce": null}), "`nonce`"),
+        (json!({"exp": NOW - 3600}), "has expired"),
+        (json!({"sub": null}), "no `sub`"),
+    ] {
+        refused(setup.with_claims(claims).await, words);
+    }
+    refused(setup.log_in(&Signer::new("ES256", "1"), &json!({}), Duration::ZERO).await, "no key of its issuer");
+    refused(setup.log_in(&setup.signer, &json!({}), ATTEMPT_LIFETIME).await, "no login in progress");
+    let id_token = setup.signer.token(&json!({"aud": "app"}));
+    assert_eq!(brief(bearer(&id_token).to(&setup.process()).await), Err(InvalidJwt), "it is no key to the API");
+}
+
+#[tokio::test]
+async fn a_session_follows_its_grants_and_ends_with_its_lifetime_or_the_secret() {
+    let setup = Setup::new();
+    let cookie = setup.with_claims(json!({"groups": ["perf", "ops"]})).await.unwrap().cookie;
+    let resume = async || session(&cookie).to(&setup.process()).await;
+    assert_eq!(&*resume().await.unwrap().user().unwrap().name, "user@example.org");
+
+    let other = "{ claim: groups, has: other, roles: [admin], all_tenants: true }";
+    setup.site.write(FILE, file(LOGIN, &format!("{other}, {}", READER.replace("reader", "editor"))));
+    assert_eq!(resume().await.unwrap().roles(), [AccessRole::Reader, AccessRole::Editor]);
+    setup.site.write(FILE, file(LOGIN, other));
+    assert_eq!(brief(resume().await), Err(SessionEnded));
+    setup.site.write(FILE, file(LOGIN, READER));
+    setup.site.write("secret", "another-secret-of-the-client");
+    assert_eq!(brief(resume().await), Err(SessionEnded));
+
+    setup.site.write("secret", SECRET);
+    setup.site.clock.advance(Duration::from_secs(8 * 3600 - 1));
+    assert!(resume().await.is_ok());
+    setup.site.clock.advance(Duration::from_secs(1));
+    assert_eq!(brief(resume().await), Err(SessionEnded));
+}
+
+#[tokio::test]
+async fn missing_claims_come_from_the_user_info_of_the_same_user() {
+    let setup = Setup::new();
+    let without_groups = async || setup.with_claims(json!({"groups": null})).await;
+    refused(without_groups().await, "no claim `groups`; its UserInfo endpoint has failed: the server answers 503");
+    setup.responses.lock().insert("/user", json!({"sub": "other", "groups": ["perf"]}));
+    refused(without_groups().await, "about another user");
+    setup.responses.lock().insert("/user", json!({"sub": "ada", "groups": ["perf"]}));
+    assert!(without_groups().await.is_ok());
+}
+
+#[tokio::test]
+async fn the_description_of_the_provider_decides_where_the_secret_goes() {
+    let setup = Setup::new();
+    let form_has_secret = async || {
+        setup.with_claims(json!({})).await.unwrap();
+        setup.forms.lock().pop().unwrap().contains(SECRET)
+    };
+    assert!(!form_has_secret().await);
+    setup.describe(&json!({"token_endpoint_auth_methods_supported": ["client_secret_post"]}));
+    assert!(form_has_secret().await);
+    setup.describe(&json!({"token_endpoint": "http://login.example.org/token"}));
+    refused(setup.with_claims(json!({})).await, "not an https URL");
+    setup.describe(&json!({"token_endpoint": format!("{ISSUER}/down")}));
+    assert_eq!(setup.with_claims(json!({})).await.err().unwrap().reason, ProviderUnavailable);
+}
+
+#[test]
+fn a_wrong_setting_is_named_at_the_start() {
+    for (login, words) in [
+        ("client_id: app", "sessions need a key"),
+        ("client_id: app, client_secret_file: ./absent", "`login`: `client_secret_file`: "),
+        (&LOGIN.replace("8h", "8"), "`session_lifetime` must be"),
+        (&format!("client_id: app, client_secret: {SECRET}"), "unknown key `client_secret`"),
+    ] {
+        let site = Site::new(&file(login, READER));
+        site.write("secret", SECRET);
+        let error = Authenticator::load(site.settings()).unwrap_err().to_string();
+        assert!(error.contains(words) && !error.contains(SECRET), "{error}");
+    }
+}

@@ -1,0 +1,28 @@
+//! Finds the source text of profiled code, and builds links to it. See docs/using/source.md.
+//!
+//! [`Sources`] checks what a tenant may read, and asks a repository and then debuginfod. In a repository, `revision`
+//! resolves the revision, and chooses the file by `mappings` or by `matching` in the `tree`. `host` has the APIs of
+//! GitHub, GitLab and Gitea. The network is a parameter: see [`Web`].
+
+mod answer;
+mod cache;
+mod debuginfod;
+mod host;
+mod mappings;
+mod matching;
+mod paths;
+mod repository;
+mod revision;
+mod rust_crate;
+mod sources;
+mod text;
+mod tree;
+mod web;
+
+pub use answer::{Absence, Reason, SourceAnswer, SourceText, Wanted};
+pub use matching::{Overlap, comparable_names};
+pub use paths::Origin;
+pub use repository::{Repository, RevisionLinks};
+pub use sources::{SourceSettings, Sources};
+pub use text::decode;
+pub use web::{Reply, Web};

@@ -1,0 +1,141 @@
+//! Decides what a tenant may read, and where to ask. Writers choose the labels, so only the limits allow anything.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_clock::Clock;
+use flamestore_limits::Limits;
+use flamestore_limits::source_repositories::is_name;
+use flamestore_model::BuildId;
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use crate::answer::{Absence, Reason, SourceAnswer, SourceText, Wanted};
+use crate::cache::SourceCache;
+use crate::debuginfod;
+use crate::host::{HostKind, Remote, Server};
+use crate::mappings::{GitHub, Mapped};
+use crate::repository::Repository;
+use crate::revision::{Revision, service_folder};
+use crate::web::Web;
+
+/// The requests that a process handles at a time. Each can hold a file.
+const MAX_REQUESTS: usize = 64;
+
+pub struct SourceSettings {
+    /// The URLs of APIs by host, for those that are not at the usual place.
+    pub api_urls: HashMap<String, String>,
+    pub debuginfod_urls: Vec<String>,
+    pub max_file_bytes: usize,
+    pub cache_bytes: u64,
+    /// The time limit of [`Sources::find`].
+    pub timeout: Duration,
+    pub web: Arc<dyn Web>,
+    pub clock: Arc<dyn Clock>,
+}
+
+pub struct Sources {
+    settings: Arc<SourceSettings>,
+    cache: SourceCache,
+    /// By URL. Only configured hosts get here.
+    servers: Mutex<HashMap<String, Arc<Server>>>,
+    requests: Semaphore,
+}
+
+impl Sources {
+    pub fn new(settings: SourceSettings) -> Self {
+        Sources {
+            cache: SourceCache::new(settings.cache_bytes, Arc::clone(&settings.clock)),
+            settings: Arc::new(settings),
+            servers: Mutex::default(),
+            requests: Semaphore::new(MAX_REQUESTS),
+        }
+    }
+
+    /// `tenants` has the limits of the tenants of a request. The caller could ask for each alone, so any of them suffices.
+    pub async fn find(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> SourceAnswer {
+        let limit = self.settings.timeout;
+        let found = match self.requests.try_acquire() {
+            Ok(_permit) => tokio::time::timeout(limit, self.ask_all(tenants, wanted)).await.unwrap_or_else(|_| {
+                Err(Reason::Unavailable.because(format!("the host has not answered within {limit:?}")))
+            }),
+            Err(_) => Err(Reason::Unavailable.because("too many requests for source text are in progress")),
+        };
+        found.map_or_else(SourceAnswer::Absent, SourceAnswer::Source)
+    }
+
+    async fn ask_all(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
+        let absence = match self.ask_repository(tenants, wanted).await {
+            Ok(source) => return Ok(source),
+            Err(absence) => absence,
+        };
+        if !tenants.iter().any(|limits| limits.source_from_debuginfod) || self.settings.debuginfod_urls.is_empty() {
+            return Err(absence);
+        }
+        let Some(build_id) = BuildId::of_mapping(&wanted.build_id) else {
+            let no_build_id = Reason::NoLabel.because("the profiles have no build id, which debuginfod needs");
+            return Err(if absence.reason == Reason::Off { no_build_id } else { absence });
+        };
+        let servers: Vec<_> = self.settings.debuginfod_urls.iter().map(|url| self.server(url, "debuginfod")).collect();
+        debuginfod::source(&servers, &self.cache, &build_id, wanted).await.map_err(|second| match absence.reason {
+            Reason::Off | Reason::NoLabel => second,
+            reason => reason.because(format!("{}; {}", absence.message, second.message)),
+        })
+    }
+
+    async fn ask_repository(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
+        if tenants.iter().all(|limits| limits.source_repositories.is_empty()) {
+            return Err(Reason::Off.because("the limit source_repositories lists no repository"));
+        }
+        let no_label = |name: &str| Reason::NoLabel.because(format!("the profiles have no valid label {name}"));
+        let repository = Repository::parse(&wanted.repository).ok_or_else(|| no_label("service_repository"))?;
+        let remote = self.remote(tenants, repository)?;
+        if wanted.git_ref.is_empty() {
+            return Err(no_label("service_git_ref"));
+        }
+        let service = service_folder(&wanted.root_path)?;
+        let revision = Revision::resolve(remote, &wanted.git_ref, &self.cache).await?;
+        match revision.mapped(&service, wanted).await? {
+            Ok(None) => revision.search(&service, wanted).await,
+            Ok(Some(Mapped { github: None, paths })) => revision.first_of(&service, &paths, wanted.line).await,
+            Ok(Some(Mapped { github: Some(github), paths })) => {
+                self.dependency(tenants, &github).await?.first_of("", &paths, wanted.line).await
+            }
+            Err(problem) => {
+                let found = revision.search(&service, wanted).await;
+                found.map_err(|absence| absence.reason.because(format!("{}; {problem}", absence.message)))
+            }
+        }
+    }
+
+    /// A repository cannot grant another one, so that must be listed too.
+    async fn dependency(&self, tenants: &[Arc<Limits>], github: &GitHub) -> Result<Revision<'_>, Absence> {
+        let repository = Repository::parse(&format!("github.com/{}/{}", github.owner, github.repo));
+        let invalid = || Reason::NotListed.because(".pyroscope.yaml has an invalid `owner` or `repo`");
+        Revision::resolve(self.remote(tenants, repository.ok_or_else(invalid)?)?, &github.git_ref, &self.cache).await
+    }
+
+    fn remote(&self, tenants: &[Arc<Limits>], repository: Repository) -> Result<Remote, Absence> {
+        let Repository { host, segments, .. } = &repository;
+        let allowed =
+            tenants.iter().find_map(|limits| Some((limits, limits.source_repositories.allowing(host, segments)?)));
+        let Some((limits, entry)) = allowed.filter(|_| segments.iter().all(|segment| is_name(segment))) else {
+            let has_host = tenants.iter().any(|limits| limits.source_repositories.has_host(host));
+            let subject = if has_host { format!("the repository {repository}") } else { format!("the host {host}") };
+            return Err(Reason::NotListed.because(format!("{subject} is not in source_repositories of this tenant")));
+        };
+        let Some(kind) = repository.kind(&limits.source_hosts).as_ref().and_then(HostKind::of) else {
+            let message = format!("the limit source_hosts does not say whether {host} is github, gitlab or gitea");
+            return Err(Reason::NotListed.because(message));
+        };
+        let origin = format!("{}://{host}", entry.scheme);
+        let api_url = self.settings.api_urls.get(host).cloned().unwrap_or_else(|| kind.api_url(&origin));
+        Remote::new(kind, self.server(&api_url, host), repository, origin)
+    }
+
+    fn server(&self, url: &str, name: &str) -> Arc<Server> {
+        let create = || Arc::new(Server::new(url, name, Arc::clone(&self.settings)));
+        Arc::clone(self.servers.lock().entry(url.to_owned()).or_insert_with(create))
+    }
+}
