@@ -16,6 +16,7 @@ source_code:
   mappings:
     - { path: [{ prefix: /srv/lib }], language: python, source: { local: { path: ../shared } } }
     - { path: [{ prefix: /srv/out }], language: python, source: { local: { path: ../../bank } } }
+    - { function_name: [{ prefix: main. }], language: go, source: { local: { path: cmd } } }
     - function_name: [{ prefix: java/util }]
       language: java
       source: { github: { owner: openjdk, repo: jdk, ref: jdk-17+0, path: src } }
@@ -100,6 +101,7 @@ fn labels_grant_nothing_and_only_the_profiled_revision_is_shown() {
     absent(&with(&[("rootPath", "/ci/8")]), "not-found", "not below service_root_path");
 
     assert_eq!(with(&[("file", "/srv/lib/a b+c%2e.py"), ("rootPath", "pay")])["source"]["text"], "shared\n");
+    assert_eq!(with(&[("rootPath", "pay")])["source"], expected, "the mapped folder lacks the file");
     let library = [("file", "java/util/HashMap.java"), ("function", "java.util.HashMap.get"), ("rootPath", "pay")];
     absent(&with(&library), "not-listed", "the host github.com");
     let config = server.client().get("/api/v1/status/config").unwrap();

@@ -64,12 +64,13 @@ impl Browser {
         let origin = Vec::from_iter(page.splitn(4, '/').take(3)).join("/");
         let mut url = page.to_owned();
         let mut form = None;
+        let form_action = Regex::new(r#"<form [^>]*action="([^"]*login[^"]*)""#).unwrap();
         for _ in 0..MAX_STEPS {
             let mut response = self.of_provider.send(&url, form.take());
             url = location(&response).unwrap_or_else(|| {
                 let html = response.body_mut().read_to_string().unwrap();
                 form = Some(self.fill(&html));
-                let action = Regex::new(r#"<form [^>]*action="([^"]*login[^"]*)""#).unwrap().captures(&html);
+                let action = form_action.captures(&html);
                 action.unwrap_or_else(|| panic!("{url} has no login: {html}"))[1].replace("&amp;", "&")
             });
             if url.starts_with(CALLBACK) {

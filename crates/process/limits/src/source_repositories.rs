@@ -6,11 +6,11 @@ use crate::source_hosts::is_host;
 
 #[derive(Debug, Clone, PartialEq, Default, Serialize, Deserialize)]
 #[serde(try_from = "Vec<String>", into = "Vec<String>")]
-pub struct SourceRepositories(Vec<Entry>);
+pub struct SourceRepositories(Vec<ListedRepository>);
 
 /// One repository, or all below an owner.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Entry {
+pub struct ListedRepository {
     text: String,
     /// `http` or `https`.
     pub scheme: String,
@@ -30,7 +30,7 @@ impl SourceRepositories {
     }
 
     /// Returns the entry that allows a repository. Hosts ignore the case of its name, and so does this.
-    pub fn allowing(&self, host: &str, segments: &[String]) -> Option<&Entry> {
+    pub fn allowing(&self, host: &str, segments: &[String]) -> Option<&ListedRepository> {
         self.0.iter().find(|entry| {
             let length = entry.segments.len();
             let fits = if entry.is_prefix { segments.len() > length } else { segments.len() == length };
@@ -39,15 +39,21 @@ impl SourceRepositories {
     }
 }
 
-impl Entry {
-    fn parse(text: String) -> Option<Entry> {
+impl ListedRepository {
+    fn parse(text: String) -> Option<ListedRepository> {
         let url = text.to_ascii_lowercase();
         let (scheme, rest) = url.split_once("://").filter(|(scheme, _)| matches!(*scheme, "http" | "https"))?;
         let (host, path) = rest.trim_end_matches('/').split_once('/')?;
         let mut segments: Vec<String> = path.trim_end_matches(".git").split('/').map(str::to_owned).collect();
         let is_prefix = segments.pop_if(|last| last == "*").is_some();
         let is_valid = is_host(host) && segments.iter().all(|it| is_name(it)) && (is_prefix || segments.len() > 1);
-        is_valid.then(|| Entry { text, scheme: scheme.to_owned(), host: host.to_owned(), segments, is_prefix })
+        is_valid.then(|| ListedRepository {
+            text,
+            scheme: scheme.to_owned(),
+            host: host.to_owned(),
+            segments,
+            is_prefix,
+        })
     }
 }
 
@@ -63,7 +69,7 @@ impl TryFrom<Vec<String>> for SourceRepositories {
     fn try_from(texts: Vec<String>) -> Result<Self, String> {
         let read = |(number, text): (usize, String)| {
             let advice = "https://HOST/OWNER/NAME or https://HOST/OWNER/*, without credentials";
-            Entry::parse(text).ok_or_else(|| format!("write entry {number} as {advice}"))
+            ListedRepository::parse(text).ok_or_else(|| format!("write entry {number} as {advice}"))
         };
         (1..).zip(texts).map(read).collect::<Result<_, _>>().map(SourceRepositories)
     }

@@ -8,7 +8,7 @@ use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
-use flamestore_source::{Origin, Repository};
+use flamestore_source::{FileOrigin, Repository};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -154,7 +154,7 @@ impl Build {
         }
         let omitted_lines = binary.truncate(MAX_FILES, MAX_LINES);
         let (function, root_path) = (report.function.as_str(), label(ROOT_PATH));
-        let origin = Origin { function, binary: &binary.binary, root_path };
+        let origin = FileOrigin { function, binary: &binary.binary, root_path };
         let source_file = |FileLines { file, start_line, cost, lines }: &FileLines| {
             let external = origin.is_external(file);
             let is_wanted = !external && file.len() <= MAX_TEXT_BYTES;

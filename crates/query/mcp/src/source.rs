@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use flamestore_analysis::lines::{Build, SourceFile};
-use flamestore_source::{Reason, SourceAnswer, Wanted};
+use flamestore_source::{AbsenceReason, SourceAnswer, Wanted};
 
 use crate::page::{Table, fraction, header, percentage};
 use crate::{Toolbox, names};
@@ -39,7 +39,7 @@ impl Toolbox {
                 note: Some(format!("Source of #1: {}", source.origin())),
                 table: Some(table(file, &source.text, total, max_rows)),
             },
-            SourceAnswer::Absent(absence) if absence.reason == Reason::Off => Listing::default(),
+            SourceAnswer::Absent(absence) if absence.reason == AbsenceReason::Off => Listing::default(),
             SourceAnswer::Absent(absence) => {
                 Listing { note: Some(format!("No source of #1: {}", absence.message)), table: None }
             }

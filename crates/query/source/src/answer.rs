@@ -56,13 +56,13 @@ pub(crate) fn short(commit: &str) -> &str {
 /// The reason why there is no text.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Absence {
-    pub reason: Reason,
+    pub reason: AbsenceReason,
     pub message: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Reason {
+pub enum AbsenceReason {
     /// The tenant may read no source at all.
     Off,
     /// A label that names the repository or the revision is missing.
@@ -87,7 +87,7 @@ pub enum Reason {
     Unavailable,
 }
 
-impl Reason {
+impl AbsenceReason {
     pub(crate) fn because(self, message: impl Into<String>) -> Absence {
         Absence { reason: self, message: message.into() }
     }

@@ -8,7 +8,7 @@ use flamestore_clock::Clock;
 use quick_cache::sync::{Cache, DefaultLifecycle};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 
-use crate::answer::{Absence, Reason};
+use crate::answer::{Absence, AbsenceReason};
 
 /// The lifetime of a failure. It spares the host when a page asks again, and lets a remedy work soon.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
@@ -77,7 +77,7 @@ impl SourceCache {
                 entry
             }
         };
-        entry.value?.downcast().map_err(|_| Reason::Unavailable.because("the cache has a value of another kind"))
+        entry.value?.downcast().map_err(|_| AbsenceReason::Unavailable.because("the cache has a value of another kind"))
     }
 
     fn entry<T: Cached>(&self, loaded: Result<T, Absence>) -> Entry {
@@ -108,7 +108,7 @@ mod tests {
     async fn values_stay_within_the_size_and_failures_expire() {
         let clock = ManualClock::at_nanos(0);
         let cache = SourceCache::new(100_000, clock.clone());
-        let failed = async { Err::<Sized, _>(Reason::Unavailable.because("down")) };
+        let failed = async { Err::<Sized, _>(AbsenceReason::Unavailable.because("down")) };
         assert!(cache.get("a".into(), failed).await.is_err());
         assert!(cache.get("a".into(), async { Ok(Sized(1)) }).await.is_err());
         clock.advance(FAILURE_LIFETIME);

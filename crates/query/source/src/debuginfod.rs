@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_model::BuildId;
 
-use crate::answer::{Absence, Reason, SourceText, Wanted};
+use crate::answer::{Absence, AbsenceReason, SourceText, Wanted};
 use crate::cache::SourceCache;
 use crate::host::Server;
 use crate::paths::normalised;
@@ -20,7 +20,9 @@ pub(crate) async fn source(
 ) -> Result<SourceText, Absence> {
     let file = &wanted.file;
     let Some(path) = normalised(file).filter(|path| file.starts_with('/') && !path.is_empty()) else {
-        return Err(Reason::InvalidPath.because(format!("debuginfod needs an absolute path, and {file} is none")));
+        return Err(
+            AbsenceReason::InvalidPath.because(format!("debuginfod needs an absolute path, and {file} is none"))
+        );
     };
     let route = format!("/buildid/{build_id}/source/{}", encoded(&path));
     let content = cache.get(format!("debuginfod {route}"), download(servers, &route)).await?;
@@ -30,11 +32,11 @@ pub(crate) async fn source(
 
 /// A missing file is a failure, so that it is not cached for long: the server may not have scanned the binary yet.
 async fn download(servers: &[Arc<Server>], route: &str) -> Result<Content, Absence> {
-    let mut absence = Reason::NotFound.because("debuginfod does not have the file for this build id");
+    let mut absence = AbsenceReason::NotFound.because("debuginfod does not have the file for this build id");
     for server in servers {
         match server.file(route, "*/*").await {
             // A bucket answers 403 for an absent key unless the client may list it.
-            Ok(Content::Missing) | Err(Absence { reason: Reason::Denied, .. }) => {}
+            Ok(Content::Missing) | Err(Absence { reason: AbsenceReason::Denied, .. }) => {}
             Ok(content) => return Ok(content),
             Err(failure) => absence = failure,
         }

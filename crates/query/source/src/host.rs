@@ -14,7 +14,7 @@ use flamestore_limits::source_hosts::SourceHost;
 
 use self::listing::Listing;
 pub(crate) use self::server::Server;
-use crate::answer::{Absence, Reason};
+use crate::answer::{Absence, AbsenceReason};
 use crate::cache::Cached;
 use crate::repository::{Repository, encoded, is_hash, is_segment};
 use crate::text::Content;
@@ -95,7 +95,9 @@ impl Remote {
         let route = match (kind, repository.segments.strip_prefix(&folders[..]).unwrap_or(&repository.segments)) {
             (HostKind::GitLab, names @ [_, _, ..]) => format!("/projects/{}", names.join("%2F")),
             (HostKind::GitHub | HostKind::Gitea, [owner, name]) => format!("/repos/{owner}/{name}"),
-            _ => return Err(Reason::NotFound.because(format!("{repository} is not the address of a repository"))),
+            _ => {
+                return Err(AbsenceReason::NotFound.because(format!("{repository} is not the address of a repository")));
+            }
         };
         Ok(Remote { kind, server, repository, origin, route })
     }
@@ -132,10 +134,10 @@ impl Remote {
         }
         let repository = &self.repository;
         Err(match self.server.get(&self.route, server::JSON).await? {
-            Some(_) => Reason::UnknownRevision.because(format!(
+            Some(_) => AbsenceReason::UnknownRevision.because(format!(
                 "{repository} has no commit or tag {git_ref}; a branch does not count, because it moves"
             )),
-            None => Reason::Denied.because(format!(
+            None => AbsenceReason::Denied.because(format!(
                 "{repository} does not exist, or the token in outbound.credentials_files may not read it"
             )),
         })

@@ -19,9 +19,9 @@ mod text;
 mod tree;
 mod web;
 
-pub use answer::{Absence, Reason, SourceAnswer, SourceText, Wanted};
+pub use answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
 pub use matching::{Overlap, comparable_names};
-pub use paths::Origin;
+pub use paths::FileOrigin;
 pub use repository::{Repository, RevisionLinks};
 pub use sources::{SourceSettings, Sources};
 pub use text::decode;

@@ -2,7 +2,7 @@
 
 use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
-use crate::answer::{Absence, Reason};
+use crate::answer::{Absence, AbsenceReason};
 use crate::paths::{is_absolute, with_slashes};
 use crate::rust_crate::RustFunction;
 
@@ -94,11 +94,12 @@ impl Search {
                 let is_certain = overlap.common > 1 && (is_rooted || overlap.has_whole_profiled);
                 Ok(Match { path: path.to_owned(), is_certain })
             }
-            [] if namesakes.is_empty() => Err(Reason::NotFound.because(format!("no file has the name of {file}"))),
-            [] => {
-                Err(Reason::NotFound.because(format!("{file} shares too little with {}: {advice}", list(&namesakes))))
+            [] if namesakes.is_empty() => {
+                Err(AbsenceReason::NotFound.because(format!("no file has the name of {file}")))
             }
-            _ => Err(Reason::Ambiguous.because(format!("{file} can be {}: {advice}", list(&plausible)))),
+            [] => Err(AbsenceReason::NotFound
+                .because(format!("{file} shares too little with {}: {advice}", list(&namesakes)))),
+            _ => Err(AbsenceReason::Ambiguous.because(format!("{file} can be {}: {advice}", list(&plausible)))),
         }
     }
 
@@ -139,7 +140,7 @@ mod tests {
     const PATHS: &str = "main.go app/main.go bank/price/price.go cart/price/price.go cart/run.go libs/money/run.go \
         web/src/page.js shop/queue.py app.py stock/src/main/kotlin/org/shop/Count.kt";
 
-    fn find(file: &str, service: &str, usual_path: Option<&str>) -> Result<String, Reason> {
+    fn find(file: &str, service: &str, usual_path: Option<&str>) -> Result<String, AbsenceReason> {
         let search = Search {
             file: file.into(),
             function: "f".into(),
@@ -168,11 +169,11 @@ mod tests {
 
     #[test]
     fn doubt_finds_nothing() {
-        assert_eq!(find("/ci/7/price/price.go", "", None), Err(Reason::Ambiguous));
+        assert_eq!(find("/ci/7/price/price.go", "", None), Err(AbsenceReason::Ambiguous));
         // The image has either the folder `app`, or the whole repository in `/app`.
-        assert_eq!(find("/app/main.go", "", Some("main.go")), Err(Reason::Ambiguous));
+        assert_eq!(find("/app/main.go", "", Some("main.go")), Err(AbsenceReason::Ambiguous));
         for file in ["/app/dist/page.js", "./dist/page.js", "flask/app.py", "queue.py", "/ci/7/run.go", "other.go"] {
-            assert_eq!(find(file, "", None), Err(Reason::NotFound), "{file}");
+            assert_eq!(find(file, "", None), Err(AbsenceReason::NotFound), "{file}");
         }
     }
 }

@@ -25,7 +25,7 @@ const RUNNER_FOLDERS: &str = "/home/runner/work /home/runner/_work /__w /Users/r
 const OWN_MODULES: &str = "app src lib main";
 
 /// The facts about a frame that tell where its file is from.
-pub struct Origin<'a> {
+pub struct FileOrigin<'a> {
     pub function: &'a str,
     /// The path or the name of the executable or library.
     pub binary: &'a str,
@@ -33,7 +33,7 @@ pub struct Origin<'a> {
     pub root_path: &'a str,
 }
 
-impl Origin<'_> {
+impl FileOrigin<'_> {
     /// Whether the file is known to belong to a standard library or a dependency.
     pub fn is_external(&self, file: &str) -> bool {
         let file = with_slashes(file);
@@ -237,7 +237,7 @@ mod tests {
     use super::*;
 
     fn path(function: &str, binary: &str, root_path: &str, file: &str) -> Option<String> {
-        let origin = Origin { function, binary, root_path };
+        let origin = FileOrigin { function, binary, root_path };
         origin.path_in(&Repository::parse("github.com/acme/shop").unwrap(), file).filter(|_| !origin.is_external(file))
     }
 

@@ -4,12 +4,12 @@ use std::sync::Arc;
 
 use flamestore_tasks::blocking;
 
-use crate::answer::{Absence, Reason, SourceText, Wanted, short};
+use crate::answer::{Absence, AbsenceReason, SourceText, Wanted, short};
 use crate::cache::SourceCache;
 use crate::host::{Commit, Remote};
 use crate::mappings::{self, Mapped, Mappings};
 use crate::matching::{Match, Search};
-use crate::paths::{Origin, is_absolute, normalised, with_slashes};
+use crate::paths::{FileOrigin, is_absolute, normalised, with_slashes};
 use crate::rust_crate::{RustFunction, manifest_path};
 use crate::text::{Content, declared_name};
 
@@ -28,7 +28,7 @@ pub(crate) fn service_folder(root_path: &str) -> Result<String, Absence> {
 }
 
 fn inside(path: &str) -> Result<String, Absence> {
-    normalised(path).ok_or_else(|| Reason::InvalidPath.because(format!("the path {path} leaves the repository")))
+    normalised(path).ok_or_else(|| AbsenceReason::InvalidPath.because(format!("the path {path} leaves the repository")))
 }
 
 impl<'a> Revision<'a> {
@@ -51,15 +51,15 @@ impl<'a> Revision<'a> {
             Content::Text(text) => Ok(Mappings::parse(text)?.apply(&wanted.function, &wanted.file)),
             Content::TooLarge { .. } | Content::Binary => Err(format!("{} is too large, or no text", mappings::FILE)),
         };
-        blocking(apply).await.map_err(|fault| Reason::Unavailable.because(fault.message))
+        blocking(apply).await.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))
     }
 
     /// Returns the first of some paths below a folder that exists.
     pub(crate) async fn first_of(&self, folder: &str, paths: &[String], line: usize) -> Result<SourceText, Absence> {
-        let mut found = Err(Reason::NotFound.because("no path is mapped"));
+        let mut found = Err(AbsenceReason::NotFound.because("no path is mapped"));
         for path in paths {
             found = self.file(&inside(&format!("{folder}{path}"))?, line).await;
-            if !found.as_ref().is_err_and(|absence| absence.reason == Reason::NotFound) {
+            if !found.as_ref().is_err_and(|absence| absence.reason == AbsenceReason::NotFound) {
                 break;
             }
         }
@@ -69,7 +69,7 @@ impl<'a> Revision<'a> {
     /// Finds a file that no mapping names.
     pub(crate) async fn search(&self, service: &str, wanted: &Wanted) -> Result<SourceText, Absence> {
         let Wanted { file, function, root_path, line, .. } = wanted;
-        let origin = Origin { function, binary: "", root_path };
+        let origin = FileOrigin { function, binary: "", root_path };
         if let Some(vendored) = origin.vendored(file) {
             return self.file(&inside(&format!("{service}vendor/{vendored}"))?, *line).await;
         }
@@ -78,10 +78,10 @@ impl<'a> Revision<'a> {
         }
         if origin.is_external(file) {
             let message = format!("{file} belongs to a library, and no mapping in {} names its source", mappings::FILE);
-            return Err(Reason::External.because(message));
+            return Err(AbsenceReason::External.because(message));
         }
         if origin.is_outside_root(file) {
-            return Err(Reason::NotFound.because(format!("{file} is not below service_root_path, {root_path}")));
+            return Err(AbsenceReason::NotFound.because(format!("{file} is not below service_root_path, {root_path}")));
         }
         // A compiler that runs in a folder of the repository names files above it.
         inside(&format!("{service}{file}"))?;
@@ -98,7 +98,8 @@ impl<'a> Revision<'a> {
         let source = self.file(&path, *line).await?;
         match declared_name(function).filter(|name| !is_certain && !source.text.contains(name)) {
             Some(name) => {
-                Err(Reason::Mismatch.because(format!("{} resembles {file}, but has no {name}", self.name(&path))))
+                Err(AbsenceReason::Mismatch
+                    .because(format!("{} resembles {file}, but has no {name}", self.name(&path))))
             }
             None => Ok(source),
         }
@@ -107,7 +108,7 @@ impl<'a> Revision<'a> {
     async fn check_crate(&self, function: &RustFunction<'_>, path: &str) -> Result<(), Absence> {
         match &*self.content(&manifest_path(path)).await? {
             Content::Text(manifest) if function.is_in(path, manifest) => Ok(()),
-            _ => Err(Reason::External.because(format!(
+            _ => Err(AbsenceReason::External.because(format!(
                 "the profile has no folder of the file, and no Cargo.toml puts {path} into the crate {}",
                 function.crate_name
             ))),
@@ -120,15 +121,17 @@ impl<'a> Revision<'a> {
             let path = search.usual_path.filter(|_| !search.service.is_empty());
             let message = "the repository has too many files to list: set the label service_root_path, or map the file \
                 in .pyroscope.yaml";
-            return path.map(|path| Match { path, is_certain: false }).ok_or_else(|| Reason::TooLarge.because(message));
+            return path
+                .map(|path| Match { path, is_certain: false })
+                .ok_or_else(|| AbsenceReason::TooLarge.because(message));
         }
         let found = blocking(move || search.among(tree.paths())).await;
-        found.map_err(|fault| Reason::Unavailable.because(fault.message))?
+        found.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
     }
 
     async fn file(&self, path: &str, line: usize) -> Result<SourceText, Absence> {
         if path.is_empty() {
-            return Err(Reason::InvalidPath.because("the path is that of the whole repository"));
+            return Err(AbsenceReason::InvalidPath.because("the path is that of the whole repository"));
         }
         let content = self.content(path).await?;
         Ok(SourceText {

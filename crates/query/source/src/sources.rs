@@ -11,7 +11,7 @@ use flamestore_model::BuildId;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
-use crate::answer::{Absence, Reason, SourceAnswer, SourceText, Wanted};
+use crate::answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
 use crate::cache::SourceCache;
 use crate::debuginfod;
 use crate::host::{HostKind, Remote, Server};
@@ -58,9 +58,9 @@ impl Sources {
         let limit = self.settings.timeout;
         let found = match self.requests.try_acquire() {
             Ok(_permit) => tokio::time::timeout(limit, self.ask_all(tenants, wanted)).await.unwrap_or_else(|_| {
-                Err(Reason::Unavailable.because(format!("the host has not answered within {limit:?}")))
+                Err(AbsenceReason::Unavailable.because(format!("the host has not answered within {limit:?}")))
             }),
-            Err(_) => Err(Reason::Unavailable.because("too many requests for source text are in progress")),
+            Err(_) => Err(AbsenceReason::Unavailable.because("too many requests for source text are in progress")),
         };
         found.map_or_else(SourceAnswer::Absent, SourceAnswer::Source)
     }
@@ -74,21 +74,21 @@ impl Sources {
             return Err(absence);
         }
         let Some(build_id) = BuildId::of_mapping(&wanted.build_id) else {
-            let no_build_id = Reason::NoLabel.because("the profiles have no build id, which debuginfod needs");
-            return Err(if absence.reason == Reason::Off { no_build_id } else { absence });
+            let no_build_id = AbsenceReason::NoLabel.because("the profiles have no build id, which debuginfod needs");
+            return Err(if absence.reason == AbsenceReason::Off { no_build_id } else { absence });
         };
         let servers: Vec<_> = self.settings.debuginfod_urls.iter().map(|url| self.server(url, "debuginfod")).collect();
         debuginfod::source(&servers, &self.cache, &build_id, wanted).await.map_err(|second| match absence.reason {
-            Reason::Off | Reason::NoLabel => second,
+            AbsenceReason::Off | AbsenceReason::NoLabel => second,
             reason => reason.because(format!("{}; {}", absence.message, second.message)),
         })
     }
 
     async fn ask_repository(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
         if tenants.iter().all(|limits| limits.source_repositories.is_empty()) {
-            return Err(Reason::Off.because("the limit source_repositories lists no repository"));
+            return Err(AbsenceReason::Off.because("the limit source_repositories lists no repository"));
         }
-        let no_label = |name: &str| Reason::NoLabel.because(format!("the profiles have no valid label {name}"));
+        let no_label = |name: &str| AbsenceReason::NoLabel.because(format!("the profiles have no valid label {name}"));
         let repository = Repository::parse(&wanted.repository).ok_or_else(|| no_label("service_repository"))?;
         let remote = self.remote(tenants, repository)?;
         if wanted.git_ref.is_empty() {
@@ -98,7 +98,13 @@ impl Sources {
         let revision = Revision::resolve(remote, &wanted.git_ref, &self.cache).await?;
         match revision.mapped(&service, wanted).await? {
             Ok(None) => revision.search(&service, wanted).await,
-            Ok(Some(Mapped { github: None, paths })) => revision.first_of(&service, &paths, wanted.line).await,
+            Ok(Some(Mapped { github: None, paths })) => match revision.first_of(&service, &paths, wanted.line).await {
+                // A mapping by function cannot say where an absolute path starts.
+                Err(absence) if absence.reason == AbsenceReason::NotFound => {
+                    revision.search(&service, wanted).await.or(Err(absence))
+                }
+                found => found,
+            },
             Ok(Some(Mapped { github: Some(github), paths })) => {
                 self.dependency(tenants, &github).await?.first_of("", &paths, wanted.line).await
             }
@@ -112,7 +118,7 @@ impl Sources {
     /// A repository cannot grant another one, so that must be listed too.
     async fn dependency(&self, tenants: &[Arc<Limits>], github: &GitHub) -> Result<Revision<'_>, Absence> {
         let repository = Repository::parse(&format!("github.com/{}/{}", github.owner, github.repo));
-        let invalid = || Reason::NotListed.because(".pyroscope.yaml has an invalid `owner` or `repo`");
+        let invalid = || AbsenceReason::NotListed.because(".pyroscope.yaml has an invalid `owner` or `repo`");
         Revision::resolve(self.remote(tenants, repository.ok_or_else(invalid)?)?, &github.git_ref, &self.cache).await
     }
 
@@ -123,11 +129,13 @@ impl Sources {
         let Some((limits, entry)) = allowed.filter(|_| segments.iter().all(|segment| is_name(segment))) else {
             let has_host = tenants.iter().any(|limits| limits.source_repositories.has_host(host));
             let subject = if has_host { format!("the repository {repository}") } else { format!("the host {host}") };
-            return Err(Reason::NotListed.because(format!("{subject} is not in source_repositories of this tenant")));
+            return Err(
+                AbsenceReason::NotListed.because(format!("{subject} is not in source_repositories of this tenant"))
+            );
         };
         let Some(kind) = repository.kind(&limits.source_hosts).as_ref().and_then(HostKind::of) else {
             let message = format!("the limit source_hosts does not say whether {host} is github, gitlab or gitea");
-            return Err(Reason::NotListed.because(message));
+            return Err(AbsenceReason::NotListed.because(message));
         };
         let origin = format!("{}://{host}", entry.scheme);
         let api_url = self.settings.api_urls.get(host).cloned().unwrap_or_else(|| kind.api_url(&origin));

@@ -2,7 +2,7 @@
 
 use flamestore_model::frame::without_position;
 
-use crate::answer::{Absence, Reason};
+use crate::answer::{Absence, AbsenceReason};
 use crate::cache::Cached;
 
 /// Names that compilers give to code without a name in the source.
@@ -29,17 +29,15 @@ impl Content {
     /// Returns the text if it has the line. `name` is the file in messages.
     pub(crate) fn text(&self, name: &str, line: usize) -> Result<&str, Absence> {
         match self {
-            Content::Missing => Err(Reason::NotFound.because(format!("there is no file {name}"))),
-            Content::TooLarge { max_bytes } => Err(Reason::TooLarge
+            Content::Missing => Err(AbsenceReason::NotFound.because(format!("there is no file {name}"))),
+            Content::TooLarge { max_bytes } => Err(AbsenceReason::TooLarge
                 .because(format!("{name} has more than {max_bytes} bytes, the limit source.max_file_bytes"))),
-            Content::Binary => Err(Reason::Binary.because(format!("{name} is a binary file"))),
-            Content::Text(text) => {
-                match text.lines().count() {
-                    count if count < line => Err(Reason::Mismatch
-                        .because(format!("the profile has line {line}, but {name} ends with line {count}"))),
-                    _ => Ok(text),
-                }
-            }
+            Content::Binary => Err(AbsenceReason::Binary.because(format!("{name} is a binary file"))),
+            Content::Text(text) => match text.lines().count() {
+                count if count < line => Err(AbsenceReason::Mismatch
+                    .because(format!("the profile has line {line}, but {name} ends with line {count}"))),
+                _ => Ok(text),
+            },
         }
     }
 }

@@ -1,6 +1,6 @@
 //! Asks the server for the source text of the profiled revision.
 
-use flamestore_source::{Absence, Reason, SourceAnswer, SourceText};
+use flamestore_source::{Absence, AbsenceReason, SourceAnswer, SourceText};
 use form_urlencoded::Serializer;
 
 use super::{Build, SourceFile};
@@ -13,12 +13,12 @@ pub(super) enum Served {
     /// The server has looked, and knows that there is no right text or cannot get it now.
     Absent(String),
     /// The server is not set up for this file. The text says why, unless it serves no source at all.
-    NotServed(Option<String>),
+    NotSetUp(Option<String>),
 }
 
 pub(super) fn fetch(client: &Client, function: &str, build: &Build, file: &SourceFile) -> Result<Served, Failure> {
     if file.file.is_empty() {
-        return Ok(Served::NotServed(None));
+        return Ok(Served::NotSetUp(None));
     }
     let query = Serializer::new(String::new())
         .append_pair("file", &file.file)
@@ -31,14 +31,18 @@ pub(super) fn fetch(client: &Client, function: &str, build: &Build, file: &Sourc
         .finish();
     let response = match client.get_stream(&format!("/api/v1/source?{query}")) {
         // Servers before version 0.4 lack the route.
-        Err(failure) if failure.exit == Exit::Refused => return Ok(Served::NotServed(None)),
-        response => response?,
+        Err(failure) if failure.exit == Exit::Refused => return Ok(Served::NotSetUp(None)),
+        // The costs are worth showing without the text.
+        Err(failure) => return Ok(Served::Absent(failure.message)),
+        Ok(response) => response,
     };
     Ok(match serde_json::from_reader(std::io::BufReader::new(response)).map_err(Failure::bad_answer)? {
         SourceAnswer::Source(source) => Served::Text(source),
         SourceAnswer::Absent(Absence { reason, message }) => match reason {
-            Reason::Off => Served::NotServed(None),
-            Reason::NoLabel | Reason::NotListed | Reason::External => Served::NotServed(Some(message)),
+            AbsenceReason::Off => Served::NotSetUp(None),
+            AbsenceReason::NoLabel | AbsenceReason::NotListed | AbsenceReason::External => {
+                Served::NotSetUp(Some(message))
+            }
             _ => Served::Absent(message),
         },
     })

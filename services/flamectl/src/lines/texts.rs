@@ -33,14 +33,14 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
         for file in &build.files {
             let served = match folder {
                 None if !file.lines.is_empty() => served::fetch(client, &report.function, build, file)?,
-                _ => Served::NotServed(None),
+                _ => Served::NotSetUp(None),
             };
             texts.push(match served {
                 Served::Text(source) => {
                     Ok(Text { origin: source.origin(), lines: source_text::lines(&source.text), url: source.url })
                 }
                 Served::Absent(why) => Err(why),
-                Served::NotServed(why) => {
+                Served::NotSetUp(why) => {
                     local_paths.extend(checkout.find(file).ok().filter(|_| !file.external));
                     checkout.read(file).map_err(|local| why.map_or(local.clone(), |why| format!("{why}; {local}")))
                 }

@@ -9,7 +9,7 @@ use serde::de::DeserializeOwned;
 use tokio::sync::Semaphore;
 
 use super::rate_limit::RateLimit;
-use crate::answer::{Absence, Reason};
+use crate::answer::{Absence, AbsenceReason};
 use crate::sources::SourceSettings;
 use crate::text::Content;
 use crate::web::Reply;
@@ -67,7 +67,7 @@ impl Server {
     }
 
     pub(super) fn unexpected(&self) -> Absence {
-        Reason::Unavailable
+        AbsenceReason::Unavailable
             .because(format!("{} sends an unexpected response: check its kind in source_hosts", self.name))
     }
 
@@ -77,7 +77,8 @@ impl Server {
         let _slot = self.slots.acquire().await;
         self.check_rate_limit()?;
         let reply = self.settings.web.get(&self.url, route, accept, max_bytes).await;
-        let reply = reply.map_err(|fault| Reason::Unavailable.because(format!("{name} is not available: {fault}")))?;
+        let reply =
+            reply.map_err(|fault| AbsenceReason::Unavailable.because(format!("{name} is not available: {fault}")))?;
         let is_limited = self.rate_limit.lock().observe(&reply, &*self.settings.clock);
         if is_limited {
             self.check_rate_limit()?;
@@ -88,15 +89,15 @@ impl Server {
             StatusCode::NOT_FOUND | StatusCode::GONE | StatusCode::CONFLICT | StatusCode::UNPROCESSABLE_ENTITY => {
                 Ok(None)
             }
-            status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => Err(Reason::Denied
+            status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => Err(AbsenceReason::Denied
                 .because(format!("{name} answers {status}: check its token in outbound.credentials_files"))),
-            status => Err(Reason::Unavailable.because(format!("{name} answers {status}"))),
+            status => Err(AbsenceReason::Unavailable.because(format!("{name} answers {status}"))),
         }
     }
 
     fn check_rate_limit(&self) -> Result<(), Absence> {
         match self.rate_limit.lock().pause_left(&*self.settings.clock) {
-            Some(left) => Err(Reason::RateLimited.because(format!(
+            Some(left) => Err(AbsenceReason::RateLimited.because(format!(
                 "the rate limit of {} is used up: try again in {} s",
                 self.name,
                 left.as_secs_f64().ceil()
