@@ -27,6 +27,8 @@ type history struct {
 	// The reports are those of the two stages. A stage without one is not done.
 	BlocksReport, SummariesReport []string
 	BlockBytes                    float64 // of a day
+	// WideServices is the -wide of the copied summaries, or 0 if there are none.
+	WideServices int
 }
 
 // An original is a day of the services that are pushed together.
@@ -54,10 +56,11 @@ func declareHistory(flags *flag.FlagSet) func(*bench) {
 	summarise := flags.Bool("summarise", false, "replace the summaries in -dir with those of this binary")
 	length := flags.Duration("range", 0, "length of the queries, instead of -days")
 	only := flags.String("only", "", "ask only the queries whose name matches this `pattern`")
+	wide := flags.Int("wide", 0, "copy the summaries to this many busy services, and ask only what they answer")
 	return func(b *bench) {
 		checkRealFleet(b, *every, *hours)
-		if *days > 100 || *services > 5000 {
-			abortf("-days must be at most 100, and -services at most 5000")
+		if *days > 100 || max(*services, *wide) > 5000 {
+			abortf("-days must be at most 100, and -services and -wide at most 5000")
 		}
 		selected := must(regexp.Compile(*only))
 		h := &history{Days: *days, End: b.dataEnd()}
@@ -83,13 +86,19 @@ func declareHistory(flags *flag.FlagSet) func(*bench) {
 		}
 		if h.SummariesReport == nil || *summarise {
 			h.SummariesReport = nil
+			h.WideServices = 0
 			h.save(b)
 			h.makeSummaries(s)
 			h.save(b)
 		} else {
 			b.say("%s", strings.Join(h.SummariesReport, "\n"))
 		}
-		h.askAll(s, cmp.Or(*length, time.Duration(h.Days)*day), selected)
+		asked := cmp.Or(*length, time.Duration(h.Days)*day)
+		if *wide > 0 {
+			h.askWide(s, *wide, asked, selected)
+		} else {
+			h.askAll(s, asked, selected)
+		}
 	}
 }
 

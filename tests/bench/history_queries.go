@@ -22,16 +22,21 @@ func timelineStep(length time.Duration) time.Duration {
 	return day
 }
 
-// askAll starts the stopped server for each row. All ranges end within a compacted day.
+// askAll starts the stopped server for each row.
 func (h *history) askAll(s *server, length time.Duration, only *regexp.Regexp) {
-	end := h.End.Add(-6 * time.Hour)
-	onGrid := query{start: end.Add(-length), end: end}
 	s.bench.say("\nranges of %v h; %v", length.Hours(), h)
 	table := newColdTable(s, only, h.count(busy))
-	for _, row := range slices.Concat(h.costRows(onGrid), h.firstPageRows(onGrid), h.grafanaRows(onGrid), h.stackRows(onGrid)) {
+	for _, row := range h.rows(length) {
 		table.ask(row)
 	}
 	s.stop(syscall.SIGTERM)
+}
+
+// rows have ranges that end within a compacted day.
+func (h *history) rows(length time.Duration) []coldRow {
+	end := h.End.Add(-6 * time.Hour)
+	onGrid := query{start: end.Add(-length), end: end}
+	return slices.Concat(h.costRows(onGrid), h.firstPageRows(onGrid), h.grafanaRows(onGrid), h.stackRows(onGrid))
 }
 
 func (q query) moved(by time.Duration) query {

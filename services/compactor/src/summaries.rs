@@ -104,6 +104,9 @@ impl Compactor {
         }
         let job = block_id((from_nanos / 1_000_000) as u64, &[b"summaries"]);
         let leases = Box::pin(self.leases.tenant_leases(tenant)).await;
+        if !leases.is_free(job) {
+            return Ok(());
+        }
         let Some(lease) = Box::pin(self.leases.lease(tenant, job, vec![job], &leases)).await else { return Ok(()) };
         let work =
             self.update_day(index, view, day, Due { hours: due, day: wants_day.then_some(from_nanos) }, ages, has_time);

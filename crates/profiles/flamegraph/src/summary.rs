@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::measure::Gauge;
 use flamestore_model::senders::PROCESS_LABELS;
-use flamestore_model::{ProfileType, TimeRange};
+use flamestore_model::{Fault, ProfileType, TimeRange};
 
 use crate::CodeCost;
 use crate::group::LabelList;
@@ -177,6 +177,9 @@ pub struct CodeRow<'a> {
     pub cost: CodeCost,
     pub amount: CodeAmount,
 }
+
+/// Takes the index of a section, and its next rows.
+pub type CodeVisitor<'a> = dyn FnMut(usize, &mut [CodeRow<'_>]) -> Result<(), Fault> + 'a;
 
 /// The parts of the amount of a section in the stacks that end in some code, and in those that contain it.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section, SectionScope};
+use flamestore_flamegraph::summary::{CodeTable, CodeVisitor, LoadRow, Section, SectionScope};
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TimeRange};
 
 use crate::scope::DeletedProfiles;
@@ -84,9 +84,8 @@ impl DeletedPart {
     }
 }
 
-/// Decodes fetched rows. It calls its argument with each row and the index of its section, and blocks.
-pub type CodeDecoder =
-    Box<dyn FnOnce(&mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
+/// Decodes fetched rows, and blocks.
+pub type CodeDecoder = Box<dyn FnOnce(&mut CodeVisitor<'_>) -> Result<(), Fault> + Send>;
 
 /// The same for the load, with all rows of a section at once.
 pub type LoadDecoder =
@@ -108,6 +107,7 @@ pub trait SummaryFiles: Send + Sync {
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
 
+    /// The rows may lack their plain sums.
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault>;
 
     /// Returns whether the native code of a section would get the same names now.

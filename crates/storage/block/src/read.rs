@@ -30,6 +30,7 @@ mod span_filters;
 mod summary;
 mod sums;
 mod symbols;
+mod texts;
 mod verify;
 
 use std::ops::Range;
@@ -52,7 +53,7 @@ pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
-pub use summary::{EncodedCode, EncodedLoads, SummaryReader};
+pub use summary::{EncodedCode, EncodedLoads, PlainSums, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -209,14 +210,18 @@ impl Block {
         let mut found = Vec::new();
         for (of, picked) in matching.iter().zip(picked) {
             let mut profiles = picked.profiles.into_iter();
+            let mut annotations = picked.annotations.into_iter();
             for series in picked.series {
-                let (mut points, mut notes) = (Vec::with_capacity(series.profiles), Vec::new());
+                let mut points = Vec::with_capacity(series.profiles);
+                let mut notes = Vec::new();
                 for profile in profiles.by_ref().take(series.profiles) {
+                    let annotations = annotations.next();
                     let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
                     let Some(total) = total.or(query.timed.then_some(0)) else { continue };
-                    let (time_nanos, duration_nanos) = (profile.time_nanos, profile.duration_nanos);
-                    points.push(Point { time_nanos, duration_nanos, total, profile_id: profile.profile_id });
-                    notes.extend(profile.annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
+                    points.push(Point { total, ..profile });
+                    for annotation in annotations.into_iter().flatten() {
+                        notes.push(Note { time_nanos: profile.time_nanos, annotation });
+                    }
                 }
                 if !points.is_empty() {
                     found.push(SeriesPoints { labels: query.labels_of(of.rows.labels(series.row)), points, notes });

@@ -9,7 +9,7 @@ mod sums;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_block::read::SummaryReader;
+use flamestore_block::read::{PlainSums, SummaryReader};
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
@@ -93,6 +93,12 @@ impl StoredSummary {
         self.reported(SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await)
     }
 
+    async fn code_with(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<CodeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.code(table, sections, sums).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
     fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
         read.inspect_err(|fault| self.reporter()(fault))
     }
@@ -129,9 +135,7 @@ impl SummaryFiles for StoredSummary {
     }
 
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault> {
-        let encoded = self.reported(self.open().await?.code(table, sections).await)?;
-        let report = self.reporter();
-        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+        self.code_with(table, sections, PlainSums::Unused).await
     }
 
     async fn has_current_names(&self, section: &Section) -> bool {

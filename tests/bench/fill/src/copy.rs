@@ -63,10 +63,7 @@ fn changed(mut meta: Meta, change: &Change) -> Result<Meta> {
 }
 
 pub(crate) fn summaries(source: &Tenant<'_>, target: &mut Tenant<'_>, changes: &[Change]) -> Result<()> {
-    if target.folder.join("summaries").exists() {
-        fs::remove_dir_all(target.folder.join("summaries"))?;
-    }
-    target.index.summaries.clear();
+    target.remove_summaries()?;
     let day = Period::Day.around(source.index.blocks[0].min_time_nanos);
     for change in changes {
         for info in source.index.summaries.iter().filter(|info| day.covers(info.window())) {
@@ -79,7 +76,10 @@ pub(crate) fn summaries(source: &Tenant<'_>, target: &mut Tenant<'_>, changes: &
             let to = target.folder.join(format!("{}/{ulid}", info.period.folder()));
             let mut meta: SummaryMeta = sealed::open(&fs::read(from.join(META_FILE))?)?;
             meta.summary.ulid = ulid;
-            copy_files(&from, &to, &mut meta.files, change)?;
+            // Another day has other pods, but the same code.
+            let (code, others): (Vec<_>, Vec<_>) = meta.files.iter_mut().partition(|file| has_code(file));
+            copy_files(&from, &to, others, change)?;
+            code.iter().try_for_each(|file| fs::hard_link(from.join(&file.path), to.join(&file.path)))?;
             fs::write(to.join(META_FILE), sealed::seal(serde_json::to_vec(&meta)?))?;
         }
     }
@@ -91,7 +91,16 @@ fn shifted_ms(ulid: Ulid, change: &Change) -> u64 {
     ulid.unix_ms().saturating_add_signed(change.shift_nanos / 1_000_000)
 }
 
-fn copy_files(from: &Path, to: &Path, files: &mut [FileMeta], change: &Change) -> Result<()> {
+fn has_code(file: &FileMeta) -> bool {
+    file.path.ends_with("functions.parquet") || file.path.ends_with("libraries.parquet")
+}
+
+fn copy_files<'a>(
+    from: &Path,
+    to: &Path,
+    files: impl IntoIterator<Item = &'a mut FileMeta>,
+    change: &Change,
+) -> Result<()> {
     fs::create_dir_all(to)?;
     for file in files {
         let original = from.join(&file.path);

@@ -4,6 +4,7 @@
 //! ```text
 //! flamestore-bench-fill blocks FROM TO       adds copies of the blocks
 //! flamestore-bench-fill summaries FROM TO    replaces all summaries with copies of those of the day of the blocks
+//! flamestore-bench-fill widen FROM TO        replaces them with those of the day of TO, each with all copies of its services
 //! ```
 
 mod copy;
@@ -11,6 +12,7 @@ mod pages;
 mod rename;
 mod rewrite;
 mod shift;
+mod widen;
 
 use std::error::Error;
 use std::path::Path;
@@ -37,12 +39,14 @@ struct Change {
 }
 
 fn main() -> Result<()> {
-    let usage = "usage: flamestore-bench-fill blocks|summaries FROM_TENANT_FOLDER TO_TENANT_FOLDER < CHANGES.json";
+    let usage =
+        "usage: flamestore-bench-fill blocks|summaries|widen FROM_TENANT_FOLDER TO_TENANT_FOLDER < CHANGES.json";
     let args: Vec<String> = env::args().skip(1).collect();
     let [command, from, to] = args.as_slice() else { return Err(usage.into()) };
     let copy = match command.as_str() {
         "blocks" => copy::blocks,
         "summaries" => copy::summaries,
+        "widen" => widen::summaries,
         _ => return Err(usage.into()),
     };
     let changes: Vec<Change> = serde_json::from_reader(io::stdin().lock())?;
@@ -70,6 +74,14 @@ impl<'a> Tenant<'a> {
             None => Snapshot::empty(&folder.file_name().ok_or("a tenant's folder has no name")?.to_string_lossy()),
         };
         Ok(Tenant { folder, index })
+    }
+
+    fn remove_summaries(&mut self) -> Result<()> {
+        if self.folder.join("summaries").exists() {
+            fs::remove_dir_all(self.folder.join("summaries"))?;
+        }
+        self.index.summaries.clear();
+        Ok(())
     }
 
     fn write_index(mut self) -> Result<()> {

@@ -232,6 +232,14 @@ struct Namesakes {
 }
 
 impl Namesakes {
+    /// Lowers the total of the next row if together they would cost more than their service.
+    fn add(&mut self, amount: &mut CodeAmount, of_service: f64) {
+        amount.total = amount.total.min(of_service - self.sum.total).max(0.0);
+        self.sum.own += amount.own;
+        self.sum.total += amount.total;
+        self.largest_total = self.largest_total.max(amount.total);
+    }
+
     /// Whether the total of all is certain, because it cannot be less than their sum.
     fn is_exact(&self) -> bool {
         self.sum.total <= self.largest_total.max(self.sum.own) * (1.0 + 1e-9)
@@ -260,19 +268,14 @@ impl StoredRows {
             let scales = self.scales.clone();
             let add = move || {
                 let mut selected = BTreeMap::<usize, Namesakes>::new();
-                decode(&mut |at, mut row| {
+                decode(&mut |at, rows| {
                     let Stored { section, part, fraction } = &stored[at];
-                    // Together they cannot cost more than their service.
-                    if let Some(known) = selected.get(&at).filter(|_| code == CodeTable::Functions) {
-                        row.amount.total = row.amount.total.min(section.amount - known.sum.total).max(0.0);
+                    if joins_functions && code == CodeTable::Functions {
+                        for row in rows.iter_mut().filter(|row| table.selects(row)) {
+                            selected.entry(at).or_default().add(&mut row.amount, section.amount);
+                        }
                     }
-                    if table.add_code(code, row, &all.parts[*part], scales[*part] * fraction)? && joins_functions {
-                        let known = selected.entry(at).or_default();
-                        known.sum.own += row.amount.own;
-                        known.sum.total += row.amount.total;
-                        known.largest_total = known.largest_total.max(row.amount.total);
-                    }
-                    Ok(())
+                    table.add_code(code, rows, &all.parts[*part], scales[*part] * fraction)
                 })?;
                 let uncertain = selected.iter().filter(|(_, namesakes)| !namesakes.is_exact());
                 let services: BTreeSet<String> =

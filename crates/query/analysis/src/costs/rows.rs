@@ -4,6 +4,7 @@
 //! at that moment its name is at hand.
 
 use std::cmp::Ordering;
+use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -27,6 +28,14 @@ pub(super) struct RowName<'a> {
     pub(super) name: &'a str,
     pub(super) library: &'a str,
     pub(super) file: &'a str,
+}
+
+/// A cost for a row.
+pub(super) struct Addition<'a> {
+    hash: u64,
+    name: RowName<'a>,
+    kind: Option<CodeKind>,
+    cost: CodeAmount,
 }
 
 /// The sums of a row in the first range.
@@ -67,10 +76,13 @@ pub(super) struct Rows {
     max_bytes: usize,
 }
 
-impl RowName<'_> {
+impl<'a> Addition<'a> {
     /// Among ten million rows, two have the same hash in one of 400,000 cases.
-    fn hash(&self) -> u64 {
-        [self.file, self.library, self.name].iter().fold(0, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed))
+    #[inline]
+    pub(super) fn new(name: RowName<'a>, kind: Option<CodeKind>, cost: CodeAmount) -> Self {
+        let texts = [name.file, name.library, name.name];
+        let hash = texts.iter().fold(0, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
+        Addition { hash, name, kind, cost }
     }
 }
 
@@ -105,38 +117,38 @@ impl Rows {
         self.has_room = self.count() < self.request.limit;
     }
 
-    pub(super) fn add(
-        &mut self,
-        name: RowName<'_>,
-        kind: Option<CodeKind>,
-        part: &Part,
-        cost: CodeAmount,
-    ) -> Result<(), Fault> {
-        let hash = name.hash();
+    pub(super) fn add(&mut self, part: &Part, additions: &[Addition<'_>]) -> Result<(), Fault> {
         if !self.is_earlier {
-            return self.add_row(hash, name, kind, Some((part, cost)));
+            self.prefetch(additions);
+            return additions.iter().try_for_each(|addition| self.add_row(addition, Some(part)));
         }
-        if self.has_room {
-            self.add_row(hash, name, kind, None)?;
-        }
-        if let Some(named) = self.named.get_mut(&hash) {
-            named.earlier.own += cost.own;
-            named.earlier.total += cost.total;
+        for addition in additions {
+            if self.has_room {
+                self.add_row(addition, None)?;
+            }
+            if let Some(named) = self.named.get_mut(&addition.hash) {
+                named.earlier.own += addition.cost.own;
+                named.earlier.total += addition.cost.total;
+            }
         }
         Ok(())
     }
 
-    fn add_row(
-        &mut self,
-        hash: u64,
-        name: RowName<'_>,
-        kind: Option<CodeKind>,
-        cost: Option<(&Part, CodeAmount)>,
-    ) -> Result<(), Fault> {
+    /// The rows of a fleet are too many for the caches of a core. In a loop this short, it waits for several of them at once.
+    fn prefetch(&self, additions: &[Addition<'_>]) {
+        for Addition { hash, .. } in additions {
+            let bucket = self.buckets.get(bucket_of(*hash).wrapping_sub(self.first_bucket));
+            black_box(bucket.and_then(|bucket| bucket.find(*hash, |_| true)).map(|row| row.hash));
+        }
+    }
+
+    /// Without a part, the row gets no cost.
+    fn add_row(&mut self, addition: &Addition<'_>, part: Option<&Part>) -> Result<(), Fault> {
+        let Addition { hash, name, kind, cost } = *addition;
         let Some(bucket) = self.buckets.get_mut(bucket_of(hash).wrapping_sub(self.first_bucket)) else { return Ok(()) };
         let bytes_before = bucket.allocation_size();
         let row = bucket.entry(hash, |row| row.hash == hash, |row| row.hash).or_insert(Row::new(hash, kind)).into_mut();
-        if let Some((part, cost)) = cost {
+        if let Some(part) = part {
             row.add(part, cost);
         }
         if !row.is_named && self.request.rank(row.cost) >= self.min_rank {
@@ -265,8 +277,8 @@ mod tests {
         while !buckets.is_empty() {
             let mut rows = Rows::new(request.clone(), max_bytes, buckets);
             for (name, own) in costs {
-                rows.add(RowName { name, ..RowName::default() }, None, &part, CodeAmount { own: *own, total: *own })
-                    .unwrap();
+                let cost = CodeAmount { own: *own, total: *own };
+                rows.add(&part, &[Addition::new(RowName { name, ..RowName::default() }, None, cost)]).unwrap();
             }
             assert!(rows.named.len() <= 20);
             found.extend(rows.named_rows().map(|(row, named)| (named.name.clone(), row.cost.own)));

@@ -12,7 +12,7 @@ use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
 use foldhash::{HashMap, HashSet};
 
-use super::rows::{Named, Row, RowName, Rows};
+use super::rows::{Addition, Named, Row, RowName, Rows};
 use super::{CostsRequest, Part, RowChoice};
 use crate::advice::{BY_WASTE, rule_of};
 
@@ -27,13 +27,11 @@ pub(super) struct Table {
     pub(super) rows: Rows,
     /// For each range, the cost whose division among the frames is an estimate.
     pub(super) estimated: [f64; 2],
-    own_code: Vec<String>,
+    own_code: Arc<[String]>,
     /// The totals of the libraries that look like own code, by service and library.
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
     /// Whether the kind of a row depends on `own_totals`.
     needs_libraries: bool,
-    /// The last library that was found not to need them. Most rows follow one of the same library.
-    checked_library: String,
 }
 
 impl RowChoice {
@@ -76,6 +74,10 @@ impl RowChoice {
     }
 }
 
+fn name_of<'a>(row: &CodeRow<'a>) -> RowName<'a> {
+    RowName { name: row.function, library: row.library, file: row.file }
+}
+
 impl Table {
     pub(super) fn new(
         request: Arc<CostsRequest>,
@@ -91,10 +93,9 @@ impl Table {
             choice,
             kind: QuantityKind::Rate,
             estimated: [0.0; 2],
-            own_code,
+            own_code: own_code.into(),
             own_totals: BTreeMap::new(),
             needs_libraries: false,
-            checked_library: String::new(),
         }
     }
 
@@ -131,57 +132,62 @@ impl Table {
                 self.add_own_total(&part.service, &library, total * scale)?;
             }
         }
+        let mut additions = Vec::with_capacity(costs.len());
         for (key, cost) in &costs {
             let (name, library, file) = key;
-            self.rows.add(
-                RowName { name, library, file },
-                kinds.get(key).copied(),
-                part,
-                CodeAmount::of(*cost, scale),
-            )?;
+            let name = RowName { name, library, file };
+            additions.push(Addition::new(name, kinds.get(key).copied(), CodeAmount::of(*cost, scale)));
         }
-        Ok(())
+        self.rows.add(part, &additions)
     }
 
     /// Adds the whole cost of a part to the row of its value.
     pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
-        self.rows.add(
-            RowName { name: &part.value, ..RowName::default() },
-            None,
-            part,
-            CodeAmount { own: part.cost, total: part.cost },
-        )
+        let name = RowName { name: &part.value, ..RowName::default() };
+        self.rows.add(part, &[Addition::new(name, None, CodeAmount { own: part.cost, total: part.cost })])
     }
 
-    /// Adds a row of a table of a summary. An amount times `scale` is its cost. Returns whether the row counts.
+    /// Returns whether a function of a summary counts for a row.
+    pub(super) fn selects(&self, row: &CodeRow<'_>) -> bool {
+        self.choice.row_of(row.function, name_of(row), "").is_some()
+    }
+
+    /// Adds rows of a table of a summary. An amount times `scale` is its cost.
     pub(super) fn add_code(
         &mut self,
         code: CodeTable,
-        row: CodeRow<'_>,
+        rows: &[CodeRow<'_>],
         part: &Part,
         scale: f64,
-    ) -> Result<bool, Fault> {
-        let kind = OwnCode { prefixes: &self.own_code, service: &part.service }.configured(row.library, row.kind);
-        if kind == CodeKind::Own && self.choice.has_kinds() {
-            match code {
-                CodeTable::Functions if self.needs_libraries || row.library == self.checked_library => {}
-                CodeTable::Functions => {
-                    self.needs_libraries = may_be_foreign(row.library);
-                    row.library.clone_into(&mut self.checked_library);
-                }
-                CodeTable::Libraries => self.add_own_total(&part.service, row.library, row.amount.total * scale)?,
+    ) -> Result<(), Fault> {
+        let has_kinds = self.choice.has_kinds();
+        let prefixes = self.own_code.clone();
+        let own = OwnCode { prefixes: &prefixes, service: &part.service };
+        let kind_of = |row: &CodeRow<'_>| own.configured(row.library, row.kind);
+        let mut own_rows = rows.iter().filter(|row| has_kinds && kind_of(row) == CodeKind::Own);
+        match code {
+            CodeTable::Functions if self.needs_libraries => {}
+            CodeTable::Functions => {
+                let mut libraries = Vec::from_iter(own_rows.map(|row| row.library));
+                libraries.dedup();
+                self.needs_libraries = libraries.into_iter().any(may_be_foreign);
+            }
+            CodeTable::Libraries => {
+                own_rows
+                    .try_for_each(|row| self.add_own_total(&part.service, row.library, row.amount.total * scale))?;
             }
         }
-        let name = RowName { name: row.function, library: row.library, file: row.file };
-        let found = self.choice.row_of(row.function, name, &part.value);
-        let Some(name) = found.filter(|_| code == self.choice.code()) else { return Ok(false) };
-        self.rows.add(
-            name,
-            Some(kind),
-            part,
-            CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale },
-        )?;
-        Ok(true)
+        if code != self.choice.code() {
+            return Ok(());
+        }
+        let mut additions = Vec::with_capacity(rows.len());
+        for row in rows {
+            if let Some(name) = self.choice.row_of(row.function, name_of(row), &part.value) {
+                let cost = CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale };
+                additions.push(Addition::new(name, Some(kind_of(row)), cost));
+            }
+        }
+        self.rows.add(part, &additions)
     }
 
     fn add_own_total(&mut self, service: &str, library: &str, total: f64) -> Result<(), Fault> {

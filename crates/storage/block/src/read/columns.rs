@@ -8,12 +8,15 @@ use std::sync::atomic::AtomicU64;
 
 use flamestore_model::Fault;
 use parking_lot::Mutex;
+use parquet::basic::Type;
+use parquet::column::page::PageReader;
 use parquet::column::reader::ColumnReaderImpl;
 use parquet::data_type::{
     BoolType, ByteArray, ByteArrayType, DataType, DoubleType, FixedLenByteArray, FixedLenByteArrayType, Int32Type,
     Int64Type,
 };
 use parquet::file::reader::SerializedPageReader;
+use parquet::schema::types::ColumnDescPtr;
 
 use crate::read::footer::{Footer, PageIndex};
 use crate::read::local::Local;
@@ -78,6 +81,13 @@ pub(crate) struct Checked {
 enum At {
     Some(Arc<Sparse>),
     Whole(Arc<Local>),
+}
+
+/// The pages of one column of one row group.
+pub(crate) struct ColumnPages {
+    column: usize,
+    descriptor: ColumnDescPtr,
+    pub(crate) pages: Box<dyn PageReader>,
 }
 
 /// Decoded values of some rows. The levels are empty if the column is required or not repeated.
@@ -193,6 +203,27 @@ impl Checked {
         bytes.as_utf8().map_err(unreadable(self.name()))
     }
 
+    pub(crate) fn pages_of(&self, path: &str, group: usize, physical_type: Type) -> Result<ColumnPages, Fault> {
+        let name = self.name();
+        let column = self.footer.column(path).ok_or_else(|| corrupt(name, format_args!("it has no column {path}")))?;
+        let index = self.indexes.get(&group).ok_or_else(|| corrupt(name, "it has too few row groups"))?;
+        let chunk = &self.footer.describe(group, column).map_err(unreadable(name))?;
+        if chunk.column_type() != physical_type {
+            return Err(corrupt(name, format_args!("column {path} has another type")));
+        }
+        let rows = (self.footer.group_rows[group + 1] - self.footer.group_rows[group]) as usize;
+        let locations = Some(index.pages(column).to_vec());
+        let pages = match &self.bytes {
+            At::Some(sparse) => {
+                SerializedPageReader::new(sparse.clone(), chunk, rows, locations).map(|it| counted(it, &self.pages))
+            }
+            At::Whole(local) => {
+                SerializedPageReader::new(local.clone(), chunk, rows, locations).map(|it| counted(it, &self.pages))
+            }
+        };
+        Ok(ColumnPages { column, descriptor: chunk.column_descr_ptr(), pages: pages.map_err(unreadable(name))? })
+    }
+
     /// Decodes a required column, which must have exactly one value per row.
     fn required<T: DataType>(&self, path: &str, rows: &[Range<u64>]) -> Result<Vec<T::T>, Fault> {
         let values = self.decode::<T>(path, rows)?.values;
@@ -252,27 +283,10 @@ impl<T: DataType> Cursor<T> {
     }
 
     fn open(columns: &Checked, path: &str, group: usize) -> Result<Self, Fault> {
-        let name = columns.name().to_owned();
-        let column =
-            columns.footer.column(path).ok_or_else(|| corrupt(&name, format_args!("it has no column {path}")))?;
-        let index = columns.indexes.get(&group).ok_or_else(|| corrupt(&name, "it has too few row groups"))?;
-        let chunk = &columns.footer.describe(group, column).map_err(unreadable(&name))?;
-        if chunk.column_type() != T::get_physical_type() {
-            return Err(corrupt(&name, format_args!("column {path} has another type")));
-        }
-        let rows = columns.footer.group_rows[group + 1] - columns.footer.group_rows[group];
-        let pages = Some(index.pages(column).to_vec());
-        let count = &columns.pages;
-        let pages = match &columns.bytes {
-            At::Some(sparse) => {
-                SerializedPageReader::new(sparse.clone(), chunk, rows as usize, pages).map(|p| counted(p, count))
-            }
-            At::Whole(local) => {
-                SerializedPageReader::new(local.clone(), chunk, rows as usize, pages).map(|p| counted(p, count))
-            }
-        };
-        let reader = ColumnReaderImpl::<T>::new(chunk.column_descr_ptr(), pages.map_err(unreadable(&name))?);
-        Ok(Cursor { reader, name, column, group, group_rows: rows, row: 0 })
+        let ColumnPages { column, descriptor, pages } = columns.pages_of(path, group, T::get_physical_type())?;
+        let group_rows = columns.footer.group_rows[group + 1] - columns.footer.group_rows[group];
+        let reader = ColumnReaderImpl::<T>::new(descriptor, pages);
+        Ok(Cursor { reader, name: columns.name().to_owned(), column, group, group_rows, row: 0 })
     }
 
     /// Appends the next rows to `out`.

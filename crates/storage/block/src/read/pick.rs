@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 
-use flamestore_model::{Annotation, Fault, Filter, ProfileId, TimeRange};
+use flamestore_model::{Annotation, Fault, Filter, Point, ProfileId, TimeRange};
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 use parquet::data_type::FixedLenByteArray;
@@ -33,8 +33,11 @@ pub(crate) enum Detail {
 #[derive(Debug, Default)]
 pub(crate) struct Picked {
     pub(crate) series: Vec<PickedSeries>,
-    /// The profiles in the order of their series. Empty if the caller needs only sample ranges.
-    pub(crate) profiles: Vec<PickedProfile>,
+    /// The profiles in the order of their series. Empty if the caller needs only sample ranges. Durations and ids are 0
+    /// unless the [`Detail`] has them.
+    pub(crate) profiles: Vec<Point>,
+    /// Those of each profile. Empty if the file has none.
+    pub(crate) annotations: Vec<Vec<Annotation>>,
     /// The rows of the samples: one range for each profile, or larger ranges if the caller does not need profiles.
     pub(crate) samples: Vec<Range<u64>>,
 }
@@ -45,17 +48,6 @@ pub(crate) struct PickedSeries {
     pub(crate) row: usize,
     /// Number of matching profiles, regardless of their samples.
     pub(crate) profiles: usize,
-}
-
-#[derive(Debug)]
-pub(crate) struct PickedProfile {
-    pub(crate) time_nanos: i64,
-    /// 0 unless durations were requested.
-    pub(crate) duration_nanos: i64,
-    pub(crate) total: i64,
-    /// Zero for [`Detail::Totals`].
-    pub(crate) profile_id: ProfileId,
-    pub(crate) annotations: Vec<Annotation>,
 }
 
 /// A piece of one query.
@@ -246,6 +238,11 @@ impl FilterColumns {
     /// The matching profiles of the next dataset.
     fn pick(&mut self, pieces: Vec<Wanted>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
         let mut picked = Picked::default();
+        if profiles {
+            let most = self.runs.iter().take(pieces.len()).map(|run| run.at.len()).sum();
+            picked.profiles.reserve_exact(most);
+            picked.samples.reserve_exact(most);
+        }
         for Wanted { piece, deleted } in pieces {
             if let Some(deleted) = deleted {
                 let n = self.take(&piece, filter, &deleted, profiles, &mut picked)?;
@@ -285,13 +282,13 @@ impl FilterColumns {
                     None => picked.samples.push(sample..end),
                 }
                 if profiles {
-                    picked.profiles.push(PickedProfile {
+                    picked.profiles.push(Point {
                         time_nanos,
                         duration_nanos: self.durations.get(i).copied().unwrap_or(0),
                         total: self.totals[i],
                         profile_id: self.ids.get(i).copied().unwrap_or(ProfileId([0; 16])),
-                        annotations: self.annotations.get_mut(i).map(std::mem::take).unwrap_or_default(),
                     });
+                    picked.annotations.extend(self.annotations.get_mut(i).map(std::mem::take));
                 }
             }
             sample = end;

@@ -1,16 +1,17 @@
 //! Reads the files of a summary, with the caches and checksums of a block.
 
+mod code;
 mod sections;
 mod version1;
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, LoadRow, Section, SectionScope};
-use flamestore_model::frame::CodeKind;
+use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section, SectionScope};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
+
+pub use code::{EncodedCode, PlainSums};
 
 use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
@@ -18,12 +19,10 @@ use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::Columns;
 use crate::read::pieces::joined;
 use crate::read::{Block, BlockCache, BlockDamage};
-use crate::refusal::corrupt;
 use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
 
 /// Number of sections whose loads are decoded at once. Their rows fit into the cache of a core.
 const DECODED_SECTIONS: usize = 32;
-const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
 
 /// It is cheap to clone.
 #[derive(Debug, Clone)]
@@ -36,14 +35,6 @@ pub struct SummaryReader {
 /// Fetched rows of the load.
 pub struct EncodedLoads {
     columns: Columns,
-    sections: Vec<Section>,
-    is_version1: bool,
-}
-
-/// Fetched rows of functions or libraries.
-pub struct EncodedCode {
-    columns: Columns,
-    table: CodeTable,
     sections: Vec<Section>,
     is_version1: bool,
 }
@@ -86,21 +77,14 @@ impl SummaryReader {
     /// Fetches the load of some sections, which must have the same scope and be in their stored order.
     pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
-        let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), 2, &rows).await?;
+        let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
         Ok(EncodedLoads { columns, sections, is_version1: self.is_version1 })
     }
 
-    /// The same for their functions or libraries.
-    pub async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<EncodedCode, Fault> {
-        let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
-        let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), 2, &rows).await?;
-        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1 })
-    }
-
-    /// Fetches the columns from `first` on.
-    async fn columns(&self, table: Table, first: usize, rows: &[Range<u64>]) -> Result<Columns, Fault> {
-        let mut paths: Vec<&str> = table.columns().iter().skip(first).map(|column| column.path).collect();
-        paths.retain(|path| !self.is_version1 || version1::has_column(table, path));
+    /// Fetches the columns after the service and the profile type.
+    async fn columns(&self, table: Table, skipped: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
+        let mut paths: Vec<&str> = table.columns().iter().skip(2).map(|column| column.path).collect();
+        paths.retain(|path| !skipped.contains(path) && (!self.is_version1 || version1::has_column(table, path)));
         Box::pin(self.files.columns(table, &paths, rows)).await
     }
 }
@@ -145,45 +129,6 @@ impl EncodedLoads {
                     version1::correct_loads(section, &mut loads);
                 }
                 found(at, &loads)?;
-            }
-        }
-        Ok(())
-    }
-}
-
-impl EncodedCode {
-    /// Calls `found` with each row and the index of its section. It blocks.
-    pub fn decode(self, found: &mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> {
-        let columns = self.columns.check()?;
-        let has_functions = self.table == CodeTable::Functions;
-        for (at, section) in self.sections.iter().enumerate() {
-            let rows = &[section.rows(self.table)];
-            let texts = |path, exists: bool| if exists { columns.required_texts(path, rows) } else { Ok(Vec::new()) };
-            let libraries = texts("library", true)?;
-            let kinds = texts("kind", true)?;
-            let functions = texts("function", has_functions)?;
-            let files = texts("file", has_functions && !self.is_version1)?;
-            let own = columns.i64s("self", rows)?;
-            let total = columns.i64s("total", rows)?;
-            let amounts = match self.is_version1 {
-                true => None,
-                false => Some((columns.f64s("self_amount", rows)?, columns.f64s("total_amount", rows)?)),
-            };
-            for row in 0..own.len() {
-                let kind = KINDS.into_iter().find(|kind| kind.words().as_bytes() == kinds[row].data());
-                let cost = CodeCost { self_value: own[row], total: total[row] };
-                let row = CodeRow {
-                    function: functions.get(row).map_or(Ok(""), |name| columns.text(name))?,
-                    file: files.get(row).map_or(Ok(""), |name| columns.text(name))?,
-                    library: columns.text(&libraries[row])?,
-                    kind: kind.ok_or_else(|| corrupt(columns.name(), "it has an unknown kind of code"))?,
-                    cost,
-                    amount: match &amounts {
-                        Some((own, total)) => CodeAmount { own: own[row], total: total[row] },
-                        None => version1::code_amount(section, cost),
-                    },
-                };
-                found(at, row)?;
             }
         }
         Ok(())

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_block::read::PlainSums;
 use flamestore_block::summary::SummaryInfo;
 use flamestore_contract::{CodeDecoder, LoadDecoder, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope, is_cpu_time};
@@ -107,7 +108,8 @@ impl Copier<'_> {
         sections: Vec<Section>,
         tables: &[CodeTable],
     ) -> Result<Fetched, Fault> {
-        let code: Vec<_> = tables.iter().map(|table| summary.code(*table, sections.clone())).collect();
+        let code: Vec<_> =
+            tables.iter().map(|table| summary.code_with(*table, sections.clone(), PlainSums::Needed)).collect();
         let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
         let code = tables.iter().copied().zip(code).collect();
         Ok(Fetched { sections, loads, code, bucket_nanos: self.info.period.bucket_nanos() })
@@ -124,8 +126,10 @@ impl Fetched {
             Ok(())
         })?;
         for (table, decode) in self.code {
-            decode(&mut |at, row| {
-                sums_of(all, at).into_iter().for_each(|sums| sums.code(table).add(row));
+            decode(&mut |at, rows| {
+                if let Some(sums) = sums_of(all, at) {
+                    rows.iter().for_each(|row| sums.code(table).add(*row));
+                }
                 Ok(())
             })?;
         }

@@ -1,0 +1,136 @@
+//! Reads the functions and libraries of a summary.
+
+use std::ops::Range;
+use std::slice;
+
+use flamestore_flamegraph::CodeCost;
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeVisitor, Section};
+use flamestore_model::Fault;
+use flamestore_model::frame::CodeKind;
+
+use super::{SummaryReader, scope_of, table_of, version1};
+use crate::layout::Table;
+use crate::read::columns::{Checked, Columns};
+use crate::read::texts::TextCursor;
+use crate::refusal::corrupt;
+
+/// Maximum number of rows that are decoded at once. They fit into the first cache of a core.
+const DECODED_ROWS: u64 = 256;
+const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
+
+/// Whether a caller needs [`CodeRow::cost`], which is a quarter of the bytes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum PlainSums {
+    Needed,
+    /// They may be 0.
+    Unused,
+}
+
+/// Fetched rows of functions or libraries.
+pub struct EncodedCode {
+    columns: Columns,
+    table: CodeTable,
+    sections: Vec<Section>,
+    is_version1: bool,
+    has_plain_sums: bool,
+}
+
+/// The columns of text. A table of libraries has no functions, and version 1 has no files.
+struct Names<'c> {
+    library: TextCursor<'c>,
+    kind: TextCursor<'c>,
+    function: Option<TextCursor<'c>>,
+    file: Option<TextCursor<'c>>,
+}
+
+impl SummaryReader {
+    /// Fetches the functions or libraries of some sections, which must have the same scope and be in their stored order.
+    pub async fn code(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<EncodedCode, Fault> {
+        // Version 1 has no amounts.
+        let has_plain_sums = sums == PlainSums::Needed || self.is_version1;
+        let skipped: &[&str] = if has_plain_sums { &[] } else { &["self", "total"] };
+        let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
+        let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), skipped, &rows).await?;
+        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1, has_plain_sums })
+    }
+}
+
+impl EncodedCode {
+    /// It blocks.
+    pub fn decode(self, found: &mut CodeVisitor<'_>) -> Result<(), Fault> {
+        let columns = &self.columns.check()?;
+        let has_functions = self.table == CodeTable::Functions;
+        let mut names = Names {
+            library: TextCursor::new(columns, "library"),
+            kind: TextCursor::new(columns, "kind"),
+            function: has_functions.then(|| TextCursor::new(columns, "function")),
+            file: (has_functions && !self.is_version1).then(|| TextCursor::new(columns, "file")),
+        };
+        for (at, section) in self.sections.iter().enumerate() {
+            let mut left = section.rows(self.table);
+            while !left.is_empty() {
+                let rows = left.start..names.seek(left.start)?.min(left.end).min(left.start + DECODED_ROWS);
+                left.start = rows.end;
+                let decoded = names.rows(rows.clone());
+                let mut decoded = decoded.ok_or_else(|| corrupt(columns.name(), "it has an unknown kind of code"))?;
+                if self.has_plain_sums {
+                    set_plain_sums(&mut decoded, columns, &rows)?;
+                }
+                if self.is_version1 {
+                    decoded.iter_mut().for_each(|row| row.amount = version1::code_amount(section, row.cost));
+                } else {
+                    set_amounts(&mut decoded, columns, &rows)?;
+                }
+                found(at, &mut decoded)?;
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Names<'_> {
+    /// Moves to a row. Returns the end of the rows that all columns have decoded.
+    fn seek(&mut self, row: u64) -> Result<u64, Fault> {
+        let cursors = [&mut self.library, &mut self.kind].into_iter().chain(&mut self.function).chain(&mut self.file);
+        let mut end = u64::MAX;
+        for cursor in cursors {
+            end = end.min(cursor.seek(row)?);
+        }
+        Ok(end)
+    }
+
+    /// Returns rows without values, or `None` if a kind is unknown.
+    fn rows(&self, rows: Range<u64>) -> Option<Vec<CodeRow<'_>>> {
+        let mut decoded = Vec::with_capacity((rows.end - rows.start) as usize);
+        for row in rows {
+            let kind = self.kind.get(row);
+            decoded.push(CodeRow {
+                function: self.function.as_ref().map_or("", |column| column.get(row)),
+                file: self.file.as_ref().map_or("", |column| column.get(row)),
+                library: self.library.get(row),
+                kind: KINDS.into_iter().find(|known| known.words() == kind)?,
+                cost: CodeCost::default(),
+                amount: CodeAmount::default(),
+            });
+        }
+        Some(decoded)
+    }
+}
+
+fn set_plain_sums(decoded: &mut [CodeRow<'_>], columns: &Checked, rows: &Range<u64>) -> Result<(), Fault> {
+    let own = columns.i64s("self", slice::from_ref(rows))?;
+    let total = columns.i64s("total", slice::from_ref(rows))?;
+    for (at, row) in decoded.iter_mut().enumerate() {
+        row.cost = CodeCost { self_value: own[at], total: total[at] };
+    }
+    Ok(())
+}
+
+fn set_amounts(decoded: &mut [CodeRow<'_>], columns: &Checked, rows: &Range<u64>) -> Result<(), Fault> {
+    let own = columns.f64s("self_amount", slice::from_ref(rows))?;
+    let total = columns.f64s("total_amount", slice::from_ref(rows))?;
+    for (at, row) in decoded.iter_mut().enumerate() {
+        row.amount = CodeAmount { own: own[at], total: total[at] };
+    }
+    Ok(())
+}
