@@ -7,6 +7,7 @@ use flamestore_model::frame::CodeKind;
 use flamestore_model::measure::Gauge;
 use flamestore_model::senders::PROCESS_LABELS;
 use flamestore_model::{Fault, ProfileType, TimeRange};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::CodeCost;
 use crate::group::LabelList;
@@ -41,8 +42,8 @@ pub fn may_divide(label: &str) -> bool {
     !label.starts_with("__") && !PROCESS_LABELS.contains(&label) && !PLACE_LABELS.contains(&label)
 }
 
-/// Groups and summaries of five minutes have functions only for CPU time. For all types, they would double the work and the
-/// size of summaries.
+/// Only CPU time has functions in groups and in summaries of five minutes, and stored ids of functions. For all types, these
+/// would double the work and the size of summaries.
 pub fn is_cpu_time(profile_type: &ProfileType) -> bool {
     matches!(Gauge::of_type(profile_type), Gauge::Cores(_))
 }
@@ -178,8 +179,32 @@ pub struct CodeRow<'a> {
     pub amount: CodeAmount,
 }
 
+impl CodeRow<'_> {
+    pub fn id(&self) -> u64 {
+        function_id(self.function, self.library, self.file)
+    }
+}
+
 /// Takes the index of a section, and its next rows.
 pub type CodeVisitor<'a> = dyn FnMut(usize, &mut [CodeRow<'_>]) -> Result<(), Fault> + 'a;
+
+/// A function of a section without its names, which take several times as long to read.
+#[derive(Debug, Clone, Copy)]
+pub struct FunctionAmount {
+    /// See [`function_id`].
+    pub id: u64,
+    pub amount: CodeAmount,
+}
+
+/// Takes the index of a section, and its next functions.
+pub type AmountVisitor<'a> = dyn FnMut(usize, &[FunctionAmount]) -> Result<(), Fault> + 'a;
+
+/// Summaries store it, so it must not change. Among ten million functions, two have the same id in one of 400,000 cases.
+#[inline]
+pub fn function_id(function: &str, library: &str, file: &str) -> u64 {
+    let of_file = xxh3_64(file.as_bytes());
+    xxh3_64_with_seed(function.as_bytes(), xxh3_64_with_seed(library.as_bytes(), of_file))
+}
 
 /// The parts of the amount of a section in the stacks that end in some code, and in those that contain it.
 #[derive(Debug, Clone, Copy, Default, PartialEq)]
@@ -192,5 +217,10 @@ impl CodeAmount {
     /// `weight` is the amount of a stored value of 1.
     pub fn of(cost: CodeCost, weight: f64) -> Self {
         CodeAmount { own: cost.self_value as f64 * weight, total: cost.total as f64 * weight }
+    }
+
+    #[must_use]
+    pub fn times(self, factor: f64) -> Self {
+        CodeAmount { own: self.own * factor, total: self.total * factor }
     }
 }

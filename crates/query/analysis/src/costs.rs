@@ -7,6 +7,7 @@ mod estimate;
 mod frames;
 mod parts;
 mod rows;
+mod stored;
 mod table;
 
 use std::cmp::Ordering;

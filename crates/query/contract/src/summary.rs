@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{CodeTable, CodeVisitor, LoadRow, Section, SectionScope};
+use flamestore_flamegraph::summary::{AmountVisitor, CodeTable, CodeVisitor, LoadRow, Section, SectionScope};
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TimeRange};
 
 use crate::scope::DeletedProfiles;
@@ -87,6 +87,8 @@ impl DeletedPart {
 /// Decodes fetched rows, and blocks.
 pub type CodeDecoder = Box<dyn FnOnce(&mut CodeVisitor<'_>) -> Result<(), Fault> + Send>;
 
+pub type AmountDecoder = Box<dyn FnOnce(&mut AmountVisitor<'_>) -> Result<(), Fault> + Send>;
+
 /// The same for the load, with all rows of a section at once.
 pub type LoadDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
@@ -109,6 +111,8 @@ pub trait SummaryFiles: Send + Sync {
 
     /// The rows may lack their plain sums.
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault>;
+
+    async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault>;
 
     /// Returns whether the native code of a section would get the same names now.
     async fn has_current_names(&self, section: &Section) -> bool;

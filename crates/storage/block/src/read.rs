@@ -53,7 +53,7 @@ pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
-pub use summary::{EncodedCode, EncodedLoads, PlainSums, SummaryReader};
+pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, PlainSums, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -219,8 +219,9 @@ impl Block {
                     let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
                     let Some(total) = total.or(query.timed.then_some(0)) else { continue };
                     points.push(Point { total, ..profile });
-                    for annotation in annotations.into_iter().flatten() {
-                        notes.push(Note { time_nanos: profile.time_nanos, annotation });
+                    if let Some(annotations) = annotations {
+                        let time_nanos = profile.time_nanos;
+                        notes.extend(annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
                     }
                 }
                 if !points.is_empty() {

@@ -7,7 +7,8 @@ mod write;
 
 use std::collections::BTreeSet;
 
-use flamestore_model::{Fault, Hole, TenantId, TimeRange};
+use flamestore_flamegraph::summary::is_cpu_time;
+use flamestore_model::{Fault, Hole, ProfileType, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
@@ -19,7 +20,12 @@ use crate::read::Hidden;
 use crate::ulid::Ulid;
 
 /// Raise it when the files or the definitions of frames and quantities change. Summaries are then written again.
-pub const SUMMARY_VERSION: u32 = 3;
+pub const SUMMARY_VERSION: u32 = 4;
+
+/// Returns whether the column `function_id` exists, and has values for a profile type.
+pub(crate) fn has_function_ids(version: u32, profile_type: &str) -> bool {
+    version >= 4 && ProfileType::parse(profile_type).is_ok_and(|it| is_cpu_time(&it))
+}
 
 /// The length of a window. Windows start at its multiples since the Unix epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

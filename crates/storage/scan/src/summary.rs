@@ -12,7 +12,9 @@ use async_trait::async_trait;
 use flamestore_block::read::{PlainSums, SummaryReader};
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
-use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
+use flamestore_contract::{
+    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles,
+};
 use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
@@ -136,6 +138,12 @@ impl SummaryFiles for StoredSummary {
 
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault> {
         self.code_with(table, sections, PlainSums::Unused).await
+    }
+
+    async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.function_amounts(sections).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
     async fn has_current_names(&self, section: &Section) -> bool {

@@ -5,7 +5,7 @@ use std::fs;
 
 use flamestore_block::BlockCache;
 use flamestore_block::read::{PlainSums, SummaryReader};
-use flamestore_block::summary::{Period, SectionInput, SummaryInfo, SummaryWriter};
+use flamestore_block::summary::{Period, SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryWriter};
 use flamestore_flamegraph::summary::{CodeRow, CodeTable, Section, SectionScope, is_cpu_time};
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, ProfileType, TenantId};
@@ -59,7 +59,10 @@ async fn widened(
             }
         }
     }
-    let written = writer.finish(info.clone())?.upload(&bucket_of(target)?, &tenant, Vec::new()).await?;
+    let written = writer
+        .finish(SummaryInfo { version: SUMMARY_VERSION, ..info.clone() })?
+        .upload(&bucket_of(target)?, &tenant, Vec::new())
+        .await?;
     if spill.exists() {
         fs::remove_dir_all(spill)?;
     }

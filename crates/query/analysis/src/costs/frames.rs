@@ -1,42 +1,25 @@
 //! Divides the cost of each service among its frames, by their amounts in summaries and in the remaining samples.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, Query, SummarySearch};
+use flamestore_contract::{FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
-use flamestore_flamegraph::summary::{CodeAmount, CodeTable, Section};
+use flamestore_flamegraph::summary::CodeTable;
 use flamestore_model::frame::function_of;
 use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
-use foldhash::HashMap;
-use futures::StreamExt;
 
 use super::estimate::{Sources, skip_small_samples};
 use super::parts::Parts;
+use super::stored::{Batch, Stored, StoredRows, stored_sections};
 use super::table::Table;
 use crate::limits::TenantLimits;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::narrowed;
-use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day, nanos};
+use crate::summaries::plan::{Content, Needs, Plan, Skipped, is_day, nanos};
 
-/// The rows of a table are fetched in parts of about this size, and this many parts concurrently.
-const ROWS_PER_READ: u64 = 128 << 10;
-const PARALLEL_READS: usize = 16;
 /// Maximum number of merges of samples in one read.
 const MERGES_PER_READ: usize = 5_000;
-
-/// A section of a summary, and the part to which it belongs.
-#[derive(Clone)]
-struct Stored {
-    section: Section,
-    part: usize,
-    /// The fraction of its window that is in the range.
-    fraction: f64,
-}
-
-/// Sections of one summary that are read together.
-type Batch = (Arc<Piece>, Vec<Stored>);
 
 /// A merge of samples, and the index of the part to which it belongs.
 type Merge = (usize, TreePart);
@@ -64,14 +47,19 @@ impl Session {
         };
         let stored = stored_sections(&plan, &parts, code);
         let (table, scales) = self.add_samples(table, &parts, plan.rest().collect(), &stored, is_estimate).await?;
-        let mut rows = StoredRows { all: parts.clone(), scales: scales.into(), answer: plan.answer() };
-        let mut added = rows.add(table, code, stored, skipped).await?;
+        let mut rows = StoredRows::new(parts.clone(), scales);
+        let mut added = match table.choice.has_all_functions() {
+            true => rows.add_by_ids(table, stored, skipped).await?,
+            false => rows.add(table, code, stored, skipped).await?,
+        };
         if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
             let stored = stored_sections(&plan, &parts, CodeTable::Libraries);
             added = rows.add(table, CodeTable::Libraries, stored, skipped).await?;
         }
         if added.is_some() {
-            self.note(tenant, &Answer { reads: plan.answer().reads, ..rows.answer })?;
+            let mut answer = plan.answer();
+            answer.completeness.add_if(rows.has_upper_bounds, Missing::ExpiredProfiles);
+            self.note(tenant, &answer)?;
         }
         Ok(added)
     }
@@ -122,7 +110,7 @@ impl Session {
         is_estimate: bool,
     ) -> Result<(Table, Vec<f64>), Fault> {
         let (mut merges, mut sources) = self.plan_merges(all, rest).await?;
-        for Stored { section, part, fraction } in summaries.iter().flat_map(|(_, stored)| stored) {
+        for Stored { section, part, fraction } in summaries.iter().flat_map(|batch| &batch.sections) {
             sources[*part].summaries += section.amount * fraction;
             if *fraction < 1.0 {
                 sources[*part].cut_summaries += section.amount * fraction;
@@ -164,7 +152,7 @@ impl Session {
             query.steps.has_weights = true;
             queries.push(Query::Quantities(query));
         }
-        let numbers = numbers_of(all);
+        let numbers = all.numbers();
         let mut sums = self.read_all(&queries);
         let mut merges = Vec::new();
         let mut sources = vec![Sources::default(); all.parts.len()];
@@ -189,113 +177,4 @@ fn query_of(all: &Parts, (at, merge): &Merge) -> Query {
     let own = all.group_by.iter().zip([&part.service, &part.value]).map(|(name, it)| Matcher::equal(name, it));
     query.select.selector.matchers.extend(own.chain(merge.matcher.clone()));
     Query::Profile(query)
-}
-
-/// Returns the index of each part by its service and value.
-fn numbers_of(all: &Parts) -> HashMap<(&str, &str), usize> {
-    all.parts.iter().map(|part| (&*part.service, &*part.value)).zip(0..).collect()
-}
-
-fn stored_sections(plan: &Plan, all: &Parts, code: CodeTable) -> Vec<Batch> {
-    let numbers = numbers_of(all);
-    let has_label = all.group_by.len() > 1;
-    let mut batches: Vec<Batch> = Vec::new();
-    for piece in &plan.pieces {
-        let fraction = nanos(piece.range) as f64 / nanos(piece.window) as f64;
-        let mut stored = Vec::new();
-        for ChosenSection { section, labels } in &piece.sections {
-            let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
-            let part = numbers.get(&(&*section.service, value));
-            stored.extend(part.map(|part| Stored { section: section.clone(), part: *part, fraction }));
-        }
-        let read_of = |stored: &Stored| stored.section.rows(code).start / ROWS_PER_READ;
-        batches.extend(stored.chunk_by(|a, b| read_of(a) == read_of(b)).map(|batch| (piece.clone(), batch.to_vec())));
-    }
-    // The rows of the same services follow each other, so their sums stay in the cache of the CPU.
-    batches.sort_by(|a, b| a.1[0].section.service.cmp(&b.1[0].section.service));
-    batches
-}
-
-/// Adds the rows of summaries to a table.
-struct StoredRows {
-    all: Arc<Parts>,
-    scales: Arc<[f64]>,
-    /// It becomes partial if a cost is only an upper bound.
-    answer: Answer<()>,
-}
-
-/// The rows of a section that one name selects. Only the stacks tell how often such functions are together.
-#[derive(Default)]
-struct Namesakes {
-    sum: CodeAmount,
-    largest_total: f64,
-}
-
-impl Namesakes {
-    /// Lowers the total of the next row if together they would cost more than their service.
-    fn add(&mut self, amount: &mut CodeAmount, of_service: f64) {
-        amount.total = amount.total.min(of_service - self.sum.total).max(0.0);
-        self.sum.own += amount.own;
-        self.sum.total += amount.total;
-        self.largest_total = self.largest_total.max(amount.total);
-    }
-
-    /// Whether the total of all is certain, because it cannot be less than their sum.
-    fn is_exact(&self) -> bool {
-        self.sum.total <= self.largest_total.max(self.sum.own) * (1.0 + 1e-9)
-    }
-}
-
-impl StoredRows {
-    /// Returns `None` if it has added to `skipped`, so that the request needs a new plan.
-    async fn add(
-        &mut self,
-        mut table: Table,
-        code: CodeTable,
-        batches: Vec<Batch>,
-        skipped: &mut Skipped,
-    ) -> Result<Option<Table>, Fault> {
-        let read = move |(piece, stored): Batch| async move {
-            let sections = stored.iter().map(|stored| stored.section.clone()).collect();
-            (piece.files.code(code, sections).await, piece, stored)
-        };
-        let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS);
-        let mut is_complete = true;
-        while let Some((decode, piece, stored)) = reads.next().await {
-            let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
-            let joins_functions = table.choice.function.is_some() && table.choice.by != "function";
-            let all = self.all.clone();
-            let scales = self.scales.clone();
-            let add = move || {
-                let mut selected = BTreeMap::<usize, Namesakes>::new();
-                decode(&mut |at, rows| {
-                    let Stored { section, part, fraction } = &stored[at];
-                    if joins_functions && code == CodeTable::Functions {
-                        for row in rows.iter_mut().filter(|row| table.selects(row)) {
-                            selected.entry(at).or_default().add(&mut row.amount, section.amount);
-                        }
-                    }
-                    table.add_code(code, rows, &all.parts[*part], scales[*part] * fraction)
-                })?;
-                let uncertain = selected.iter().filter(|(_, namesakes)| !namesakes.is_exact());
-                let services: BTreeSet<String> =
-                    uncertain.map(|(at, _)| stored[*at].section.service.to_string()).collect();
-                Ok::<_, Fault>((table, services))
-            };
-            let Some((added, uncertain)) = skipped.unless_damaged(piece.window, blocking(add).await?)? else {
-                return Ok(None);
-            };
-            table = added;
-            if uncertain.is_empty() {
-                continue;
-            }
-            if piece.is_final {
-                self.answer.completeness.add(Missing::ExpiredProfiles);
-            } else {
-                is_complete = false;
-                skipped.services.entry(piece.window).or_default().extend(uncertain);
-            }
-        }
-        Ok(is_complete.then_some(table))
-    }
 }

@@ -11,6 +11,7 @@ use flamestore_model::{Fault, ProfileType, TimeRange};
 use flamestore_report::costs::CostReport;
 use flamestore_report::regressions::CORES;
 use flamestore_report::wording::cost_unit;
+use foldhash::HashMap;
 
 use super::CostsRequest;
 use crate::known_time::DataTimes;
@@ -125,6 +126,11 @@ impl Parts {
         let options = QuantityOptions { group_by: self.group_by.clone(), ..QuantityOptions::default() };
         let with_end = TimeRange { to_nanos: range.to_nanos.saturating_add(1), ..range };
         quantity_query(&self.wanted, with_end, (!range.is_empty()).then_some(with_end), options)
+    }
+
+    /// Returns the index of each part by its service and value.
+    pub(super) fn numbers(&self) -> HashMap<(&str, &str), usize> {
+        self.parts.iter().map(|part| (&*part.service, &*part.value)).zip(0..).collect()
     }
 
     /// Returns the service of a group, and its value of the label of the rows.

@@ -1,25 +1,25 @@
-//! Adds up millions of rows by the hash of their names, and keeps the names only of the largest.
+//! Adds up millions of rows by their ids, and keeps the names only of the largest.
 //!
 //! Costs only grow. So a row of the answer has reached the smallest of the largest rows when its last cost is added, and
-//! at that moment its name is at hand.
+//! at that moment its names are at hand, or the place where they are stored.
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::summary::CodeAmount;
+use flamestore_flamegraph::summary::{CodeAmount, FunctionAmount, function_id};
 use flamestore_model::Fault;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::measure::is_estimate;
 use flamestore_report::costs::RowCost;
 use foldhash::HashMap;
 use hashbrown::HashTable;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{CostsRequest, Part};
 
-/// The hash divides the rows into buckets. A pass has at least one, which limits the number of passes.
+/// The id divides the rows into buckets. A pass has at least one, which limits the number of passes.
 pub(super) const ALL_BUCKETS: Range<usize> = 0..256;
 
 /// The texts that name a row.
@@ -30,34 +30,36 @@ pub(super) struct RowName<'a> {
     pub(super) file: &'a str,
 }
 
-/// A cost for a row.
-pub(super) struct Addition<'a> {
-    hash: u64,
-    name: RowName<'a>,
-    kind: Option<CodeKind>,
-    cost: CodeAmount,
-}
-
 /// The sums of a row in the first range.
 #[derive(Clone, Copy)]
 pub(super) struct Row {
-    hash: u64,
+    id: u64,
     pub(super) cost: RowCost,
     /// The start of the data of its parts.
     pub(super) first_ms: i64,
     /// The length of that data. It stops at 49 days, which is enough to tell a short run.
     pub(super) length_ms: u32,
-    pub(super) kind: Option<CodeKind>,
     pub(super) is_estimate: bool,
-    is_named: bool,
+    is_candidate: bool,
 }
 
 /// The rest of a row that may be among the largest.
-pub(super) struct Named {
+#[derive(Default)]
+pub(super) struct Candidate {
     pub(super) name: String,
     pub(super) library: String,
     pub(super) file: String,
+    pub(super) kind: Option<CodeKind>,
     pub(super) earlier: RowCost,
+    /// Set until its names have been read from there.
+    stored_in: Option<StoredPlace>,
+}
+
+/// A section of a summary, by its index in a list of batches.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct StoredPlace {
+    pub(super) batch: usize,
+    pub(super) section: usize,
 }
 
 pub(super) struct Rows {
@@ -66,7 +68,7 @@ pub(super) struct Rows {
     first_bucket: usize,
     /// The last ones are left to later passes until the others fit.
     buckets: Vec<HashTable<Row>>,
-    named: HashMap<u64, Named>,
+    candidates: HashMap<u64, Candidate>,
     /// A row below this rank cannot be in the answer.
     min_rank: [f64; 2],
     is_earlier: bool,
@@ -76,19 +78,29 @@ pub(super) struct Rows {
     max_bytes: usize,
 }
 
-impl<'a> Addition<'a> {
-    /// Among ten million rows, two have the same hash in one of 400,000 cases.
-    #[inline]
-    pub(super) fn new(name: RowName<'a>, kind: Option<CodeKind>, cost: CodeAmount) -> Self {
-        let texts = [name.file, name.library, name.name];
-        let hash = texts.iter().fold(0, |seed, text| xxh3_64_with_seed(text.as_bytes(), seed));
-        Addition { hash, name, kind, cost }
+impl RowName<'_> {
+    pub(super) fn with_amount(&self, amount: CodeAmount) -> FunctionAmount {
+        FunctionAmount { id: function_id(self.name, self.library, self.file), amount }
+    }
+}
+
+impl Candidate {
+    pub(super) fn named(RowName { name, library, file }: RowName<'_>, kind: Option<CodeKind>) -> Self {
+        Candidate { name: name.to_owned(), library: library.to_owned(), file: file.to_owned(), kind, ..Self::default() }
+    }
+
+    pub(super) fn stored_in(place: StoredPlace) -> Self {
+        Candidate { stored_in: Some(place), ..Self::default() }
+    }
+
+    fn texts(&self) -> [&str; 3] {
+        [&self.name, &self.library, &self.file]
     }
 }
 
 /// The tables use the lowest and the highest bits.
-fn bucket_of(hash: u64) -> usize {
-    (hash >> 40) as usize % ALL_BUCKETS.end
+fn bucket_of(id: u64) -> usize {
+    (id >> 40) as usize % ALL_BUCKETS.end
 }
 
 impl Rows {
@@ -97,7 +109,7 @@ impl Rows {
             request,
             first_bucket: buckets.start,
             buckets: buckets.map(|_| HashTable::new()).collect(),
-            named: HashMap::default(),
+            candidates: HashMap::default(),
             min_rank: [f64::NEG_INFINITY; 2],
             is_earlier: false,
             has_room: true,
@@ -112,55 +124,70 @@ impl Rows {
     }
 
     pub(super) fn begin_earlier_range(&mut self) {
-        self.forget_names();
+        self.keep_largest();
         self.is_earlier = true;
         self.has_room = self.count() < self.request.limit;
     }
 
-    pub(super) fn add(&mut self, part: &Part, additions: &[Addition<'_>]) -> Result<(), Fault> {
+    /// An amount times `scale` is a cost. `describe` gets the index of a row that becomes a candidate.
+    pub(super) fn add(
+        &mut self,
+        part: &Part,
+        amounts: &[FunctionAmount],
+        scale: f64,
+        describe: &dyn Fn(usize) -> Candidate,
+    ) -> Result<(), Fault> {
         if !self.is_earlier {
-            self.prefetch(additions);
-            return additions.iter().try_for_each(|addition| self.add_row(addition, Some(part)));
+            self.prefetch(amounts);
         }
-        for addition in additions {
-            if self.has_room {
-                self.add_row(addition, None)?;
+        for (at, &FunctionAmount { id, amount }) in amounts.iter().enumerate() {
+            let cost = amount.times(scale);
+            if !self.is_earlier {
+                self.update(id, |row| row.add(part, cost), || describe(at))?;
+                continue;
             }
-            if let Some(named) = self.named.get_mut(&addition.hash) {
-                named.earlier.own += addition.cost.own;
-                named.earlier.total += addition.cost.total;
+            if self.has_room {
+                self.update(id, |_| {}, || describe(at))?;
+            }
+            if let Some(candidate) = self.candidates.get_mut(&id) {
+                candidate.earlier.own += cost.own;
+                candidate.earlier.total += cost.total;
             }
         }
         Ok(())
     }
 
     /// The rows of a fleet are too many for the caches of a core. In a loop this short, it waits for several of them at once.
-    fn prefetch(&self, additions: &[Addition<'_>]) {
-        for Addition { hash, .. } in additions {
-            let bucket = self.buckets.get(bucket_of(*hash).wrapping_sub(self.first_bucket));
-            black_box(bucket.and_then(|bucket| bucket.find(*hash, |_| true)).map(|row| row.hash));
+    fn prefetch(&self, amounts: &[FunctionAmount]) {
+        for FunctionAmount { id, .. } in amounts {
+            let bucket = self.buckets.get(bucket_of(*id).wrapping_sub(self.first_bucket));
+            black_box(bucket.and_then(|bucket| bucket.find(*id, |_| true)).map(|row| row.id));
         }
     }
 
-    /// Without a part, the row gets no cost.
-    fn add_row(&mut self, addition: &Addition<'_>, part: Option<&Part>) -> Result<(), Fault> {
-        let Addition { hash, name, kind, cost } = *addition;
-        let Some(bucket) = self.buckets.get_mut(bucket_of(hash).wrapping_sub(self.first_bucket)) else { return Ok(()) };
-        let bytes_before = bucket.allocation_size();
-        let row = bucket.entry(hash, |row| row.hash == hash, |row| row.hash).or_insert(Row::new(hash, kind)).into_mut();
-        if let Some(part) = part {
-            row.add(part, cost);
+    /// Creates the row if it is new, and ignores it if it belongs to another pass.
+    fn update(&mut self, id: u64, change: impl Fn(&mut Row), describe: impl Fn() -> Candidate) -> Result<(), Fault> {
+        let Some(bucket) = self.buckets.get_mut(bucket_of(id).wrapping_sub(self.first_bucket)) else { return Ok(()) };
+        let mut grown_bytes = 0;
+        let row = match bucket.find_entry(id, |row| row.id == id) {
+            Ok(entry) => entry.into_mut(),
+            Err(absent) => {
+                let bucket = absent.into_table();
+                let bytes_before = bucket.allocation_size();
+                bucket.reserve(1, |row| row.id);
+                grown_bytes = bucket.allocation_size() - bytes_before;
+                bucket.insert_unique(id, Row::new(id), |row| row.id).into_mut()
+            }
+        };
+        change(row);
+        if !row.is_candidate && self.request.rank(row.cost) >= self.min_rank {
+            row.is_candidate = true;
+            self.candidates.insert(id, describe());
+            if self.candidates.len() > 2 * self.request.limit {
+                self.keep_largest();
+            }
         }
-        if !row.is_named && self.request.rank(row.cost) >= self.min_rank {
-            row.is_named = true;
-            let [name, library, file] = [name.name, name.library, name.file].map(str::to_owned);
-            self.named.insert(hash, Named { name, library, file, earlier: RowCost::default() });
-        }
-        let grown_bytes = bucket.allocation_size() - bytes_before;
-        if self.named.len() > 2 * self.request.limit {
-            self.forget_names();
-        }
-        self.reserve(grown_bytes)
+        if grown_bytes > 0 { self.reserve(grown_bytes) } else { Ok(()) }
     }
 
     /// Counts memory, and leaves rows to later passes until it fits.
@@ -173,32 +200,44 @@ impl Rows {
             }
             let Some(bucket) = self.buckets.pop() else { break };
             self.bytes -= bucket.allocation_size();
-            self.named.retain(|hash, _| bucket_of(*hash) < self.first_bucket + self.buckets.len());
+            self.candidates.retain(|id, _| bucket_of(*id) < self.first_bucket + self.buckets.len());
         }
         Ok(())
     }
 
-    /// Keeps the names of as many rows as the answer has.
-    fn forget_names(&mut self) {
-        let mut ranked: Vec<(&Row, &Named)> = self.named_rows().collect();
+    /// Keeps as many candidates as the answer has rows.
+    fn keep_largest(&mut self) {
+        let mut ranked: Vec<(&Row, &Candidate)> = self.candidates().collect();
         ranked.sort_unstable_by(|(a, a_names), (b, b_names)| {
             let by_cost = self.request.rank(b.cost).partial_cmp(&self.request.rank(a.cost)).unwrap_or(Ordering::Equal);
-            by_cost.then_with(|| a_names.texts().cmp(&b_names.texts()))
+            by_cost.then_with(|| (a_names.texts(), a.id).cmp(&(b_names.texts(), b.id)))
         });
         let Some((largest, others)) = ranked.split_at_checked(self.request.limit) else { return };
         let min_rank = largest.last().map_or([f64::INFINITY; 2], |(row, _)| self.request.rank(row.cost));
-        for hash in Vec::from_iter(others.iter().map(|(row, _)| row.hash)) {
-            self.named.remove(&hash);
-            let bucket = &mut self.buckets[bucket_of(hash) - self.first_bucket];
-            bucket.find_mut(hash, |row| row.hash == hash).into_iter().for_each(|row| row.is_named = false);
+        for id in Vec::from_iter(others.iter().map(|(row, _)| row.id)) {
+            self.candidates.remove(&id);
+            let bucket = &mut self.buckets[bucket_of(id) - self.first_bucket];
+            bucket.find_mut(id, |row| row.id == id).into_iter().for_each(|row| row.is_candidate = false);
         }
         self.min_rank = min_rank;
     }
 
     /// Returns the rows that may be in the answer.
-    pub(super) fn named_rows(&self) -> impl Iterator<Item = (&Row, &Named)> {
-        let row = |hash: u64| self.buckets[bucket_of(hash) - self.first_bucket].find(hash, |row| row.hash == hash);
-        self.named.iter().filter_map(move |(hash, named)| Some((row(*hash)?, named)))
+    pub(super) fn candidates(&self) -> impl Iterator<Item = (&Row, &Candidate)> {
+        let row = |id: u64| self.buckets[bucket_of(id) - self.first_bucket].find(id, |row| row.id == id);
+        self.candidates.iter().filter_map(move |(id, candidate)| Some((row(*id)?, candidate)))
+    }
+
+    /// Returns the places of the names that candidates lack, sorted.
+    pub(super) fn places_of_names(&self) -> BTreeSet<StoredPlace> {
+        self.candidates.values().filter_map(|candidate| candidate.stored_in).collect()
+    }
+
+    /// Completes the candidate with an id, if it lacks its names and they are stored at this place.
+    pub(super) fn name(&mut self, id: u64, place: StoredPlace, describe: impl Fn() -> Candidate) {
+        if let Some(candidate) = self.candidates.get_mut(&id).filter(|it| it.stored_in == Some(place)) {
+            *candidate = Candidate { earlier: candidate.earlier, ..describe() };
+        }
     }
 
     /// Returns the number of rows of the first range.
@@ -218,29 +257,16 @@ impl Rows {
     }
 }
 
-impl Named {
-    fn texts(&self) -> [&str; 3] {
-        [&self.name, &self.library, &self.file]
-    }
-}
-
 impl Row {
-    fn new(hash: u64, kind: Option<CodeKind>) -> Self {
-        Row {
-            hash,
-            cost: RowCost::default(),
-            first_ms: i64::MAX,
-            length_ms: 0,
-            kind,
-            is_estimate: false,
-            is_named: false,
-        }
+    fn new(id: u64) -> Self {
+        Row { id, cost: RowCost::default(), first_ms: i64::MAX, length_ms: 0, is_estimate: false, is_candidate: false }
     }
 
     fn has_first_range(&self) -> bool {
         self.first_ms != i64::MAX
     }
 
+    #[inline]
     fn add(&mut self, part: &Part, cost: CodeAmount) {
         self.cost.own += cost.own;
         self.cost.total += cost.total;
@@ -277,11 +303,12 @@ mod tests {
         while !buckets.is_empty() {
             let mut rows = Rows::new(request.clone(), max_bytes, buckets);
             for (name, own) in costs {
-                let cost = CodeAmount { own: *own, total: *own };
-                rows.add(&part, &[Addition::new(RowName { name, ..RowName::default() }, None, cost)]).unwrap();
+                let name = RowName { name, ..RowName::default() };
+                let amounts = [name.with_amount(CodeAmount { own: *own, total: *own })];
+                rows.add(&part, &amounts, 1.0, &|_| Candidate::named(name, None)).unwrap();
             }
-            assert!(rows.named.len() <= 20);
-            found.extend(rows.named_rows().map(|(row, named)| (named.name.clone(), row.cost.own)));
+            assert!(rows.candidates.len() <= 20);
+            found.extend(rows.candidates().map(|(row, candidate)| (candidate.name.clone(), row.cost.own)));
             buckets = rows.next_buckets();
             passes += 1;
         }

@@ -12,7 +12,7 @@ use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
 use foldhash::{HashMap, HashSet};
 
-use super::rows::{Addition, Named, Row, RowName, Rows};
+use super::rows::{Candidate, Row, RowName, Rows, StoredPlace};
 use super::{CostsRequest, Part, RowChoice};
 use crate::advice::{BY_WASTE, rule_of};
 
@@ -34,7 +34,18 @@ pub(super) struct Table {
     needs_libraries: bool,
 }
 
+struct NamedAmount<'a> {
+    name: RowName<'a>,
+    kind: Option<CodeKind>,
+    amount: CodeAmount,
+}
+
 impl RowChoice {
+    /// Returns whether each function is a row, so that its id is enough to add it.
+    pub(super) fn has_all_functions(&self) -> bool {
+        self.by == "function" && self.function.is_none() && self.library.is_none() && self.file.is_none()
+    }
+
     /// Returns the table of a summary that has the rows.
     pub(super) fn code(&self) -> CodeTable {
         if self.by == "function" || self.by == BY_WASTE || self.function.is_some() {
@@ -132,19 +143,25 @@ impl Table {
                 self.add_own_total(&part.service, &library, total * scale)?;
             }
         }
-        let mut additions = Vec::with_capacity(costs.len());
+        let mut rows = Vec::with_capacity(costs.len());
         for (key, cost) in &costs {
             let (name, library, file) = key;
             let name = RowName { name, library, file };
-            additions.push(Addition::new(name, kinds.get(key).copied(), CodeAmount::of(*cost, scale)));
+            rows.push(NamedAmount { name, kind: kinds.get(key).copied(), amount: CodeAmount::of(*cost, 1.0) });
         }
-        self.rows.add(part, &additions)
+        self.add_named(part, &rows, scale)
     }
 
     /// Adds the whole cost of a part to the row of its value.
     pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
         let name = RowName { name: &part.value, ..RowName::default() };
-        self.rows.add(part, &[Addition::new(name, None, CodeAmount { own: part.cost, total: part.cost })])
+        let amount = CodeAmount { own: part.cost, total: part.cost };
+        self.add_named(part, &[NamedAmount { name, kind: None, amount }], 1.0)
+    }
+
+    fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scale: f64) -> Result<(), Fault> {
+        let amounts = Vec::from_iter(rows.iter().map(|row| row.name.with_amount(row.amount)));
+        self.rows.add(part, &amounts, scale, &|at| Candidate::named(rows[at].name, rows[at].kind))
     }
 
     /// Returns whether a function of a summary counts for a row.
@@ -160,34 +177,45 @@ impl Table {
         part: &Part,
         scale: f64,
     ) -> Result<(), Fault> {
-        let has_kinds = self.choice.has_kinds();
         let prefixes = self.own_code.clone();
         let own = OwnCode { prefixes: &prefixes, service: &part.service };
-        let kind_of = |row: &CodeRow<'_>| own.configured(row.library, row.kind);
-        let mut own_rows = rows.iter().filter(|row| has_kinds && kind_of(row) == CodeKind::Own);
-        match code {
-            CodeTable::Functions if self.needs_libraries => {}
-            CodeTable::Functions => {
-                let mut libraries = Vec::from_iter(own_rows.map(|row| row.library));
-                libraries.dedup();
-                self.needs_libraries = libraries.into_iter().any(may_be_foreign);
-            }
-            CodeTable::Libraries => {
-                own_rows
-                    .try_for_each(|row| self.add_own_total(&part.service, row.library, row.amount.total * scale))?;
+        if code == CodeTable::Functions {
+            self.look_for_packages(rows, own);
+        } else if self.choice.has_kinds() {
+            for row in rows.iter().filter(|row| own.configured(row.library, row.kind) == CodeKind::Own) {
+                self.add_own_total(&part.service, row.library, row.amount.total * scale)?;
             }
         }
         if code != self.choice.code() {
             return Ok(());
         }
-        let mut additions = Vec::with_capacity(rows.len());
+        let mut named = Vec::with_capacity(rows.len());
         for row in rows {
             if let Some(name) = self.choice.row_of(row.function, name_of(row), &part.value) {
-                let cost = CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale };
-                additions.push(Addition::new(name, Some(kind_of(row)), cost));
+                named.push(NamedAmount { name, kind: Some(own.configured(row.library, row.kind)), amount: row.amount });
             }
         }
-        self.rows.add(part, &additions)
+        self.add_named(part, &named, scale)
+    }
+
+    /// Gives their names to the candidates that were added by the ids at this place.
+    pub(super) fn add_names(&mut self, place: StoredPlace, rows: &[CodeRow<'_>], part: &Part) {
+        let prefixes = self.own_code.clone();
+        let own = OwnCode { prefixes: &prefixes, service: &part.service };
+        self.look_for_packages(rows, own);
+        for row in rows {
+            self.rows
+                .name(row.id(), place, || Candidate::named(name_of(row), Some(own.configured(row.library, row.kind))));
+        }
+    }
+
+    fn look_for_packages(&mut self, functions: &[CodeRow<'_>], own: OwnCode<'_>) {
+        if self.choice.has_kinds() && !self.needs_libraries {
+            let mut libraries =
+                functions.chunk_by(|a, b| a.library == b.library && a.kind == b.kind).map(|same| same[0]);
+            self.needs_libraries = libraries
+                .any(|row| own.configured(row.library, row.kind) == CodeKind::Own && may_be_foreign(row.library));
+        }
     }
 
     fn add_own_total(&mut self, service: &str, library: &str, total: f64) -> Result<(), Fault> {
@@ -218,10 +246,10 @@ impl Table {
     pub(super) fn into_rows(self) -> Vec<CostRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
-        let row = |(row, Named { name, library, file, earlier }): (&Row, &Named)| {
+        let row = |(row, Candidate { name, library, file, kind, earlier, .. }): (&Row, &Candidate)| {
             let is_foreign =
-                row.kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
-            let kind = if is_foreign { Some(CodeKind::Dependency) } else { row.kind };
+                *kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
+            let kind = if is_foreign { Some(CodeKind::Dependency) } else { *kind };
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());
             CostRow {
                 name: name.clone(),
@@ -234,6 +262,6 @@ impl Table {
                 is_short_run: self.request.reads_as_amount(self.kind, row.first_ms, last_ms),
             }
         };
-        self.rows.named_rows().map(row).collect()
+        self.rows.candidates().map(row).collect()
     }
 }

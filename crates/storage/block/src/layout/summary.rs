@@ -31,6 +31,7 @@ const FUNCTIONS: &[(&str, Kind, Encode)] = &[
     ("self_amount", REAL, Plain),
     ("total_amount", REAL, Plain),
     ("file", TEXT, Dictionary),
+    ("function_id", INTEGER, Plain),
 ];
 
 const LIBRARIES: &[(&str, Kind, Encode)] = &[

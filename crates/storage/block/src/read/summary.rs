@@ -1,5 +1,6 @@
 //! Reads the files of a summary, with the caches and checksums of a block.
 
+mod amounts;
 mod code;
 mod sections;
 mod version1;
@@ -11,6 +12,7 @@ use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section, SectionScope};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 
+pub use amounts::EncodedAmounts;
 pub use code::{EncodedCode, PlainSums};
 
 use crate::layout::{SummaryTable, Table};
@@ -29,7 +31,7 @@ const DECODED_SECTIONS: usize = 32;
 pub struct SummaryReader {
     /// A block without datasets that has the files.
     files: Block,
-    is_version1: bool,
+    version: u32,
 }
 
 /// Fetched rows of the load.
@@ -58,7 +60,7 @@ impl SummaryReader {
         let key = Key { tenant: tenant.clone(), block: info.ulid, item: CachedItem::Meta };
         let Entry::Meta(meta) = cache.get(bucket.account(), key, load).await? else { return Err(wrong_entry()) };
         let files = Block { folder: info.period.folder(), ..Block::open(bucket, tenant.clone(), meta, cache)? };
-        Ok(SummaryReader { files, is_version1: info.version == 1 })
+        Ok(SummaryReader { files, version: info.version })
     }
 
     /// Verifies every checksum, and adds the damage to `damages`. Fails only if the bucket fails.
@@ -78,13 +80,17 @@ impl SummaryReader {
     pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
-        Ok(EncodedLoads { columns, sections, is_version1: self.is_version1 })
+        Ok(EncodedLoads { columns, sections, is_version1: self.is_version1() })
+    }
+
+    fn is_version1(&self) -> bool {
+        self.version == 1
     }
 
     /// Fetches the columns after the service and the profile type.
     async fn columns(&self, table: Table, skipped: &[&str], rows: &[Range<u64>]) -> Result<Columns, Fault> {
         let mut paths: Vec<&str> = table.columns().iter().skip(2).map(|column| column.path).collect();
-        paths.retain(|path| !skipped.contains(path) && (!self.is_version1 || version1::has_column(table, path)));
+        paths.retain(|path| !skipped.contains(path) && (!self.is_version1() || version1::has_column(table, path)));
         Box::pin(self.files.columns(table, &paths, rows)).await
     }
 }

@@ -10,7 +10,7 @@ use flamestore_model::{Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use parquet::data_type::ByteArray;
 
-use super::{SummaryInfo, SummaryMeta, summary_folder};
+use super::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 use crate::layout::{Packing, SummaryTable, Table};
 use crate::meta::META_FILE;
 use crate::upload::put_file;
@@ -31,6 +31,17 @@ impl CodeSums {
     pub fn add(&mut self, CodeRow { function, file, library, kind, cost, amount }: CodeRow<'_>) {
         let key = CodeKey { function: function.to_owned(), library: library.to_owned(), file: file.to_owned() };
         self.add_key(key, kind, cost, amount);
+    }
+
+    fn rows(&self) -> impl Iterator<Item = CodeRow<'_>> {
+        self.0.iter().map(|(CodeKey { function, library, file }, &(kind, cost, amount))| CodeRow {
+            function,
+            file,
+            library,
+            kind,
+            cost,
+            amount,
+        })
     }
 
     fn merge(&mut self, other: CodeSums) {
@@ -111,14 +122,15 @@ impl SummaryWriter {
         self.is_empty = false;
         self.has_addresses |= !section.symbol_tables.is_empty();
         let key = [ByteArray::from(service), ByteArray::from(profile_type)];
+        let has_ids = has_function_ids(SUMMARY_VERSION, profile_type);
         for group in &section.groups {
             let files = match &mut self.groups {
                 Some(files) => files,
                 None => self.groups.insert(Files::new(SectionScope::Group, &self.options)?),
             };
-            files.add(&key, group)?;
+            files.add(&key, group, has_ids)?;
         }
-        self.services.add(&key, section)
+        self.services.add(&key, section, has_ids)
     }
 
     pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
@@ -145,7 +157,7 @@ impl Files {
         })
     }
 
-    fn add(&mut self, key: &[ByteArray; 2], section: &SectionInput) -> Result<(), Fault> {
+    fn add(&mut self, key: &[ByteArray; 2], section: &SectionInput, has_ids: bool) -> Result<(), Fault> {
         let row = next_row(&mut self.services, key)?;
         let times = section.times.unwrap_or(TimeRange { from_nanos: 1, to_nanos: 0 });
         row.text(2, &section.labels.as_str().into());
@@ -172,8 +184,24 @@ impl Files {
             row.f64(9, without_noise(load.amount - load.measured_amount));
             row.rows(1)?;
         }
-        add_code(&mut self.functions, key, &section.functions, true)?;
-        add_code(&mut self.libraries, key, &section.libraries, false)
+        self.functions.dataset()?;
+        for code in section.functions.rows() {
+            let row = next_code_row(&mut self.functions, key, &code)?;
+            row.text(6, &code.function.into());
+            row.f64(7, code.amount.own);
+            row.f64(8, code.amount.total);
+            row.text(9, &code.file.into());
+            row.u64(10, if has_ids { code.id() } else { 0 });
+            row.rows(1)?;
+        }
+        self.libraries.dataset()?;
+        for code in section.libraries.rows() {
+            let row = next_code_row(&mut self.libraries, key, &code)?;
+            row.f64(6, code.amount.own);
+            row.f64(7, code.amount.total);
+            row.rows(1)?;
+        }
+        Ok(())
     }
 }
 
@@ -190,24 +218,18 @@ fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a 
     Ok(row)
 }
 
-fn add_code(table: &mut TableWriter, key: &[ByteArray; 2], sums: &CodeSums, has_functions: bool) -> Result<(), Fault> {
-    table.dataset()?;
-    for (CodeKey { function, library, file }, (kind, cost, amount)) in &sums.0 {
-        let row = next_row(table, key)?;
-        row.text(2, &library.as_str().into());
-        row.text(3, &kind.words().into());
-        row.i64(4, cost.self_value);
-        row.i64(5, cost.total);
-        if has_functions {
-            row.text(6, &function.as_str().into());
-            row.text(9, &file.as_str().into());
-        }
-        let amounts = 6 + usize::from(has_functions);
-        row.f64(amounts, amount.own);
-        row.f64(amounts + 1, amount.total);
-        row.rows(1)?;
-    }
-    Ok(())
+/// Begins a row with the columns that functions and libraries have in common.
+fn next_code_row<'a>(
+    table: &'a mut TableWriter,
+    key: &[ByteArray; 2],
+    code: &CodeRow<'_>,
+) -> Result<&'a mut Group, Fault> {
+    let row = next_row(table, key)?;
+    row.text(2, &code.library.into());
+    row.text(3, &code.kind.words().into());
+    row.i64(4, code.cost.self_value);
+    row.i64(5, code.cost.total);
+    Ok(row)
 }
 
 impl WrittenSummary {

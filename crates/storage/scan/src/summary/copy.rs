@@ -9,6 +9,7 @@ use flamestore_contract::{CodeDecoder, LoadDecoder, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope, is_cpu_time};
 use flamestore_model::{Fault, ProfileType};
 use flamestore_tasks::blocking;
+use futures::FutureExt;
 
 use super::StoredSummary;
 use super::groups::group_key;
@@ -109,7 +110,7 @@ impl Copier<'_> {
         tables: &[CodeTable],
     ) -> Result<Fetched, Fault> {
         let code: Vec<_> =
-            tables.iter().map(|table| summary.code_with(*table, sections.clone(), PlainSums::Needed)).collect();
+            tables.iter().map(|table| summary.code_with(*table, sections.clone(), PlainSums::Needed).boxed()).collect();
         let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
         let code = tables.iter().copied().zip(code).collect();
         Ok(Fetched { sections, loads, code, bucket_nanos: self.info.period.bucket_nanos() })

@@ -47,11 +47,11 @@ impl SummaryReader {
     /// Fetches the functions or libraries of some sections, which must have the same scope and be in their stored order.
     pub async fn code(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<EncodedCode, Fault> {
         // Version 1 has no amounts.
-        let has_plain_sums = sums == PlainSums::Needed || self.is_version1;
-        let skipped: &[&str] = if has_plain_sums { &[] } else { &["self", "total"] };
+        let has_plain_sums = sums == PlainSums::Needed || self.is_version1();
+        let skipped: &[&str] = if has_plain_sums { &["function_id"] } else { &["function_id", "self", "total"] };
         let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), skipped, &rows).await?;
-        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1, has_plain_sums })
+        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1(), has_plain_sums })
     }
 }
 

@@ -63,7 +63,7 @@ impl SummaryReader {
 
         let rows = joined(places.iter().map(|place| place.row..place.row + 1));
         let columns = Box::pin(self.files.columns(table, &DETAILS, &rows)).await?;
-        let is_version1 = self.is_version1;
+        let is_version1 = self.is_version1();
         let mut found =
             try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1)).await?;
         if !is_version1 {

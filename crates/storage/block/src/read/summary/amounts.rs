@@ -1,0 +1,69 @@
+//! Reads the functions of a summary by their ids. This code is hot: a month of a fleet has hundreds of millions of rows.
+
+use std::slice;
+
+use flamestore_flamegraph::summary::{AmountVisitor, CodeAmount, CodeTable, FunctionAmount, Section};
+use flamestore_model::Fault;
+
+use super::{EncodedCode, PlainSums, SummaryReader, scope_of};
+use crate::layout::{SummaryTable, Table};
+use crate::read::columns::{Checked, Columns};
+use crate::summary::has_function_ids;
+
+/// Maximum number of rows that are decoded at once.
+const DECODED_ROWS: usize = 512;
+
+/// Fetched rows of functions.
+pub struct EncodedAmounts(Source);
+
+enum Source {
+    Ids(Columns, Vec<Section>),
+    /// The ids are not stored.
+    Names(EncodedCode),
+}
+
+impl SummaryReader {
+    /// Fetches the functions of some sections, which must have the same scope and be in their stored order.
+    pub async fn function_amounts(&self, sections: Vec<Section>) -> Result<EncodedAmounts, Fault> {
+        let mut types = sections.chunk_by(|a, b| a.profile_type == b.profile_type);
+        if !types.all(|same| has_function_ids(self.version, &same[0].profile_type)) {
+            let names = Box::pin(self.code(CodeTable::Functions, sections, PlainSums::Unused)).await?;
+            return Ok(EncodedAmounts(Source::Names(names)));
+        }
+        let table = Table::Summary(scope_of(&sections), SummaryTable::Functions);
+        let rows: Vec<_> = sections.iter().map(|section| section.functions.clone()).collect();
+        let columns =
+            Box::pin(self.files.columns(table, &["function_id", "self_amount", "total_amount"], &rows)).await?;
+        Ok(EncodedAmounts(Source::Ids(columns, sections)))
+    }
+}
+
+impl EncodedAmounts {
+    /// It blocks.
+    pub fn decode(self, found: &mut AmountVisitor<'_>) -> Result<(), Fault> {
+        match self.0 {
+            Source::Ids(columns, sections) => decode_ids(&columns.check()?, &sections, found),
+            Source::Names(code) => code.decode(&mut |at, rows| {
+                let amounts = rows.iter().map(|row| FunctionAmount { id: row.id(), amount: row.amount });
+                found(at, &Vec::from_iter(amounts))
+            }),
+        }
+    }
+}
+
+fn decode_ids(columns: &Checked, sections: &[Section], found: &mut AmountVisitor<'_>) -> Result<(), Fault> {
+    let mut decoded = Vec::with_capacity(DECODED_ROWS);
+    for (at, section) in sections.iter().enumerate() {
+        for start in section.functions.clone().step_by(DECODED_ROWS) {
+            let rows = start..section.functions.end.min(start + DECODED_ROWS as u64);
+            let ids = columns.i64s("function_id", slice::from_ref(&rows))?;
+            let own = columns.f64s("self_amount", slice::from_ref(&rows))?;
+            let total = columns.f64s("total_amount", slice::from_ref(&rows))?;
+            let amounts = own.into_iter().zip(total).map(|(own, total)| CodeAmount { own, total });
+            decoded.clear();
+            decoded.extend(ids.into_iter().zip(amounts).map(|(id, amount)| FunctionAmount { id: id as u64, amount }));
+            found(at, &decoded)?;
+        }
+    }
+    Ok(())
+}
