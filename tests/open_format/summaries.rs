@@ -1,8 +1,8 @@
 //! Tests stored summaries of each version, with the first split blocks and brief index.
 //!
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
-//! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. In `3`, each
-//! service runs in two zones, and the block is not split.
+//! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. From `3` on,
+//! each service runs in two zones, and the block is not split.
 
 use std::path::Path;
 
@@ -60,7 +60,7 @@ fn functions() -> Value {
 
 #[test]
 fn a_cluster_reads_whole_hours_from_summaries_and_the_rest_from_blocks() {
-    assert_eq!(blocks_of_whole_hours_in_a_cluster("3"), 0);
+    assert_eq!(blocks_of_whole_hours_in_a_cluster("4"), 0);
 }
 
 #[test]
@@ -90,7 +90,7 @@ fn start(bucket: &TempDir, more: &[&str]) -> Server {
 
 #[test]
 fn summaries_of_earlier_versions_are_written_again_from_their_profiles() {
-    for version in ["1", "2"] {
+    for version in ["1", "2", "3"] {
         let bucket = bucket(version);
         let server = start(&bucket, &[KEEP_SUMMARIES]);
         until("costs from summaries alone", || {
@@ -104,7 +104,7 @@ fn summaries_of_earlier_versions_are_written_again_from_their_profiles() {
 
 #[test]
 fn costs_remain_after_the_profiles_have_expired() {
-    for version in ["1-only", "1", "2", "3"] {
+    for version in ["1-only", "1", "2", "3", "4"] {
         let bucket = bucket(version);
         let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES, "-compactor.cleanup-interval=200ms"]);
         if version != "1-only" {
@@ -112,7 +112,7 @@ fn costs_remain_after_the_profiles_have_expired() {
         }
         assert_eq!(costs(&server.client(), "function", START + 1800).unwrap().0, functions());
         assert_samples_have_expired(&server.client());
-        if version == "3" {
+        if ["3", "4"].contains(&version) {
             assert_eq!(costs(&server.client(), "zone", START).unwrap().0, json!([["a", 6000], ["b", 6000]]));
         }
     }
@@ -173,7 +173,7 @@ fn damaged_and_missing_summaries_fail_the_verification() {
 pub(super) fn run_recipes(engine: &str) -> Value {
     let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
     script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
-    let found = answer(script.arg(root.join("golden/summaries/3/anonymous")));
+    let found = answer(script.arg(root.join("golden/summaries/4/anonymous")));
     assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));
     found
 }

@@ -20,7 +20,7 @@ use crate::debug_info::SweepMetrics;
 use crate::metrics::{CompactorMetrics, TenantGauges};
 use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
-/// The first protocol whose members read version 3 of the index and version 3 of summaries.
+/// The first protocol whose members read version 3 of the index and version 4 of summaries.
 const FORMATS_SINCE: u32 = 5;
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);

@@ -39,7 +39,7 @@ impl fmt::Display for MemberState {
 /// The calls that members of this version serve. 0: those of version 0.1. 1: also probes, lookups and repeated uploads.
 /// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
 /// 4: it also reads version 3 of the index. 5: its quantities conserve work, it adds up the types of a word, it reads
-/// version 3 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
+/// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
 /// another ingester has stored.
 pub const PROTOCOL: u32 = 5;
 

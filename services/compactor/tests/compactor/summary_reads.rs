@@ -114,3 +114,24 @@ fn damaged_groups_change_no_answer() {
         assert_eq!(blocks_read(&world, costs_by("function", "{}")).await, 0);
     });
 }
+
+#[test]
+fn the_largest_functions_get_their_names_and_earlier_costs() {
+    runtime().block_on(async {
+        let world = filled(10).await;
+        let mut all = costs("{}", START_MS + 12 * HOUR_MS, DAY[1]);
+        all.compare_ms = Some(12 * HOUR_MS);
+        for sorts_by_total in [false, true] {
+            all.sorts_by_total = sorts_by_total;
+            let rows = run(&world, all.clone(), false).await.value["Costs"]["rows"].clone();
+            assert_eq!(rows.as_array().unwrap().len(), 7);
+            // With a limit of 1 or 2, candidates are dropped and come back.
+            for limit in 1..4 {
+                let largest = run(&world, CostsRequest { limit, ..all.clone() }, true).await;
+                assert_eq!(largest.reads.blocks, 0);
+                let expected = json!(rows.as_array().unwrap()[..limit]);
+                assert_same(&largest.value["Costs"]["rows"], &expected, "a row of rows of the largest");
+            }
+        }
+    });
+}

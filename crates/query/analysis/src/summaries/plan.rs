@@ -7,6 +7,7 @@ use flamestore_contract::{Answer, FoundSummary, SummaryFiles, SummarySearch};
 use flamestore_flamegraph::budget;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
+use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
@@ -48,6 +49,11 @@ impl Needs {
     pub(crate) fn of(content: Content) -> Self {
         let select = Select::everything(TimeRange::EMPTY);
         Needs { select, labels: Vec::new(), content, annotations: false, prefers_samples: false }
+    }
+
+    /// Returns whether the answer has only services and profile types, which sections have beside their labels.
+    fn lists_sections(&self) -> bool {
+        self.content == Content::LabelValues && self.labels.iter().all(|it| it == SERVICE_NAME || it == PROFILE_TYPE)
     }
 
     pub(crate) fn is_code_of_cpu_time(&self) -> bool {
@@ -199,7 +205,7 @@ impl Session {
         while !skipped.all {
             let (mut found, listing) = self.reader.summaries(&tenant.id, search).await?.split();
             found.retain(|summary| !skipped.windows.contains(&summary.window));
-            let (choices, gaps) = divide(found, select.range, tenant, needs, part_of);
+            let (mut choices, gaps) = divide(found, select.range, tenant, needs, part_of);
             if choices.is_empty() {
                 break;
             }
@@ -211,18 +217,11 @@ impl Session {
                 opened: Vec::new(),
                 coarse_days: Vec::new(),
             };
-            let question = Arc::new(Question::new(needs.clone(), skipped.services.clone()));
-            let select = |choice| question.clone().select(choice);
-            let mut selected = futures::stream::iter(choices).map(select).buffered(PARALLEL_SUMMARIES);
-            let mut is_complete = true;
-            while let Some((window, selection)) = selected.next().await {
-                match skipped.unless_read(window, selection) {
-                    Some((choice, selection)) => plan.add(choice, selection),
-                    None if skipped.all => return Ok(None),
-                    None => is_complete = false,
-                }
-                budget::within(plan.label_sets.len() * LABEL_SET_BYTES, self.max_bytes)?;
-            }
+            // One day has nearly all services and types. The others then need not look at the labels of these.
+            let starts_with_day = needs.lists_sections() && is_day(&choices[0].summary);
+            let later = choices.split_off(usize::from(starts_with_day));
+            let is_complete = self.add_choices(&mut plan, choices, needs, skipped).await?
+                && self.add_choices(&mut plan, later, needs, skipped).await?;
             if is_complete && plan.coarse_days.is_empty() {
                 plan.rest.values_mut().for_each(|ranges| *ranges = joined(std::mem::take(ranges)));
                 return Ok(Some(plan));
@@ -230,6 +229,29 @@ impl Session {
             skipped.windows.extend(plan.coarse_days);
         }
         Ok(None)
+    }
+
+    /// Returns false if a summary cannot be read. It is then in `skipped`.
+    async fn add_choices(
+        &self,
+        plan: &mut Plan,
+        choices: Vec<Choice>,
+        needs: &Needs,
+        skipped: &mut Skipped,
+    ) -> Result<bool, Fault> {
+        let question = Arc::new(Question::new(needs.clone(), skipped.services.clone(), plan.label_sets.clone()));
+        let select = |choice| question.clone().select(choice);
+        let mut selected = futures::stream::iter(choices).map(select).buffered(PARALLEL_SUMMARIES);
+        let mut is_complete = true;
+        while let Some((window, selection)) = selected.next().await {
+            match skipped.unless_read(window, selection) {
+                Some((choice, selection)) => plan.add(choice, selection),
+                None if skipped.all => return Ok(false),
+                None => is_complete = false,
+            }
+            budget::within(plan.label_sets.len() * LABEL_SET_BYTES, self.max_bytes)?;
+        }
+        Ok(is_complete)
     }
 }
 

@@ -19,6 +19,8 @@ pub(super) struct Question {
     selector: Selector,
     /// The services that must be read from samples, by window.
     skipped: HashMap<TimeRange, BTreeSet<String>>,
+    /// Labels of the answer that another summary has given.
+    known: HashSet<LabelSet>,
 }
 
 /// The sections and labels that one summary contributes, and the services that it misses.
@@ -55,9 +57,9 @@ enum Verdict {
 }
 
 impl Question {
-    pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>) -> Self {
+    pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>, known: HashSet<LabelSet>) -> Self {
         let of_type = needs.select.profile_type.iter().map(|it| Matcher::equal(PROFILE_TYPE, it.to_string()));
-        Question { selector: of_type.fold(needs.select.selector.clone(), Selector::and), needs, skipped }
+        Question { selector: of_type.fold(needs.select.selector.clone(), Selector::and), needs, skipped, known }
     }
 
     /// Also returns the window, for the case that the summary cannot be read.
@@ -99,6 +101,15 @@ impl Question {
         futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
     }
 
+    /// Returns whether the answer already has all that a section could add.
+    fn knows(&self, section: &Section) -> bool {
+        let label = |name: &String| {
+            let value = if name == SERVICE_NAME { &section.service } else { &section.profile_type };
+            Label { name: name.as_str().into(), value: value.clone() }
+        };
+        !self.known.is_empty() && self.known.contains(&LabelSet::from_iter(self.needs.labels.iter().map(label)))
+    }
+
     fn admits(&self, service: &str) -> bool {
         self.selector.admits(SERVICE_NAME, service)
     }
@@ -133,6 +144,10 @@ impl Selecting {
         let names = self.compared_labels();
         let is_read = |name: &str| names.iter().any(|it| it == name);
         for section in sections.iter().filter(|section| question.admits(&section.service)) {
+            if question.knows(section) {
+                self.found.decided += 1;
+                continue;
+            }
             let labels = SharedLabels::parse_only(&section.labels, &is_read)?;
             match self.verdict(section, &labels) {
                 Verdict::Excluded => self.found.decided += 1,

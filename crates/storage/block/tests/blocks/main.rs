@@ -13,6 +13,7 @@ mod revision;
 mod rolled;
 mod round_trip;
 mod shuffled;
+mod summaries;
 mod verified;
 
 use std::collections::BTreeSet;
