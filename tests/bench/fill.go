@@ -22,7 +22,7 @@ type shard struct {
 	Until string `json:"until,omitempty"`
 }
 
-// fill copies the "blocks" or "summaries" of one stopped server to another. It returns its CPU time.
+// fill runs a command of fill/src/main.rs, which copies from one stopped server to another. It returns its CPU time.
 func (b *bench) fill(what string, from, to *server, copies []change) time.Duration {
 	command := exec.Command(filepath.Join(filepath.Dir(b.binary), "flamestore-bench-fill"), what, from.tenantDir(), to.tenantDir())
 	command.Stdin = bytes.NewReader(must(json.Marshal(copies)))

@@ -15,12 +15,13 @@ const (
 // The kinds of queries of a steady run. The first page is the services and then the sparklines.
 var steadyQueries = []string{"services", "sparklines", "first page", "flame graph"}
 
-// steady pushes the shape wide in real time.
+// steady pushes the shape wide, or the real fleet, in real time.
 type steady struct {
 	*shape
 	server   *server
 	pool     pool
-	senders  []sender // in the order in which they push within an interval
+	fleet    *realFleet // draws each profile, in place of the pool
+	senders  []sender   // in the order in which they push within an interval
 	plan     schedule
 	duration time.Duration
 	progress watermark
@@ -43,6 +44,7 @@ func declareSteady(flags *flag.FlagSet) func(*bench) {
 	pods := countFlag(flags, "pods", 3, "pods of a service")
 	duration := flags.Duration("duration", 30*time.Minute, "how long the pods push")
 	poolSize := countFlag(flags, "pool", 400, "different profiles of each program and kind")
+	isReal := flags.Bool("real", false, "push the fleet of history: five kinds of profiles, and own code in each service")
 	report := flags.Duration("report", time.Minute, "time between two lines of progress")
 	return func(b *bench) {
 		if *duration < time.Second || *report < time.Second {
@@ -50,7 +52,12 @@ func declareSteady(flags *flag.FlagSet) func(*bench) {
 		}
 		shape := shapes(1, false)["wide"]
 		shape.services, shape.pods = *services, *pods
-		st := newSteady(shape, newPool(shape, capturedPrograms(openCorpus(b.corpus)), *poolSize, b.seed), *duration)
+		var st *steady
+		if *isReal {
+			st = newRealSteady(shape, newRealFleet(openCorpus(b.corpus), b.seed), *duration)
+		} else {
+			st = newSteady(shape, newPool(shape, capturedPrograms(openCorpus(b.corpus)), *poolSize, b.seed), *duration)
+		}
 		st.server = b.newServer(b.target, b.clock.now().Add(-time.Hour), withCompaction)
 		b.say("# %d services, %d pods each, %.0f profiles a second for %v; %v", *services, *pods, st.plan.perSecond, *duration, st.server)
 		st.run(*report)
@@ -62,6 +69,19 @@ func newSteady(shape *shape, pool pool, duration time.Duration) *steady {
 	for _, p := range shape.podsAt(0) {
 		for _, k := range shape.kinds() {
 			st.senders = append(st.senders, sender{p, k, shape.series(p, k), shape.mapping(p)})
+		}
+	}
+	st.plan.perSecond = float64(len(st.senders)) / shape.interval.Seconds()
+	return st
+}
+
+func newRealSteady(shape *shape, fleet *realFleet, duration time.Duration) *steady {
+	shape.real = true
+	st := &steady{shape: shape, fleet: fleet, duration: duration, queries: map[string]latencies{}}
+	for _, p := range shape.podsAt(0) {
+		p.deploy = lastDeploy
+		for _, k := range shape.kinds() {
+			st.senders = append(st.senders, sender{pod: p, kind: k})
 		}
 	}
 	st.plan.perSecond = float64(len(st.senders)) / shape.interval.Seconds()
@@ -97,6 +117,9 @@ func (st *steady) upload(n int) upload {
 	due := st.plan.due(n)
 	second := due.Truncate(time.Second)
 	at := second.Add(min(max(due.Sub(second), time.Millisecond), 999*time.Millisecond))
+	if st.real {
+		return st.fleet.upload(recording{pod: from.pod, start: at, duration: st.interval, events: realEvents}, from.kind)
+	}
 	profile := st.pool.take(from.pod.service, from.kind, uint64(tick*st.pods)+from.pod.slot)
 	return upload{series: from.series, pprof: profile, at: at, mapping: &from.mapping}
 }
@@ -128,7 +151,11 @@ func (st *steady) queryAll() {
 		}
 		start := end.Add(-time.Hour)
 		// A prime stride visits all services and programs.
-		service := serviceName(round * 7919 % uint64(st.services))
+		number := round * 7919 % uint64(st.services)
+		service := serviceName(number)
+		if st.real {
+			service = realServiceName(number)
+		}
 		services := s.ask(servicesQuery("services", start, end))
 		sparklines := s.ask(sparklinesQuery("sparklines", start, end, st.interval))
 		flame := s.ask(query{name: "flame graph", method: flameGraph, service: service, start: start, end: end, asJSON: true})

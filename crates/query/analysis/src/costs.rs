@@ -13,6 +13,7 @@ mod table;
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use flamestore_flamegraph::summary::function_id;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TypeWanted};
 use flamestore_report::costs::{CostReport, CostRow, RowCost};
@@ -84,6 +85,10 @@ impl CostsRequest {
     fn rank(&self, cost: RowCost) -> [f64; 2] {
         [if self.sorts_by_total { cost.total } else { cost.own }, cost.total]
     }
+
+    fn largest_first(&self, a: RowCost, b: RowCost) -> Ordering {
+        self.rank(b).partial_cmp(&self.rank(a)).unwrap_or(Ordering::Equal)
+    }
 }
 
 impl Session {
@@ -145,6 +150,9 @@ impl Session {
             if side > 0 {
                 table.rows.begin_earlier_range();
             }
+            if types.len() > 1 {
+                table.require_libraries();
+            }
             for of_type in types {
                 table.kind = QuantityKind::of(&of_type.wanted.profile_type);
                 if !table.choice.needs_frames() {
@@ -161,10 +169,18 @@ impl Session {
     }
 }
 
+/// Functions that are tied at the limit are chosen by their ids, because their names are read later.
 fn keep_largest(rows: &mut Vec<CostRow>, request: &CostsRequest) {
+    if request.rows.has_all_functions() {
+        let id = |row: &CostRow| {
+            function_id(&row.name, row.library.as_deref().unwrap_or_default(), row.file.as_deref().unwrap_or_default())
+        };
+        rows.sort_unstable_by(|a, b| request.largest_first(a.cost, b.cost).then_with(|| id(a).cmp(&id(b))));
+        rows.truncate(request.limit);
+    }
     rows.sort_unstable_by(|a, b| {
-        let by_cost = request.rank(b.cost).partial_cmp(&request.rank(a.cost)).unwrap_or(Ordering::Equal);
-        by_cost.then_with(|| (&a.name, &a.library, &a.file).cmp(&(&b.name, &b.library, &b.file)))
+        let by_names = || (&a.name, &a.library, &a.file).cmp(&(&b.name, &b.library, &b.file));
+        request.largest_first(a.cost, b.cost).then_with(by_names)
     });
     rows.truncate(request.limit);
 }

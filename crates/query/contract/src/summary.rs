@@ -87,6 +87,7 @@ impl DeletedPart {
 /// Decodes fetched rows, and blocks.
 pub type CodeDecoder = Box<dyn FnOnce(&mut CodeVisitor<'_>) -> Result<(), Fault> + Send>;
 
+/// The same for functions without their names.
 pub type AmountDecoder = Box<dyn FnOnce(&mut AmountVisitor<'_>) -> Result<(), Fault> + Send>;
 
 /// The same for the load, with all rows of a section at once.

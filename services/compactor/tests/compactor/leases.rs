@@ -11,7 +11,8 @@ use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
 use futures::TryStreamExt;
 
 use crate::same::{filled, live};
-use crate::support::{World, compactor, runtime};
+use crate::summaries::{set_limits, summary_objects};
+use crate::support::{World, compactor, runtime, tenant_of};
 
 const JOBS: u64 = 2;
 
@@ -99,6 +100,35 @@ fn a_job_of_a_crashed_compactor_is_taken_over_after_its_lease_expires() {
         world.clock.advance(Duration::from_secs(2 * 3600));
         world.compactor().clean_all().await.unwrap();
         assert_eq!(leases(&world).await, 0, "expired leases are deleted");
+    });
+}
+
+#[test]
+fn summaries_wait_for_the_lease_of_another_compactor() {
+    runtime().block_on(async {
+        let world = filled(|_| {}).await;
+        world.compactor().compact_all().await.unwrap();
+        let rule = |op: BucketOperation, path: &_| match (op, format!("{path}")) {
+            (BucketOperation::PutCreate | BucketOperation::Put, path) if path.contains("/summaries/") => {
+                Verdict::FailBefore
+            }
+            (BucketOperation::Delete, _) => Verdict::FailBefore,
+            _ => Verdict::Pass,
+        };
+        let dying = world.bucket.clone().through(|store| Arc::new(Faulty::by_rule(store, rule)));
+        let elsewhere = another(&world, &dying, &world.clock, "elsewhere");
+        set_limits(&world, "10d");
+        let limits = world.compactor().admin.parts.overrides.of(&tenant_of(0));
+        elsewhere.admin.parts.overrides.replace([(tenant_of(0), (*limits).clone())]);
+        let of_merges = leases(&world).await;
+        let _ = elsewhere.compact_all().await;
+        assert_eq!(leases(&world).await, of_merges + 1);
+
+        world.compactor().compact_all().await.unwrap();
+        assert_eq!(summary_objects(&world).await, Vec::<String>::new());
+        world.clock.advance(LEASE_FOR + SKEW + Duration::from_secs(1));
+        world.compactor().compact_all().await.unwrap();
+        assert!(!summary_objects(&world).await.is_empty());
     });
 }
 

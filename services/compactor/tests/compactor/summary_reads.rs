@@ -135,3 +135,22 @@ fn the_largest_functions_get_their_names_and_earlier_costs() {
         }
     });
 }
+
+#[test]
+fn tied_functions_are_the_same_from_summaries_and_samples() {
+    runtime().block_on(async {
+        let world = filled(11).await;
+        // All functions have only earlier costs, so they are tied at 0.
+        let mut stopped = costs("{}", START_MS + 48 * HOUR_MS, START_MS + 60 * HOUR_MS);
+        stopped.compare_ms = Some(48 * HOUR_MS);
+        world.clock.advance(Duration::from_secs(48 * 3600));
+        for limit in 1..4 {
+            let request = CostsRequest { limit, ..stopped.clone() };
+            assert_eq!(
+                run(&world, request.clone(), true).await.value["Costs"]["rows"].as_array().unwrap().len(),
+                limit
+            );
+            blocks_read(&world, request).await;
+        }
+    });
+}

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_contract::{FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
-use flamestore_flamegraph::summary::CodeTable;
+use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
 use flamestore_model::frame::function_of;
 use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
@@ -48,7 +48,7 @@ impl Session {
         let stored = stored_sections(&plan, &parts, code);
         let (table, scales) = self.add_samples(table, &parts, plan.rest().collect(), &stored, is_estimate).await?;
         let mut rows = StoredRows::new(parts.clone(), scales);
-        let mut added = match table.choice.has_all_functions() {
+        let mut added = match table.choice.has_all_functions() && is_cpu_time(&parts.wanted.profile_type) {
             true => rows.add_by_ids(table, stored, skipped).await?,
             false => rows.add(table, code, stored, skipped).await?,
         };

@@ -3,7 +3,6 @@
 //! Costs only grow. So a row of the answer has reached the smallest of the largest rows when its last cost is added, and
 //! at that moment its names are at hand, or the place where they are stored.
 
-use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::ops::Range;
@@ -124,7 +123,7 @@ impl Rows {
     }
 
     pub(super) fn begin_earlier_range(&mut self) {
-        self.keep_largest();
+        self.drop_small_candidates();
         self.is_earlier = true;
         self.has_room = self.count() < self.request.limit;
     }
@@ -138,7 +137,7 @@ impl Rows {
         describe: &dyn Fn(usize) -> Candidate,
     ) -> Result<(), Fault> {
         if !self.is_earlier {
-            self.prefetch(amounts);
+            self.warm_cache(amounts);
         }
         for (at, &FunctionAmount { id, amount }) in amounts.iter().enumerate() {
             let cost = amount.times(scale);
@@ -157,8 +156,8 @@ impl Rows {
         Ok(())
     }
 
-    /// The rows of a fleet are too many for the caches of a core. In a loop this short, it waits for several of them at once.
-    fn prefetch(&self, amounts: &[FunctionAmount]) {
+    /// The rows of a fleet do not fit into the cache of the CPU. A loop this short loads several of them at the same time.
+    fn warm_cache(&self, amounts: &[FunctionAmount]) {
         for FunctionAmount { id, .. } in amounts {
             let bucket = self.buckets.get(bucket_of(*id).wrapping_sub(self.first_bucket));
             black_box(bucket.and_then(|bucket| bucket.find(*id, |_| true)).map(|row| row.id));
@@ -184,7 +183,7 @@ impl Rows {
             row.is_candidate = true;
             self.candidates.insert(id, describe());
             if self.candidates.len() > 2 * self.request.limit {
-                self.keep_largest();
+                self.drop_small_candidates();
             }
         }
         if grown_bytes > 0 { self.reserve(grown_bytes) } else { Ok(()) }
@@ -205,12 +204,15 @@ impl Rows {
         Ok(())
     }
 
-    /// Keeps as many candidates as the answer has rows.
-    fn keep_largest(&mut self) {
+    /// Keeps as many candidates as the answer has rows, in the order in which the answer chooses them.
+    fn drop_small_candidates(&mut self) {
         let mut ranked: Vec<(&Row, &Candidate)> = self.candidates().collect();
         ranked.sort_unstable_by(|(a, a_names), (b, b_names)| {
-            let by_cost = self.request.rank(b.cost).partial_cmp(&self.request.rank(a.cost)).unwrap_or(Ordering::Equal);
-            by_cost.then_with(|| (a_names.texts(), a.id).cmp(&(b_names.texts(), b.id)))
+            let by_tie = || match self.request.rows.has_all_functions() {
+                true => a.id.cmp(&b.id),
+                false => a_names.texts().cmp(&b_names.texts()),
+            };
+            self.request.largest_first(a.cost, b.cost).then_with(by_tie)
         });
         let Some((largest, others)) = ranked.split_at_checked(self.request.limit) else { return };
         let min_rank = largest.last().map_or([f64::INFINITY; 2], |(row, _)| self.request.rank(row.cost));
@@ -234,7 +236,7 @@ impl Rows {
     }
 
     /// Completes the candidate with an id, if it lacks its names and they are stored at this place.
-    pub(super) fn name(&mut self, id: u64, place: StoredPlace, describe: impl Fn() -> Candidate) {
+    pub(super) fn set_names(&mut self, id: u64, place: StoredPlace, describe: impl Fn() -> Candidate) {
         if let Some(candidate) = self.candidates.get_mut(&id).filter(|it| it.stored_in == Some(place)) {
             *candidate = Candidate { earlier: candidate.earlier, ..describe() };
         }

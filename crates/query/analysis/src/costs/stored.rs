@@ -128,10 +128,10 @@ impl StoredRows {
             let Some(added) = skipped.unless_damaged(window, blocking(add).await?)? else { return Ok(None) };
             table = added;
         }
-        self.add_names(table, &batches, skipped).await
+        self.read_names(table, &batches, skipped).await
     }
 
-    async fn add_names(
+    async fn read_names(
         &self,
         mut table: Table,
         batches: &[Batch],
@@ -154,16 +154,17 @@ impl StoredRows {
                     table.add_names(places[at], rows, &all.parts[sections[at].part]);
                     Ok(())
                 })?;
-                let unnamed = table.rows.places_of_names();
-                match places.iter().any(|place| unnamed.contains(place)) {
-                    true => Err(Fault::corrupt("the id of a function in a summary does not fit its names")),
-                    false => Ok(table),
-                }
+                Ok(table)
             };
             let Some(added) = skipped.unless_damaged(piece.window, blocking(add).await?)? else { return Ok(None) };
             table = added;
         }
-        Ok(Some(table))
+        let Some(unnamed) = table.rows.places_of_names().pop_first() else { return Ok(Some(table)) };
+        let Batch { piece, sections } = &batches[unnamed.batch];
+        let service = &sections[unnamed.section].section.service;
+        let fault = Fault::corrupt(format!("the id of a function of {service} does not fit its names"));
+        tracing::warn!(window = ?piece.window, %fault, "a summary cannot be read: the samples are read instead");
+        Ok(skipped.unless_read(piece.window, Err(fault)))
     }
 
     /// Adds the rows that the table selects by their names.

@@ -115,6 +115,11 @@ impl Table {
         self.needs_libraries
     }
 
+    /// With several profile types, the libraries of one can decide the kind of a row of another.
+    pub(super) fn require_libraries(&mut self) {
+        self.needs_libraries = self.choice.has_kinds();
+    }
+
     /// A value times `scale` is its cost.
     pub(super) fn add_profile(&mut self, profile: &ProfileMerge, part: &Part, scale: f64) -> Result<(), Fault> {
         let own = OwnCode { prefixes: &self.own_code, service: &part.service };
@@ -204,8 +209,9 @@ impl Table {
         let own = OwnCode { prefixes: &prefixes, service: &part.service };
         self.look_for_packages(rows, own);
         for row in rows {
-            self.rows
-                .name(row.id(), place, || Candidate::named(name_of(row), Some(own.configured(row.library, row.kind))));
+            self.rows.set_names(row.id(), place, || {
+                Candidate::named(name_of(row), Some(own.configured(row.library, row.kind)))
+            });
         }
     }
 

@@ -90,7 +90,8 @@ impl<'c> TextCursor<'c> {
             return pages.skip_next_page().map_err(unreadable);
         }
         let page = pages.get_next_page().map_err(unreadable)?;
-        page.and_then(|page| self.decode(&page)).ok_or_else(|| self.damaged())
+        let is_decoded = page.and_then(|page| self.decode(&page)).is_some();
+        if is_decoded && end.is_none_or(|end| end == self.rows.end) { Ok(()) } else { Err(self.damaged()) }
     }
 
     /// Returns `None` if the page is damaged.
