@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, LoadRow, Section, SectionScope};
+use flamestore_flamegraph::summary::{AmountVisitor, CodeTable, CodeVisitor, LoadRow, Section, SectionScope};
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TimeRange};
 
 use crate::scope::DeletedProfiles;
@@ -84,9 +84,11 @@ impl DeletedPart {
     }
 }
 
-/// Decodes fetched rows. It calls its argument with each row and the index of its section, and blocks.
-pub type CodeDecoder =
-    Box<dyn FnOnce(&mut dyn FnMut(usize, CodeRow<'_>) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
+/// Decodes fetched rows, and blocks.
+pub type CodeDecoder = Box<dyn FnOnce(&mut CodeVisitor<'_>) -> Result<(), Fault> + Send>;
+
+/// The same for functions without their names.
+pub type AmountDecoder = Box<dyn FnOnce(&mut AmountVisitor<'_>) -> Result<(), Fault> + Send>;
 
 /// The same for the load, with all rows of a section at once.
 pub type LoadDecoder =
@@ -108,7 +110,10 @@ pub trait SummaryFiles: Send + Sync {
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
 
+    /// The rows may lack their plain sums.
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault>;
+
+    async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault>;
 
     /// Returns whether the native code of a section would get the same names now.
     async fn has_current_names(&self, section: &Section) -> bool;

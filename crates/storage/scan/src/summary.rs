@@ -9,10 +9,12 @@ mod sums;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_block::read::SummaryReader;
+use flamestore_block::read::{PlainSums, SummaryReader};
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
-use flamestore_contract::{Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles};
+use flamestore_contract::{
+    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles,
+};
 use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
@@ -93,6 +95,12 @@ impl StoredSummary {
         self.reported(SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await)
     }
 
+    async fn code_with(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<CodeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.code(table, sections, sums).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
     fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
         read.inspect_err(|fault| self.reporter()(fault))
     }
@@ -129,7 +137,11 @@ impl SummaryFiles for StoredSummary {
     }
 
     async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault> {
-        let encoded = self.reported(self.open().await?.code(table, sections).await)?;
+        self.code_with(table, sections, PlainSums::Unused).await
+    }
+
+    async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.function_amounts(sections).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }

@@ -114,3 +114,43 @@ fn damaged_groups_change_no_answer() {
         assert_eq!(blocks_read(&world, costs_by("function", "{}")).await, 0);
     });
 }
+
+#[test]
+fn the_largest_functions_get_their_names_and_earlier_costs() {
+    runtime().block_on(async {
+        let world = filled(10).await;
+        let mut all = costs("{}", START_MS + 12 * HOUR_MS, DAY[1]);
+        all.compare_ms = Some(12 * HOUR_MS);
+        for sorts_by_total in [false, true] {
+            all.sorts_by_total = sorts_by_total;
+            let rows = run(&world, all.clone(), false).await.value["Costs"]["rows"].clone();
+            assert_eq!(rows.as_array().unwrap().len(), 7);
+            // With a limit of 1 or 2, candidates are dropped and come back.
+            for limit in 1..4 {
+                let largest = run(&world, CostsRequest { limit, ..all.clone() }, true).await;
+                assert_eq!(largest.reads.blocks, 0);
+                let expected = json!(rows.as_array().unwrap()[..limit]);
+                assert_same(&largest.value["Costs"]["rows"], &expected, "a row of rows of the largest");
+            }
+        }
+    });
+}
+
+#[test]
+fn tied_functions_are_the_same_from_summaries_and_samples() {
+    runtime().block_on(async {
+        let world = filled(11).await;
+        // All functions have only earlier costs, so they are tied at 0.
+        let mut stopped = costs("{}", START_MS + 48 * HOUR_MS, START_MS + 60 * HOUR_MS);
+        stopped.compare_ms = Some(48 * HOUR_MS);
+        world.clock.advance(Duration::from_secs(48 * 3600));
+        for limit in 1..4 {
+            let request = CostsRequest { limit, ..stopped.clone() };
+            assert_eq!(
+                run(&world, request.clone(), true).await.value["Costs"]["rows"].as_array().unwrap().len(),
+                limit
+            );
+            blocks_read(&world, request).await;
+        }
+    });
+}

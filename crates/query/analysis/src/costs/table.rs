@@ -12,7 +12,7 @@ use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
 use foldhash::{HashMap, HashSet};
 
-use super::rows::{Named, Row, RowName, Rows};
+use super::rows::{Candidate, Row, RowName, Rows, StoredPlace};
 use super::{CostsRequest, Part, RowChoice};
 use crate::advice::{BY_WASTE, rule_of};
 
@@ -27,16 +27,25 @@ pub(super) struct Table {
     pub(super) rows: Rows,
     /// For each range, the cost whose division among the frames is an estimate.
     pub(super) estimated: [f64; 2],
-    own_code: Vec<String>,
+    own_code: Arc<[String]>,
     /// The totals of the libraries that look like own code, by service and library.
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
     /// Whether the kind of a row depends on `own_totals`.
     needs_libraries: bool,
-    /// The last library that was found not to need them. Most rows follow one of the same library.
-    checked_library: String,
+}
+
+struct NamedAmount<'a> {
+    name: RowName<'a>,
+    kind: Option<CodeKind>,
+    amount: CodeAmount,
 }
 
 impl RowChoice {
+    /// Returns whether each function is a row, so that its id is enough to add it.
+    pub(super) fn has_all_functions(&self) -> bool {
+        self.by == "function" && self.function.is_none() && self.library.is_none() && self.file.is_none()
+    }
+
     /// Returns the table of a summary that has the rows.
     pub(super) fn code(&self) -> CodeTable {
         if self.by == "function" || self.by == BY_WASTE || self.function.is_some() {
@@ -76,6 +85,10 @@ impl RowChoice {
     }
 }
 
+fn name_of<'a>(row: &CodeRow<'a>) -> RowName<'a> {
+    RowName { name: row.function, library: row.library, file: row.file }
+}
+
 impl Table {
     pub(super) fn new(
         request: Arc<CostsRequest>,
@@ -91,16 +104,20 @@ impl Table {
             choice,
             kind: QuantityKind::Rate,
             estimated: [0.0; 2],
-            own_code,
+            own_code: own_code.into(),
             own_totals: BTreeMap::new(),
             needs_libraries: false,
-            checked_library: String::new(),
         }
     }
 
     /// Returns whether the libraries of summaries must be added, even if the rows are functions.
     pub(super) fn needs_libraries(&self) -> bool {
         self.needs_libraries
+    }
+
+    /// With several profile types, the libraries of one can decide the kind of a row of another.
+    pub(super) fn require_libraries(&mut self) {
+        self.needs_libraries = self.choice.has_kinds();
     }
 
     /// A value times `scale` is its cost.
@@ -131,57 +148,80 @@ impl Table {
                 self.add_own_total(&part.service, &library, total * scale)?;
             }
         }
+        let mut rows = Vec::with_capacity(costs.len());
         for (key, cost) in &costs {
             let (name, library, file) = key;
-            self.rows.add(
-                RowName { name, library, file },
-                kinds.get(key).copied(),
-                part,
-                CodeAmount::of(*cost, scale),
-            )?;
+            let name = RowName { name, library, file };
+            rows.push(NamedAmount { name, kind: kinds.get(key).copied(), amount: CodeAmount::of(*cost, 1.0) });
         }
-        Ok(())
+        self.add_named(part, &rows, scale)
     }
 
     /// Adds the whole cost of a part to the row of its value.
     pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
-        self.rows.add(
-            RowName { name: &part.value, ..RowName::default() },
-            None,
-            part,
-            CodeAmount { own: part.cost, total: part.cost },
-        )
+        let name = RowName { name: &part.value, ..RowName::default() };
+        let amount = CodeAmount { own: part.cost, total: part.cost };
+        self.add_named(part, &[NamedAmount { name, kind: None, amount }], 1.0)
     }
 
-    /// Adds a row of a table of a summary. An amount times `scale` is its cost. Returns whether the row counts.
+    fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scale: f64) -> Result<(), Fault> {
+        let amounts = Vec::from_iter(rows.iter().map(|row| row.name.with_amount(row.amount)));
+        self.rows.add(part, &amounts, scale, &|at| Candidate::named(rows[at].name, rows[at].kind))
+    }
+
+    /// Returns whether a function of a summary counts for a row.
+    pub(super) fn selects(&self, row: &CodeRow<'_>) -> bool {
+        self.choice.row_of(row.function, name_of(row), "").is_some()
+    }
+
+    /// Adds rows of a table of a summary. An amount times `scale` is its cost.
     pub(super) fn add_code(
         &mut self,
         code: CodeTable,
-        row: CodeRow<'_>,
+        rows: &[CodeRow<'_>],
         part: &Part,
         scale: f64,
-    ) -> Result<bool, Fault> {
-        let kind = OwnCode { prefixes: &self.own_code, service: &part.service }.configured(row.library, row.kind);
-        if kind == CodeKind::Own && self.choice.has_kinds() {
-            match code {
-                CodeTable::Functions if self.needs_libraries || row.library == self.checked_library => {}
-                CodeTable::Functions => {
-                    self.needs_libraries = may_be_foreign(row.library);
-                    row.library.clone_into(&mut self.checked_library);
-                }
-                CodeTable::Libraries => self.add_own_total(&part.service, row.library, row.amount.total * scale)?,
+    ) -> Result<(), Fault> {
+        let prefixes = self.own_code.clone();
+        let own = OwnCode { prefixes: &prefixes, service: &part.service };
+        if code == CodeTable::Functions {
+            self.look_for_packages(rows, own);
+        } else if self.choice.has_kinds() {
+            for row in rows.iter().filter(|row| own.configured(row.library, row.kind) == CodeKind::Own) {
+                self.add_own_total(&part.service, row.library, row.amount.total * scale)?;
             }
         }
-        let name = RowName { name: row.function, library: row.library, file: row.file };
-        let found = self.choice.row_of(row.function, name, &part.value);
-        let Some(name) = found.filter(|_| code == self.choice.code()) else { return Ok(false) };
-        self.rows.add(
-            name,
-            Some(kind),
-            part,
-            CodeAmount { own: row.amount.own * scale, total: row.amount.total * scale },
-        )?;
-        Ok(true)
+        if code != self.choice.code() {
+            return Ok(());
+        }
+        let mut named = Vec::with_capacity(rows.len());
+        for row in rows {
+            if let Some(name) = self.choice.row_of(row.function, name_of(row), &part.value) {
+                named.push(NamedAmount { name, kind: Some(own.configured(row.library, row.kind)), amount: row.amount });
+            }
+        }
+        self.add_named(part, &named, scale)
+    }
+
+    /// Gives their names to the candidates that were added by the ids at this place.
+    pub(super) fn add_names(&mut self, place: StoredPlace, rows: &[CodeRow<'_>], part: &Part) {
+        let prefixes = self.own_code.clone();
+        let own = OwnCode { prefixes: &prefixes, service: &part.service };
+        self.look_for_packages(rows, own);
+        for row in rows {
+            self.rows.set_names(row.id(), place, || {
+                Candidate::named(name_of(row), Some(own.configured(row.library, row.kind)))
+            });
+        }
+    }
+
+    fn look_for_packages(&mut self, functions: &[CodeRow<'_>], own: OwnCode<'_>) {
+        if self.choice.has_kinds() && !self.needs_libraries {
+            let mut libraries =
+                functions.chunk_by(|a, b| a.library == b.library && a.kind == b.kind).map(|same| same[0]);
+            self.needs_libraries = libraries
+                .any(|row| own.configured(row.library, row.kind) == CodeKind::Own && may_be_foreign(row.library));
+        }
     }
 
     fn add_own_total(&mut self, service: &str, library: &str, total: f64) -> Result<(), Fault> {
@@ -212,10 +252,10 @@ impl Table {
     pub(super) fn into_rows(self) -> Vec<CostRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
-        let row = |(row, Named { name, library, file, earlier }): (&Row, &Named)| {
+        let row = |(row, Candidate { name, library, file, kind, earlier, .. }): (&Row, &Candidate)| {
             let is_foreign =
-                row.kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
-            let kind = if is_foreign { Some(CodeKind::Dependency) } else { row.kind };
+                *kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
+            let kind = if is_foreign { Some(CodeKind::Dependency) } else { *kind };
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());
             CostRow {
                 name: name.clone(),
@@ -228,6 +268,6 @@ impl Table {
                 is_short_run: self.request.reads_as_amount(self.kind, row.first_ms, last_ms),
             }
         };
-        self.rows.named_rows().map(row).collect()
+        self.rows.candidates().map(row).collect()
     }
 }
