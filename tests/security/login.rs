@@ -55,6 +55,9 @@ impl Site {
         let [first, second] = &self.servers;
         let mut browser = Browser::of("owner");
         let page = browser.start(first, DEEP_LINK);
+        // A reply to another attempt does not end this one.
+        browser.finish(first, &format!("{CALLBACK}?state=other"));
+        browser.is_refused(first, "`state` is not");
         let callback = browser.authorize(&page);
         let mut copy = browser.clone();
         assert_eq!(browser.finish(second, &callback), format!("../../../{DEEP_LINK}"));

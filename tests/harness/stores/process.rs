@@ -11,8 +11,8 @@ use tempfile::TempDir;
 
 use crate::ports::ReservedPort;
 
-/// Time limit for a server to listen.
-const START_TRIES: u32 = 1200;
+/// Time limit for a server to listen. Keycloak builds itself at its first start, which takes minutes on a busy machine.
+const START_TRIES: u32 = 6000;
 const START_PAUSE: Duration = Duration::from_millis(100);
 
 /// A running server with a separate directory.

@@ -50,7 +50,12 @@ impl Browser {
     }
 
     fn open(&mut self, server: &Server, path: &str) -> Response {
-        self.own.send(&format!("http://{}/pre{path}", server.http()), None)
+        let response = self.own.send(&format!("http://{}/pre{path}", server.http()), None);
+        // No header of the request tells of HTTPS, as behind a proxy that only ends TLS.
+        for cookie in response.headers().get_all("set-cookie") {
+            assert!(cookie.to_str().unwrap().contains("; Secure"), "{cookie:?}");
+        }
+        response
     }
 
     /// Returns the address to which the server sends the browser.

@@ -5,10 +5,11 @@ use std::sync::Arc;
 
 use flamestore_model::tenant::MAX_TENANT_BYTES;
 
-use crate::document::{self, CredentialEntry, Document, line_of, permission};
+use crate::document::{self, CredentialEntry, Document, LoginEntry, line_of, permission};
 use crate::error::{CredentialsError, fail};
 use crate::files::{Files, decode_text};
 use crate::issuer::Issuer;
+use crate::login::LoginClient;
 use crate::principal::{AuthMethod, Permission, Principal};
 use crate::secret::{Secret, Sha256, Verifier};
 use crate::session::Sessions;
@@ -84,7 +85,11 @@ impl Credentials {
         }
         for entry in document.issuers.iter().flatten() {
             let issuer = Issuer::read(&entry.value, settings, &previous.issuers, files);
-            let issuer = issuer.map_err(|e| e.at("issuer").at(line_of(entry)))?;
+            let place = format!("{}: issuer", line_of(entry));
+            let mut issuer = issuer.map_err(|e| e.at(&place))?;
+            if let Some(login) = &entry.value.login {
+                issuer.login = loaded.read_login(&issuer.name, login, &place, settings, files)?;
+            }
             if loaded.issuers.iter().any(|other| other.name == issuer.name) {
                 return fail(format!("{}: the issuer {} is listed twice", line_of(entry), issuer.name));
             }
@@ -92,6 +97,35 @@ impl Credentials {
             loaded.issuers.push(issuer);
         }
         Ok(loaded)
+    }
+
+    /// Returns `None` if the secret of the client is revoked.
+    fn read_login(
+        &mut self,
+        issuer: &str,
+        entry: &LoginEntry,
+        place: &str,
+        settings: &AuthSettings,
+        files: &mut Files,
+    ) -> Result<Option<LoginClient>, CredentialsError> {
+        let blank_file = entry.client_secret_file.as_ref().filter(|path| files.is_blank(path));
+        let read = LoginClient::read(issuer, entry, settings, files).map_err(|e| e.at("`login`").at(place));
+        if let (Err(error), Some(path)) = (&read, blank_file) {
+            self.blank_files.insert(path.clone(), error.clone().at(settings.file.display()));
+            self.warnings.push(format!(
+                "the login at {issuer} is revoked, because its `client_secret_file` is empty or absent: remove the \
+                 entry before the next start"
+            ));
+            return Ok(None);
+        }
+        let client = read?;
+        if client.has_short_secret() && settings.session_key_file.is_none() {
+            self.warnings.push(format!(
+                "the sessions of {issuer} rest on a short client secret: use a long random one, or set \
+                 auth.session_key_file"
+            ));
+        }
+        Ok(Some(client))
     }
 
     fn add(

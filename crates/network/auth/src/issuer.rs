@@ -41,6 +41,7 @@ pub(crate) struct Grant {
 }
 
 impl Issuer {
+    /// Leaves out the login, whose secret can be revoked alone.
     pub(crate) fn read(
         entry: &IssuerEntry,
         settings: &AuthSettings,
@@ -62,7 +63,6 @@ impl Issuer {
             return fail("`grants` is empty, so every JWT would be refused");
         }
         let keys = entry.keys.as_ref().map(|place| read_keys(place, settings, previous, files)).transpose()?;
-        let login = entry.login.as_ref().map(|login| LoginClient::read(&entry.issuer, login, settings, files));
         let grants = entry.grants.iter().map(|grant| {
             Grant::read(&grant.value, settings.multitenancy).map_err(|e| e.at(format!("grant in {}", line_of(grant))))
         });
@@ -70,7 +70,7 @@ impl Issuer {
             name: entry.issuer.as_str().into(),
             audiences: entry.audiences.clone().unwrap_or_default(),
             keys,
-            login: login.transpose().map_err(|e| e.at("`login`"))?,
+            login: None,
             grants: grants.collect::<Result<_, _>>()?,
         })
     }

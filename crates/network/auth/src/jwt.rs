@@ -69,7 +69,10 @@ impl<'a> Jwt<'a> {
     /// Adds claims from another source. Those of the token take precedence.
     pub(crate) fn add_missing(&mut self, claims: Map<String, Value>) {
         for (name, value) in claims {
-            self.claims.entry(name).or_insert(value);
+            let own = self.claims.entry(name).or_insert(Value::Null);
+            if own.is_null() {
+                *own = value;
+            }
         }
     }
 
@@ -124,4 +127,18 @@ fn find<'a>(claims: &'a Map<String, Value>, path: &str) -> Option<&'a Value> {
     claims.get(path).or_else(|| {
         path.match_indices('.').find_map(|(dot, _)| find(claims.get(&path[..dot])?.as_object()?, &path[dot + 1..]))
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_null_claim_counts_as_missing() {
+        let parts = [r#"{"alg": "ES256"}"#, r#"{"sub": "ada", "groups": null}"#, ""];
+        let token = parts.map(|part| BASE64_URL_SAFE_NO_PAD.encode(part)).join(".");
+        let mut jwt = Jwt::parse(token.as_bytes()).unwrap();
+        jwt.add_missing(serde_json::from_str(r#"{"sub": "other", "groups": ["perf"]}"#).unwrap());
+        assert!(jwt.has("groups", "perf") && jwt.has("sub", "ada"));
+    }
 }

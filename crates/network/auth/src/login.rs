@@ -31,6 +31,8 @@ const MAX_LIFETIME: Duration = Duration::from_secs(30 * 24 * 3600);
 /// Anybody can send a code, and each one causes a request to the provider.
 const MAX_EXCHANGES: usize = 32;
 const ID_BYTES: usize = 6;
+/// Providers generate secrets of at least this length. A shorter one was probably chosen by a person.
+const GENERATED_SECRET_BYTES: usize = 32;
 
 /// An identity provider that the login page offers.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -90,6 +92,11 @@ impl LoginClient {
             call: Arc::clone(&settings.call),
             exchanges: Semaphore::new(MAX_EXCHANGES),
         })
+    }
+
+    /// Anybody can get the cookie of an attempt, and test guesses of the secret against it.
+    pub(crate) fn has_short_secret(&self) -> bool {
+        self.client_secret.as_ref().is_some_and(|secret| secret.len() < GENERATED_SECRET_BYTES)
     }
 }
 

@@ -97,6 +97,14 @@ impl Principal {
         self.subject.as_deref()
     }
 
+    /// The name of the credential, or of a person with their provider. A person can have the name of a credential.
+    pub fn full_name(&self) -> String {
+        match &self.user {
+            Some(user) => format!("{} at {}", user.name, self.name),
+            None => self.name.to_string(),
+        }
+    }
+
     pub fn user(&self) -> Option<&User> {
         self.user.as_ref()
     }

@@ -22,7 +22,7 @@ use crate::secret::{Verifier, random};
 pub const SESSION_LIFETIME: Duration = Duration::from_secs(12 * 3600);
 
 /// Allowed difference between the clocks of two processes.
-const MAX_SKEW: Duration = Duration::from_secs(3600);
+pub(crate) const MAX_SKEW: Duration = Duration::from_secs(3600);
 const VERSION: u8 = 1;
 /// The content is padded to a multiple of this, which hides the length of a password.
 const PADDED_BYTES: usize = 96;

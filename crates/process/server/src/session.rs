@@ -73,7 +73,7 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
     };
     match checked.await {
         Ok((principal, session)) => {
-            let cookie = sessions.cookie(&parts, &session, SESSION_LIFETIME, sessions.allows_frames);
+            let cookie = sessions.cookie(&parts, is_https(&parts), &session, SESSION_LIFETIME, sessions.allows_frames);
             ([(SET_COOKIE, cookie)], sessions.describe(Some(&principal))).into_response()
         }
         Err(fault) => {
@@ -86,7 +86,8 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
 
 async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
     // Browsers keep a partitioned cookie beside a plain one, and the setting may have changed since the login.
-    let ended = [false, true].map(|for_frames| (SET_COOKIE, sessions.cookie(&parts, "", Duration::ZERO, for_frames)));
+    let end = |for_frames| sessions.cookie(&parts, is_https(&parts), "", Duration::ZERO, for_frames);
+    let ended = [false, true].map(|for_frames| (SET_COOKIE, end(for_frames)));
     (StatusCode::NO_CONTENT, AppendHeaders(ended)).into_response()
 }
 
@@ -138,14 +139,14 @@ impl Sessions {
     }
 
     /// Returns the value of `Set-Cookie`.
-    fn cookie(&self, parts: &Parts, session: &str, lifetime: Duration, for_frames: bool) -> String {
+    fn cookie(&self, parts: &Parts, is_https: bool, session: &str, lifetime: Duration, for_frames: bool) -> String {
         let path = self.cookie_path(parts);
         // Browsers send this header, and accept a secure cookie, with HTTPS and on loopback addresses.
-        let accepts_secure = is_https(parts) || parts.headers.contains_key("sec-fetch-site");
+        let accepts_secure = is_https || parts.headers.contains_key("sec-fetch-site");
         let same_site = if for_frames && accepts_secure {
             // Each site that has a frame gets a session of its own, so no other site can use it.
             "None; Secure; Partitioned"
-        } else if is_https(parts) {
+        } else if is_https {
             "Strict; Secure"
         } else {
             "Strict"

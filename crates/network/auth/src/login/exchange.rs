@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::discovery::Endpoints;
 use super::flow::Attempt;
 use super::{LoginClient, shown};
-use crate::network::IssuerRequest;
+use crate::network::{IssuerRequest, IssuerResponse};
 use crate::refusal::{AuthRefusal, RefusalReason};
 
 #[derive(Default, Deserialize)]
@@ -32,14 +32,8 @@ impl LoginClient {
         attempt: &Attempt,
         code: &str,
     ) -> Result<Tokens, AuthRefusal> {
-        let down = |why: &str| {
-            RefusalReason::ProviderUnavailable.because(format!("the provider cannot finish the login: {why}"))
-        };
-        let response = (self.call)(self.token_request(endpoints, attempt, code)).await.map_err(|why| down(&why))?;
+        let response = self.ask(self.token_request(endpoints, attempt, code)).await?;
         let status = response.status;
-        if status.is_server_error() || status == http::StatusCode::TOO_MANY_REQUESTS {
-            return Err(down(&format!("it answers {status}")));
-        }
         let message = match serde_json::from_slice(&response.body).unwrap_or_default() {
             TokenResponse { id_token: Some(id_token), access_token, .. } if status.is_success() => {
                 return Ok(Tokens { id_token, access_token });
@@ -80,12 +74,31 @@ impl LoginClient {
         IssuerRequest { url: endpoints.token_endpoint.clone(), authorization, form: Some(form.finish()) }
     }
 
-    /// Returns the claims that some providers leave out of the ID token, such as long lists of groups.
-    pub(super) async fn user_info(&self, url: &str, access_token: &str) -> Result<Map<String, Value>, String> {
+    /// Returns the claims that some providers leave out of the ID token, such as long lists of groups. The inner error is
+    /// a lasting one, with which a login can go on.
+    pub(super) async fn user_info(
+        &self,
+        url: &str,
+        access_token: &str,
+    ) -> Result<Result<Map<String, Value>, String>, AuthRefusal> {
         let request =
             IssuerRequest { authorization: Some(format!("Bearer {access_token}")), ..IssuerRequest::get(url) };
-        let body = (self.call)(request).await?.into_body()?;
-        serde_json::from_slice(&body).map_err(|_| "the response is not a JSON object".to_owned())
+        let parse =
+            |body: Vec<u8>| serde_json::from_slice(&body).map_err(|_| "the response is not a JSON object".into());
+        Ok(self.ask(request).await?.into_body().and_then(parse))
+    }
+
+    /// An outage ends the login. Otherwise a session could lack rights for its whole lifetime.
+    async fn ask(&self, request: IssuerRequest) -> Result<IssuerResponse, AuthRefusal> {
+        let down = |why: &str| {
+            RefusalReason::ProviderUnavailable.because(format!("the provider cannot finish the login: {why}"))
+        };
+        let response = (self.call)(request).await.map_err(|why| down(&why))?;
+        let status = response.status;
+        if status.is_server_error() || status == http::StatusCode::TOO_MANY_REQUESTS {
+            return Err(down(&format!("it answers {status}")));
+        }
+        Ok(response)
     }
 }
 

@@ -54,6 +54,8 @@ pub struct LoginReply {
 pub struct FinishedLogin {
     /// The text that the start has got. It is empty if the browser has no attempt.
     pub next: String,
+    /// Whether the reply belongs to the attempt. Another tab or another site must not end a login that is in progress.
+    pub ends_attempt: bool,
     pub session: Result<NewSession, AuthRefusal>,
 }
 
@@ -131,10 +133,14 @@ impl<'a> Login<'a> {
                  address than api.external-url",
                 ATTEMPT_LIFETIME.as_secs() / 60
             );
-            return FinishedLogin { next: String::new(), session: Err(failed(message)) };
+            return FinishedLogin { next: String::new(), ends_attempt: false, session: Err(failed(message)) };
         };
+        if sha256(reply.state.as_bytes()) != sha256(attempt.state.as_bytes()) {
+            let refusal = login.refused(failed("`state` is not that of the last login that this browser has started"));
+            return FinishedLogin { next: attempt.next, ends_attempt: false, session: Err(refusal) };
+        }
         let session = login.check(&attempt, reply).await.map_err(|refusal| login.refused(refusal));
-        FinishedLogin { next: attempt.next, session }
+        FinishedLogin { next: attempt.next, ends_attempt: true, session }
     }
 
     /// The message of a failed login has no secret, and the operator needs it as much as the user.
@@ -147,9 +153,6 @@ impl<'a> Login<'a> {
     }
 
     async fn check(&self, attempt: &Attempt, reply: &LoginReply) -> Result<NewSession, AuthRefusal> {
-        if sha256(reply.state.as_bytes()) != sha256(attempt.state.as_bytes()) {
-            return Err(failed("`state` is not that of the last login that this browser has started"));
-        }
         if let Some(other) = reply.issuer.as_deref().filter(|named| **named != *self.issuer.name) {
             return Err(failed(format!("the reply is from the issuer {}, not {}", shown(other), self.issuer.name)));
         }
@@ -166,7 +169,7 @@ impl<'a> Login<'a> {
         let tokens = self.client.redeem(&endpoints, attempt, &reply.code).await?;
         let mut jwt = Jwt::parse(tokens.id_token.as_bytes()).ok_or_else(|| failed("the ID token is no signed JWT"))?;
         self.verify(&jwt, &endpoints, attempt).await?;
-        let problem = self.add_user_info(&mut jwt, &endpoints, &tokens).await.err();
+        let problem = self.add_user_info(&mut jwt, &endpoints, &tokens).await?;
         self.new_session(&jwt, problem)
     }
 
@@ -187,17 +190,25 @@ impl<'a> Login<'a> {
         Ok(())
     }
 
-    /// Asks the provider for more claims if the ID token lacks one that a grant names.
-    async fn add_user_info(&self, jwt: &mut Jwt<'_>, endpoints: &Endpoints, tokens: &Tokens) -> Result<(), String> {
-        let (Some(url), Some(token)) = (&endpoints.userinfo_endpoint, &tokens.access_token) else { return Ok(()) };
+    /// Asks the provider for more claims if the ID token lacks one that a grant names. Returns why it has added none.
+    async fn add_user_info(
+        &self,
+        jwt: &mut Jwt<'_>,
+        endpoints: &Endpoints,
+        tokens: &Tokens,
+    ) -> Result<Option<String>, AuthRefusal> {
+        let (Some(url), Some(token)) = (&endpoints.userinfo_endpoint, &tokens.access_token) else { return Ok(None) };
         if self.issuer.claims().all(|claim| jwt.has_claim(claim)) {
-            return Ok(());
+            return Ok(None);
         }
-        let claims = self.client.user_info(url, token).await?;
+        let claims = match self.client.user_info(url, token).await? {
+            Ok(claims) => claims,
+            Err(problem) => return Ok(Some(problem)),
+        };
         if claims.get("sub").and_then(|subject| subject.as_str()) != jwt.text("sub") {
-            return Err("the response is about another user".into());
+            return Ok(Some("the response is about another user".into()));
         }
         jwt.add_missing(claims);
-        Ok(())
+        Ok(None)
     }
 }

@@ -10,12 +10,12 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::flow::{NewSession, no_randomness};
-use super::{Login, shown};
+use super::{Login, MAX_LIFETIME, shown};
 use crate::credentials::Credentials;
 use crate::jwt::Jwt;
 use crate::principal::{AuthMethod, Permission, Principal, User};
 use crate::refusal::{AuthRefusal, RefusalReason};
-use crate::session::{Opened, SealedCookie};
+use crate::session::{MAX_SKEW, Opened, SealedCookie};
 
 /// The start of the name in the cookie of a session.
 const SESSION: &str = "login:";
@@ -28,6 +28,8 @@ struct Content {
     subject: String,
     name: String,
     grants: BTreeSet<String>,
+    /// A shorter `session_lifetime` also applies to running sessions.
+    start_ms: i64,
 }
 
 impl<'a> Login<'a> {
@@ -46,7 +48,7 @@ impl<'a> Login<'a> {
             let message = format!("the claims of {name} match more than the {MAX_GRANTS} grants that a session holds");
             return Err(RefusalReason::LoginFailed.because(message));
         }
-        let content = Content { subject, name, grants };
+        let content = Content { subject, name, grants, start_ms: self.now_ms };
         let lifetime = self.client.lifetime;
         let Some(principal) = self.principal(&content, self.now_ms.saturating_add(lifetime.as_millis() as i64)) else {
             return Err(self.no_grant(jwt, &content.name, user_info_problem));
@@ -59,6 +61,7 @@ impl<'a> Login<'a> {
         let absent: BTreeSet<&str> = self.issuer.claims().filter(|claim| !jwt.has_claim(claim)).collect();
         if !absent.is_empty() {
             message += &format!("; the provider has sent no claim `{}`", Vec::from_iter(absent).join("` or `"));
+            message += " (the user may be in no group, or the client may lack a scope)";
         }
         if let Some(problem) = user_info_problem {
             message += &format!("; its UserInfo endpoint has failed: {problem}");
@@ -69,8 +72,10 @@ impl<'a> Login<'a> {
     /// Returns `None` if the cookie is of another kind, or if its session has ended or has no grant left.
     pub(crate) fn resume(credentials: &'a Credentials, cookie: &SealedCookie, now_ms: i64) -> Option<Principal> {
         let login = Login::find(credentials, cookie.name.strip_prefix(SESSION)?, now_ms)?;
-        let opened = login.open(cookie, login.client.lifetime)?;
-        login.principal(&opened.content, opened.end_ms)
+        let Opened { content, end_ms } = login.open::<Content>(cookie, MAX_LIFETIME)?;
+        let end_ms = end_ms.min(content.start_ms.saturating_add(login.client.lifetime.as_millis() as i64));
+        let has_started = content.start_ms.saturating_sub(now_ms) <= MAX_SKEW.as_millis() as i64;
+        login.principal(&content, end_ms).filter(|_| has_started && now_ms < end_ms)
     }
 
     fn principal(&self, content: &Content, end_ms: i64) -> Option<Principal> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use flamestore_auth::RefusalReason::{InvalidJwt, ProviderUnavailable, SessionEnded};
 use flamestore_auth::{
     ATTEMPT_LIFETIME, AccessRole, AuthRefusal, AuthSettings, Authenticator, CallIssuer, IssuerRequest, IssuerResponse,
-    LoginReply, NewSession,
+    LoginReply, NewSession, REVOKE_AFTER,
 };
 use http::StatusCode;
 use parking_lot::Mutex;
@@ -78,6 +78,7 @@ impl Setup {
         self.site.clock.advance(delay);
         let reply = LoginReply { state: parameters["state"].clone(), code: "code".into(), ..LoginReply::default() };
         assert_eq!(brief(session(&started.attempt).to(&first).await), Err(SessionEnded));
+        assert!(!first.finish_login(Some(&started.attempt), &LoginReply::default()).await.ends_attempt);
         self.process().finish_login(Some(&started.attempt), &reply).await.session
     }
 
@@ -118,7 +119,7 @@ async fn a_session_follows_its_grants_and_ends_with_its_lifetime_or_the_secret()
     let setup = Setup::new();
     let cookie = setup.with_claims(json!({"groups": ["perf", "ops"]})).await.unwrap().cookie;
     let resume = async || session(&cookie).to(&setup.process()).await;
-    assert_eq!(&*resume().await.unwrap().user().unwrap().name, "user@example.org");
+    assert_eq!(resume().await.unwrap().full_name(), format!("user@example.org at {ISSUER}"));
 
     let other = "{ claim: groups, has: other, roles: [admin], all_tenants: true }";
     setup.site.write(FILE, file(LOGIN, &format!("{other}, {}", READER.replace("reader", "editor"))));
@@ -137,10 +138,45 @@ async fn a_session_follows_its_grants_and_ends_with_its_lifetime_or_the_secret()
 }
 
 #[tokio::test]
+async fn a_shorter_lifetime_counts_from_the_start_of_a_session() {
+    let setup = Setup::new();
+    let cookie = setup.with_claims(json!({})).await.unwrap().cookie;
+    setup.site.write(FILE, file(&LOGIN.replace("8h", "1h"), READER));
+    assert!(session(&cookie).to(&setup.process()).await.is_ok());
+    for _ in 0..8 {
+        setup.site.clock.advance(Duration::from_secs(3600));
+        assert_eq!(brief(session(&cookie).to(&setup.process()).await), Err(SessionEnded));
+    }
+}
+
+#[tokio::test]
+async fn an_emptied_secret_revokes_the_login_and_its_sessions() {
+    let setup = Setup::new();
+    let cookie = setup.with_claims(json!({})).await.unwrap().cookie;
+    let process = setup.process();
+    setup.site.write("secret", "");
+    assert!(process.reload().is_err() && session(&cookie).to(&process).await.is_ok());
+    setup.site.clock.advance(REVOKE_AFTER);
+    assert_eq!(process.reload(), Ok(true));
+    assert_eq!(brief(session(&cookie).to(&process).await), Err(SessionEnded));
+    assert!(process.providers().is_empty() && process.lacks_secrets());
+}
+
+#[test]
+fn a_short_secret_as_the_only_key_of_sessions_gets_a_warning() {
+    let setup = Setup::new();
+    assert!(setup.process().warnings().concat().contains("short client secret"));
+    setup.site.write("secret", SECRET.repeat(2));
+    assert!(setup.process().warnings().is_empty());
+}
+
+#[tokio::test]
 async fn missing_claims_come_from_the_user_info_of_the_same_user() {
     let setup = Setup::new();
     let without_groups = async || setup.with_claims(json!({"groups": null})).await;
-    refused(without_groups().await, "no claim `groups`; its UserInfo endpoint has failed: the server answers 503");
+    assert_eq!(without_groups().await.err().unwrap().reason, ProviderUnavailable);
+    setup.responses.lock().insert("/user", json!([]));
+    refused(without_groups().await, "no claim `groups` (the user may be in no group");
     setup.responses.lock().insert("/user", json!({"sub": "other", "groups": ["perf"]}));
     refused(without_groups().await, "about another user");
     setup.responses.lock().insert("/user", json!({"sub": "ada", "groups": ["perf"]}));

@@ -36,8 +36,8 @@ impl Requester {
     }
 
     /// Returns the name of the credential, or of the person who has logged in at a provider.
-    pub fn name(&self) -> Option<&str> {
-        self.principal.as_ref().map(|principal| principal.user().map_or(principal.name(), |user| &user.name))
+    pub fn name(&self) -> Option<String> {
+        self.principal.as_ref().map(Principal::full_name)
     }
 
     /// Whether the caller has a permission, for at least one tenant.

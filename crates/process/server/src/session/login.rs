@@ -58,16 +58,15 @@ pub(super) async fn finish(State(sessions): State<Arc<Sessions>>, parts: Parts) 
     };
     let finished = gate.finish_login(&parts, &reply).await;
     let page = format!("{FROM_CALLBACK}{}", finished.next);
-    let ended_attempt = sessions.attempt_cookie(&parts, "", Duration::ZERO);
-    match finished.session {
+    let ended_attempt = finished.ends_attempt.then(|| sessions.attempt_cookie(&parts, "", Duration::ZERO));
+    let (location, cookie) = match finished.session {
         Ok(session) => {
-            let cookie = sessions.cookie(&parts, &session.cookie, session.lifetime, sessions.allows_frames);
-            redirect(&page, [cookie, ended_attempt])
+            let is_https = sessions.is_https_login(&parts);
+            (page, sessions.cookie(&parts, is_https, &session.cookie, session.lifetime, sessions.allows_frames))
         }
-        Err(refusal) => {
-            redirect(&(page + PROBLEM_FRAGMENT), [sessions.problem_cookie(&parts, &refusal.message), ended_attempt])
-        }
-    }
+        Err(refusal) => (page + PROBLEM_FRAGMENT, sessions.problem_cookie(&parts, &refusal.message)),
+    };
+    redirect(&location, [cookie].into_iter().chain(ended_attempt))
 }
 
 impl Sessions {
@@ -77,6 +76,11 @@ impl Sessions {
         let separator = if external_url.is_empty() { "" } else { "/" };
         let describe = |Provider { id, name }| json!({ "name": name, "url": format!("{external_url}{separator}api/v1/login?provider={id}") });
         self.gate.iter().flat_map(|gate| gate.providers()).map(describe).collect()
+    }
+
+    /// A navigation has no `Origin`, and a proxy need not name the scheme. The provider sends the browser to the own URL.
+    fn is_https_login(&self, parts: &Parts) -> bool {
+        is_https(parts) || own_url(&self.context.config, parts).starts_with("https://")
     }
 
     fn attempt_cookie(&self, parts: &Parts, attempt: &str, lifetime: Duration) -> String {
@@ -90,7 +94,7 @@ impl Sessions {
 
     /// The browser comes back from another site, and would not send a strict cookie.
     fn lax_attributes(&self, parts: &Parts, lifetime: Duration) -> String {
-        let secure = if is_https(parts) { "; Secure" } else { "" };
+        let secure = if self.is_https_login(parts) { "; Secure" } else { "" };
         format!("Path={}; Max-Age={}; SameSite=Lax{secure}", self.cookie_path(parts), lifetime.as_secs())
     }
 }
@@ -103,9 +107,10 @@ fn parameters(parts: &Parts) -> HashMap<String, String> {
     form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()).into_owned().collect()
 }
 
-fn redirect<const N: usize>(location: &str, cookies: [String; N]) -> Response {
+fn redirect(location: &str, cookies: impl IntoIterator<Item = String>) -> Response {
     let headers = [(LOCATION, location), (CACHE_CONTROL, "no-store"), (REFERRER_POLICY, "no-referrer")];
-    (StatusCode::SEE_OTHER, headers, AppendHeaders(cookies.map(|cookie| (SET_COOKIE, cookie)))).into_response()
+    (StatusCode::SEE_OTHER, headers, AppendHeaders(cookies.into_iter().map(|cookie| (SET_COOKIE, cookie))))
+        .into_response()
 }
 
 /// Whether a text is the name of a page of the UI, with or without a query.
