@@ -32,7 +32,7 @@ mod top;
 pub(crate) struct Ran {
     pub(crate) code: Option<i32>,
     pub(crate) out: Vec<u8>,
-    err: String,
+    pub(crate) err: String,
 }
 
 impl Ran {

@@ -33,10 +33,7 @@ fn the_text_comes_from_the_given_folder_and_never_from_outside() {
         ran.text(),
         &["cart.Add in shop, version 1.5, build id abcd\n", "/app/cart/cart.go (text of shop/cart/cart.go)"],
     );
-    has(
-        ran.text(),
-        &["2 func Add() {\n", "50.00%", "70.00% 3 sort.Ints(a) // caf\u{fffd} [2J\n.", "40.00% 4 Add()\n. . 5 }"],
-    );
+    has(ran.text(), &["2 func Add() {\n", "50.00%", "70.00% 3 sort.Ints(a) // café [2J\n.", "40.00% 4 Add()\n. . 5 }"]);
     assert!(ran.err.is_empty() && !ran.text().contains(['\r', '\u{1b}']), "{ran:?}");
     assert_eq!(lines("shop", "cart.Add", &checkout, "json").json()["builds"][0]["total"], 7_000_000);
 

@@ -22,8 +22,16 @@ impl Web for Host {
         let segments: Vec<&str> = path.split('/').collect();
         assert!(segments.starts_with(&["", "repos", "acme", "shop"]) && !segments.contains(&".."), "{route}");
         assert!(!route.contains(['\\', '#']) && !route.contains("%2E") && route.is_ascii(), "{route}");
-        let body = if accept.ends_with(".sha") { vec![b'a'; 40] } else { self.0.clone() };
+        let body = match route {
+            "/repos/acme/shop" => br#"{"full_name": "acme/shop"}"#.to_vec(),
+            _ if accept.ends_with(".sha") => vec![b'a'; 40],
+            _ => self.0.clone(),
+        };
         Ok(Reply { status: http::StatusCode::OK, headers: http::HeaderMap::new(), body: Some(body) })
+    }
+
+    fn account(&self, _: &str, _: &str) -> String {
+        String::new()
     }
 }
 

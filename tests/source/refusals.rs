@@ -79,14 +79,20 @@ fn labels_grant_nothing_and_only_the_profiled_revision_is_shown() {
     assert_eq!(ask(&server, "bank", &[("repository", &bank), ("function", "")])["source"]["text"], "the bank\n");
     absent(&with(&[("repository", &bank)]), "not-listed", "acme/bank is not in source_repositories");
     absent(&ask(&server, "other", &[]), "off", "");
-    for path in ["/../bank", "/%2e%2e/bank", "%2f..%2fbank"] {
-        assert!(with(&[("repository", &format!("{shop}{path}"))]).get("source").is_none(), "{path}");
+    for (path, reason) in [("/../bank", "no-label"), ("/%2e%2e/bank", "not-listed"), ("%2f..%2fbank", "not-listed")] {
+        absent(&with(&[("repository", &format!("{shop}{path}")), ("function", "")]), reason, "repository");
     }
     let elsewhere = format!("http://{}/acme/shop", unlisted.local_addr().unwrap());
     absent(&with(&[("repository", &elsewhere)]), "not-listed", "the host 127.0.0.1:");
     assert_eq!(unlisted.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
 
-    absent(&with(&[("file", "../../bank/raw/main.go")]), "invalid-path", "leaves the repository");
+    // The path of a profile only chooses among those of the tree.
+    assert_eq!(with(&[("file", "../../bank/raw/main.go"), ("function", "")])["source"], expected);
+    absent(
+        &with(&[("file", "/srv/lib/../../bank/a.py"), ("rootPath", "pay")]),
+        "invalid-path",
+        "leaves the repository",
+    );
     absent(&with(&[("rootPath", "../bank")]), "invalid-path", "leaves the repository");
     absent(&with(&[("file", "/srv/out/main.go"), ("rootPath", "pay")]), "invalid-path", "leaves the repository");
     absent(&with(&[("file", "huge.go")]), "too-large", "more than 10000 bytes");

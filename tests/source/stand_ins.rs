@@ -10,6 +10,8 @@ use serde_json::{Value, json};
 use tempfile::NamedTempFile;
 
 use super::{absent, get, start};
+use crate::api::mcp::{has, now, push};
+use crate::flamectl::run;
 
 const COMMIT: &str = "0123456789abcdef0123456789abcdef01234567";
 const TOKEN: &str = "token-of-the-host";
@@ -51,12 +53,13 @@ impl StandIn {
     }
 
     /// Starts a server that takes this stand-in for the API of a host, and may read all of `acme` there.
-    fn server(&self, host: &str, api: &str, token: &NamedTempFile) -> Server {
+    fn server(&self, host: &str, api: &str, token: &NamedTempFile, cache_bytes: u64) -> Server {
         std::fs::write(token, TOKEN).unwrap();
         start(&[
             format!("-query-frontend.source-repositories={}", json!([format!("https://{host}/acme/*")])),
             format!("-source.api-urls={host} http://{}{api}", self.address),
             format!("-outbound.credentials-files=http://{} {}", self.address, token.path().display()),
+            format!("-source.cache-bytes={cache_bytes}"),
         ])
     }
 }
@@ -78,7 +81,7 @@ fn github(request: &Request, storage: SocketAddr) -> Response {
         ("shop/commits/tags/main", _) => StatusCode::UNPROCESSABLE_ENTITY.into_response(),
         // A branch with this name wins over the commits.
         ("shop/commits/abcdef12", _) => COMMIT.into_response(),
-        ("shop", _) => "{}".into_response(),
+        ("shop" | "lib", _) => json!({"full_name": format!("Acme/{route}")}).to_string().into_response(),
         ("shop/git/trees/COMMIT?recursive=1", _) => tree(&[entry("blob", "bank/x/twin.go")], true),
         ("shop/git/trees/COMMIT", _) => tree(&[entry("tree", "bank"), entry("tree", "cart")], false),
         ("shop/git/trees/of-bank?recursive=1", _) => tree(&[entry("blob", "x/twin.go")], false),
@@ -102,7 +105,7 @@ fn github_has_truncated_trees_redirects_and_a_rate_limit() {
     let storage_address = storage.address;
     let host = StandIn::start(move |request| github(request, storage_address));
     let token = NamedTempFile::new().unwrap();
-    let server = host.server("github.com", "", &token);
+    let server = host.server("github.com", "", &token, 1 << 20);
     let ask = |name: &str, git_ref: &str, file: &str| {
         let repository = format!("git@github.com:acme/{name}.git");
         get(&server.client(), "source", &[("repository", &repository), ("gitRef", git_ref), ("file", file)])
@@ -142,6 +145,7 @@ fn gitlab(request: &Request) -> Response {
         "shop/tags/release%2F1" | "endless/tags/release%2F1" => {
             json!({"commit": {"id": COMMIT}}).to_string().into_response()
         }
+        "shop" | "endless" => json!({"path_with_namespace": format!("acme/team/{target}")}).to_string().into_response(),
         "shop/commits/0123456?stats=false" => json!({"id": COMMIT}).to_string().into_response(),
         "shop/tree" => page("README.md", "page_token=a%3D"),
         "shop/tree&page_token=a%3D" => page("LICENSE", "page=3"),
@@ -160,7 +164,7 @@ fn gitlab(request: &Request) -> Response {
 fn gitlab_has_groups_paged_trees_and_a_rate_limit() {
     let host = StandIn::start(gitlab);
     let token = NamedTempFile::new().unwrap();
-    let server = host.server("gitlab.com", "/api/v4", &token);
+    let server = host.server("gitlab.com", "/api/v4", &token, 1);
     let ask = |name: &str, changes: &[(&str, &str)]| {
         let repository = format!("https://gitlab.com/acme/team/{name}");
         let usual = [("repository", &*repository), ("gitRef", "release/1"), ("file", "/ci/cart/main.go")];
@@ -169,6 +173,9 @@ fn gitlab_has_groups_paged_trees_and_a_rate_limit() {
 
     let found = ask("shop", &[]);
     assert_eq!(found["source"]["url"], format!("https://gitlab.com/acme/team/shop/-/blob/{COMMIT}/cart/main.go"));
+    let first = host.count();
+    assert_eq!(ask("shop", &[]), found);
+    assert_eq!(host.count(), 2 * first, "the cache of this server has no room");
     assert_eq!(ask("shop", &[("gitRef", "0123456")]), found);
 
     absent(&ask("endless", &[]), "too-large", "too many files to list");
@@ -188,5 +195,19 @@ fn a_silent_host_ends_at_the_time_limit() {
         "-source.timeout=200ms".into(),
     ]);
     let wanted = [("repository", "github.com/acme/shop"), ("gitRef", "v1"), ("file", "a.go")];
-    absent(&get(&server.client(), "source", &wanted), "unavailable", "");
+    absent(&get(&server.client(), "source", &wanted), "unavailable", "has not answered within 200ms");
+}
+
+#[test]
+fn flamectl_asks_a_failing_host_once_and_then_reads_the_current_folder() {
+    let host = StandIn::start(|_| StatusCode::BAD_GATEWAY.into_response());
+    let token = NamedTempFile::new().unwrap();
+    let server = host.server("github.com", "", &token, 1);
+    // Tests run in the folder of their package, which has these files.
+    let stacks = [("f (tax/rates/lookup.py:6)", 2), ("f (tax/app.py:1)", 1)];
+    push(&server.client(), "tax.cpu{service_repository=github.com/acme/shop,service_git_ref=v1}", now() - 60, &stacks);
+    let ran = run(&server, &["lines", "tax", "f"]);
+    has(ran.text(), &["6 local = work(9 * regions)", "(text of source/shop/services/tax/app.py)"]);
+    has(&ran.err, &["is from the current folder, because github.com answers 502"]);
+    assert_eq!(host.count(), 1);
 }

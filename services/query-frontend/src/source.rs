@@ -9,6 +9,9 @@ use flamestore_server::Context;
 use flamestore_server::outbound::{Outbound, bounded_body};
 use flamestore_source::{Reply, SourceSettings, Sources, Web};
 
+/// `Sources` ends a search at `source.timeout`, and names that time. A request must not fail with other words before.
+const TIMEOUT_MARGIN: Duration = Duration::from_secs(60);
+
 pub(crate) fn sources(context: &Context) -> Sources {
     let section = &context.config.source;
     Sources::new(SourceSettings {
@@ -17,7 +20,10 @@ pub(crate) fn sources(context: &Context) -> Sources {
         max_file_bytes: section.max_file_bytes,
         cache_bytes: section.cache_bytes,
         timeout: section.timeout,
-        web: Arc::new(OutboundWeb { outbound: context.outbound.clone(), timeout: section.timeout }),
+        web: Arc::new(OutboundWeb {
+            outbound: context.outbound.clone(),
+            timeout: section.timeout.saturating_add(TIMEOUT_MARGIN),
+        }),
         clock: context.clock.clone(),
     })
 }
@@ -36,5 +42,11 @@ impl Web for OutboundWeb {
             headers: response.headers().clone(),
             body: bounded_body(response, max_bytes).await?,
         })
+    }
+
+    fn account(&self, server: &str, path: &str) -> String {
+        let destination = self.outbound.destination(server, None, self.timeout).ok();
+        let file = destination.as_ref().and_then(|destination| destination.credentials_file(path));
+        file.map(|file| file.display().to_string()).unwrap_or_default()
     }
 }

@@ -16,7 +16,7 @@ fn lines_are_listed_by_cost_for_each_build() {
     has(&answer, &["not added up", "Function: add\n", "https://github.com/acme/shop/blob/v1/shop/cart.py#L7\n"]);
     has(&answer, &["\n#1 25.0% 30.0 s 40.0% 48.0 s shop, 1, v1\n#2 20.0% 24.0 s 20.0% 24.0 s shop, 2\n"]);
     has(&answer, &["\n#1 25.0% 30.0 s 25.0% 30.0 s shop/cart.py:7\n#2 ", "cart.py:8\nLeft out: 1 of 3 lines"]);
-    has(&follow(&client, &answer), &["Function: add (shop/cart.py:7)"]);
+    has(&follow(&client, &answer), &["Function: add (shop/cart.py)"]);
     has(&call(&client, "lines", json!({"function": "idl"})), &["have no line numbers", "Function: idle", "No lines."]);
     has(&call(&client, "top_functions", json!({})), &["15.0% of the total is in native code without names"]);
 }

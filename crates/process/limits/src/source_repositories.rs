@@ -25,8 +25,8 @@ impl SourceRepositories {
         self.0.is_empty()
     }
 
-    pub fn has_host(&self, host: &str) -> bool {
-        self.0.iter().any(|entry| entry.host == host)
+    pub fn hosts(&self) -> impl Iterator<Item = &str> {
+        self.0.iter().map(|entry| entry.host.as_str())
     }
 
     /// Returns the entry that allows a repository. Hosts ignore the case of its name, and so does this.

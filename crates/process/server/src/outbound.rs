@@ -134,13 +134,22 @@ impl Destination {
     /// Requests a path below the URL, and follows redirects. The path is percent-encoded, and may have a query. An empty
     /// one means the URL itself.
     pub async fn get(&self, path: &str, headers: &[(&str, &str)]) -> Result<Response, Fault> {
+        self.follow(self.below(path), headers).await
+    }
+
+    /// Returns the configured file of credentials for a GET of a path.
+    pub fn credentials_file(&self, path: &str) -> Option<&Path> {
+        self.credentials_file.as_deref().or(self.outbound.rules.credentials_file(&self.below(path)))
+    }
+
+    fn below(&self, path: &str) -> Url {
         let mut url = self.url.clone();
         let (path, query) = path.split_once('?').map_or((path, None), |(path, query)| (path, Some(query)));
         if !path.is_empty() {
             url.set_path(&format!("{}{path}", self.url.path().trim_end_matches('/')));
         }
         url.set_query(query.or(self.url.query()));
-        self.follow(url, headers).await
+        url
     }
 
     /// Once a redirect has left the origin, another server chooses the URLs. So they get no credentials and no headers.

@@ -16,7 +16,7 @@ pub struct Commits {
     pub url: String,
 }
 
-struct Revision {
+struct BuildLabels {
     repository: Repository,
     git_ref: String,
 }
@@ -34,13 +34,13 @@ impl Caller {
         Ok(url.map(|url| Commits { repository, from: before.git_ref, to: after.git_ref, url }))
     }
 
-    async fn only_revision(&self, side: &QueryWindow) -> Result<Option<Revision>, Fault> {
+    async fn only_revision(&self, side: &QueryWindow) -> Result<Option<BuildLabels>, Fault> {
         let Some(range) = self.limits.checked(side.from_ms, side.until_ms)? else { return Ok(None) };
         let select = Select { selector: QueryText::selector_of(&side.query)?, ..Select::everything(range) };
         let sets = self.label_sets(select, &[REPOSITORY, GIT_REF].map(str::to_owned)).await?;
         let [labels] = &sets[..] else { return Ok(None) };
         let repository = value_of(labels, REPOSITORY).and_then(Repository::parse);
         let git_ref = value_of(labels, GIT_REF).map(str::to_owned);
-        Ok(repository.zip(git_ref).map(|(repository, git_ref)| Revision { repository, git_ref }))
+        Ok(repository.zip(git_ref).map(|(repository, git_ref)| BuildLabels { repository, git_ref }))
     }
 }

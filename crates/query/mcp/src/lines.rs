@@ -7,7 +7,7 @@ use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, So
 use flamestore_analysis::quantities::{WeightedTree, without_end};
 use flamestore_flamegraph::FunctionTable;
 use flamestore_model::Fault;
-use flamestore_model::frame::without_position;
+use flamestore_model::frame::{function_of, without_position};
 use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
@@ -73,7 +73,7 @@ impl Toolbox {
     }
 }
 
-/// Returns the name of a frame and of its function. They differ if the names of frames have lines.
+/// Returns the name for graphs and that for lines. They differ if the names of frames have lines.
 fn resolve(asked: &str, frames: &[&str]) -> Result<(String, String), Fault> {
     let functions = Vec::from_iter(frames.iter().map(|name| without_position(name)).collect::<BTreeSet<_>>());
     let name = match names::function(asked, frames) {
@@ -82,7 +82,8 @@ fn resolve(asked: &str, frames: &[&str]) -> Result<(String, String), Fault> {
         Err(fault) => names::function(asked, &functions).map_err(|_| fault)?,
     };
     let frame = frames.iter().find(|frame| without_position(frame) == name).unwrap_or(&name);
-    Ok(((*frame).to_owned(), name.to_owned()))
+    // One frame would stand for only one line of the function.
+    Ok((function_of(frame).into_owned(), name.to_owned()))
 }
 
 /// Returns the lines of all builds, each with the number of its build.

@@ -61,7 +61,8 @@ impl Toolbox {
             let link = self.links.to("", period.link_parameters());
             return Ok(Page { notes, tables: vec![table], next: (tool, next), link });
         };
-        let commits = self.caller.commits(&first.baseline, &first.comparison).await?;
+        // The link only adds to the answer, so a failure leaves it out.
+        let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
         if first.function != ALL_FUNCTIONS {
             notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));

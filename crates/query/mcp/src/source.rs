@@ -2,6 +2,7 @@
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::time::Duration;
 
 use flamestore_analysis::lines::{Build, SourceFile};
 use flamestore_source::{AbsenceReason, SourceAnswer, Wanted};
@@ -12,6 +13,8 @@ use crate::{Toolbox, names};
 /// The lines before and after each line with a cost.
 const CONTEXT: i64 = 2;
 const MAX_LINE_BYTES: usize = 160;
+/// The costs are in the same answer, and must not wait long for a slow host.
+const PATIENCE: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub(crate) struct Listing {
@@ -34,7 +37,7 @@ impl Toolbox {
             build_id: build.build_ids.first().cloned().unwrap_or_default(),
         };
         let tenants: Vec<_> = self.caller.limits.tenants().iter().map(|id| self.context.overrides.of(id)).collect();
-        match self.sources.find(&tenants, &wanted).await {
+        match self.sources.find_within(PATIENCE, tenants, wanted).await {
             SourceAnswer::Source(source) => Listing {
                 note: Some(format!("Source of #1: {}", source.origin())),
                 table: Some(table(file, &source.text, total, max_rows)),

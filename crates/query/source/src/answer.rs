@@ -75,7 +75,7 @@ pub enum AbsenceReason {
     External,
     NotFound,
     Ambiguous,
-    /// The file does not have the profiled function or line.
+    /// The file does not have the profiled function or line, or is of another version.
     Mismatch,
     TooLarge,
     Binary,
@@ -88,6 +88,11 @@ pub enum AbsenceReason {
 }
 
 impl AbsenceReason {
+    /// Whether the host cannot be asked now.
+    pub(crate) fn is_temporary(self) -> bool {
+        matches!(self, AbsenceReason::RateLimited | AbsenceReason::Unavailable)
+    }
+
     pub(crate) fn because(self, message: impl Into<String>) -> Absence {
         Absence { reason: self, message: message.into() }
     }

@@ -80,6 +80,32 @@ impl SourceCache {
         entry.value?.downcast().map_err(|_| AbsenceReason::Unavailable.because("the cache has a value of another kind"))
     }
 
+    /// Like [`SourceCache::get`]. While the host cannot be asked, it returns the last value if that is younger than `max_age`.
+    pub(crate) async fn get_or_last<T: Cached + Clone>(
+        &self,
+        key: String,
+        max_age: Duration,
+        load: impl Future<Output = Result<T, Absence>>,
+    ) -> Result<Arc<T>, Absence> {
+        let last_key = format!("last {key}");
+        let load_and_keep = async {
+            let value = load.await?;
+            self.entries.insert(last_key.clone(), Entry { lifetime: max_age, ..self.entry(Ok(value.clone())) });
+            Ok(value)
+        };
+        match self.get(key, load_and_keep).await {
+            Ok(value) => Ok(value),
+            Err(absence) if absence.reason.is_temporary() => {
+                let last = self.get(last_key, std::future::ready(Err(absence.clone()))).await;
+                last.or(Err(absence))
+            }
+            Err(absence) => {
+                self.entries.remove(&last_key);
+                Err(absence)
+            }
+        }
+    }
+
     fn entry<T: Cached>(&self, loaded: Result<T, Absence>) -> Entry {
         Entry {
             bytes: loaded.as_ref().map_or_else(|absence| absence.message.len(), T::bytes),

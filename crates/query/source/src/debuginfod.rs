@@ -26,7 +26,7 @@ pub(crate) async fn source(
     };
     let route = format!("/buildid/{build_id}/source/{}", encoded(&path));
     let content = cache.get(format!("debuginfod {route}"), download(servers, &route)).await?;
-    let text = content.text(&format!("/{path} from debuginfod"), wanted.line)?.to_owned();
+    let text = content.text(&path, &format!("/{path} from debuginfod"), wanted.line)?;
     Ok(SourceText { path: format!("/{path}"), repository: None, commit: None, url: None, text })
 }
 

@@ -11,17 +11,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_limits::source_hosts::SourceHost;
+use serde::Deserialize;
 
 use self::listing::Listing;
 pub(crate) use self::server::Server;
 use crate::answer::{Absence, AbsenceReason};
 use crate::cache::Cached;
-use crate::repository::{Repository, encoded, is_hash, is_segment};
+use crate::repository::{Repository, encoded, is_dirty, is_hash, is_segment};
 use crate::text::Content;
 use crate::tree::Tree;
 
 /// A tag can move, and a token can lose its access. Both show after this time, also for cached files.
 const COMMIT_LIFETIME: Duration = Duration::from_secs(60);
+/// Repositories move seldom, and each check counts against the rate limit.
+const ADDRESS_LIFETIME: Duration = Duration::from_secs(10 * 60);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum HostKind {
@@ -54,6 +57,7 @@ impl HostKind {
 }
 
 /// The whole hash of a commit.
+#[derive(Clone)]
 pub(crate) struct Commit(pub String);
 
 impl Cached for Commit {
@@ -64,6 +68,25 @@ impl Cached for Commit {
     fn lifetime(&self) -> Duration {
         COMMIT_LIFETIME
     }
+}
+
+/// The host knows the repository by the name that was asked for.
+pub(crate) struct ConfirmedAddress;
+
+impl Cached for ConfirmedAddress {
+    fn bytes(&self) -> usize {
+        0
+    }
+
+    fn lifetime(&self) -> Duration {
+        ADDRESS_LIFETIME
+    }
+}
+
+#[derive(Deserialize)]
+struct Description {
+    #[serde(alias = "path_with_namespace")]
+    full_name: String,
 }
 
 #[derive(Clone, Copy)]
@@ -80,6 +103,8 @@ pub(crate) struct Remote {
     origin: String,
     /// The path of the repository below the URL of the API.
     route: String,
+    /// The owner, the groups and the name.
+    full_name: String,
 }
 
 impl Remote {
@@ -89,17 +114,21 @@ impl Remote {
         repository: Repository,
         origin: String,
     ) -> Result<Self, Absence> {
-        // A host below a path has that path in its repositories too, as in `example.org/gitlab/acme/shop`.
-        let folders: Vec<String> =
-            server.url.split('/').skip(3).take_while(|it| *it != "api").map(Into::into).collect();
-        let route = match (kind, repository.segments.strip_prefix(&folders[..]).unwrap_or(&repository.segments)) {
-            (HostKind::GitLab, names @ [_, _, ..]) => format!("/projects/{}", names.join("%2F")),
+        // A host below a path has that path in its repositories too, as in `example.org/gitlab/acme/shop`. The path of an
+        // API on another host says nothing about them: without their first group, they would be unlisted ones.
+        let mut parts = server.url.split('/').skip(2);
+        let is_same_host = parts.next().is_some_and(|host| host.eq_ignore_ascii_case(&repository.host));
+        let folders: Vec<String> = parts.take_while(|it| is_same_host && *it != "api").map(Into::into).collect();
+        let names = repository.segments.strip_prefix(&folders[..]).unwrap_or(&repository.segments);
+        let route = match (kind, names) {
+            (HostKind::GitLab, [_, _, ..]) => format!("/projects/{}", names.join("%2F")),
             (HostKind::GitHub | HostKind::Gitea, [owner, name]) => format!("/repos/{owner}/{name}"),
             _ => {
                 return Err(AbsenceReason::NotFound.because(format!("{repository} is not the address of a repository")));
             }
         };
-        Ok(Remote { kind, server, repository, origin, route })
+        let full_name = names.join("/");
+        Ok(Remote { kind, server, repository, origin, route, full_name })
     }
 
     /// Returns a key for the cache.
@@ -132,15 +161,28 @@ impl Remote {
         if is_name && let Some(commit) = self.commit(Reference::Tag(tag)).await? {
             return Ok(commit);
         }
+        self.confirm_address().await?;
+        let hint = if is_dirty(git_ref) {
+            "the build had changes that are in no commit"
+        } else {
+            "a commit must be pushed, and be written alone with at least 7 digits; a branch does not count, because it moves"
+        };
+        Err(AbsenceReason::UnknownRevision
+            .because(format!("{} has no commit or tag {git_ref}: {hint}", self.repository)))
+    }
+
+    /// Hosts answer for a repository under its former names too. Its new owner has not been listed.
+    pub(crate) async fn confirm_address(&self) -> Result<ConfirmedAddress, Absence> {
         let repository = &self.repository;
-        Err(match self.server.get(&self.route, server::JSON).await? {
-            Some(_) => AbsenceReason::UnknownRevision.because(format!(
-                "{repository} has no commit or tag {git_ref}; a branch does not count, because it moves"
-            )),
-            None => AbsenceReason::Denied.because(format!(
+        match self.server.json::<Description>(&self.route).await? {
+            Some(description) if description.full_name.eq_ignore_ascii_case(&self.full_name) => Ok(ConfirmedAddress),
+            Some(_) => Err(AbsenceReason::NotListed.because(format!(
+                "{repository} has moved: write its new address in service_repository and source_repositories"
+            ))),
+            None => Err(AbsenceReason::Denied.because(format!(
                 "{repository} does not exist, or the token in outbound.credentials_files may not read it"
-            )),
-        })
+            ))),
+        }
     }
 
     async fn commit(&self, reference: Reference<'_>) -> Result<Option<Commit>, Absence> {

@@ -21,8 +21,8 @@ mod web;
 
 pub use answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
 pub use matching::{Overlap, comparable_names};
-pub use paths::FileOrigin;
+pub use paths::{FileOrigin, is_in_foreign_folder, is_library_module};
 pub use repository::{Repository, RevisionLinks};
 pub use sources::{SourceSettings, Sources};
-pub use text::decode;
+pub use text::{decode, may_lack_lines, with_line_feeds};
 pub use web::{Reply, Web};

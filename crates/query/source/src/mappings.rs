@@ -4,6 +4,7 @@ use flamestore_model::frame::without_position;
 use serde::Deserialize;
 
 use crate::paths::with_slashes;
+use crate::repository::is_hash;
 
 pub(crate) const FILE: &str = ".pyroscope.yaml";
 
@@ -53,6 +54,23 @@ pub(crate) struct GitHub {
     pub git_ref: String,
     #[serde(default)]
     path: String,
+}
+
+impl GitHub {
+    /// Returns the version of a Go module in a profiled path, if `ref` is known to be another one.
+    pub(crate) fn other_version<'a>(&self, file: &'a str) -> Option<&'a str> {
+        let version = file.split_once("@v")?.1.split(['/', '\\', '+']).next()?;
+        let is_same = if is_hash(&self.git_ref) {
+            // Only a pseudo-version names its commit.
+            let commit = version.rsplit_once('-').map(|(_, end)| end).filter(|end| end.len() == 12 && is_hash(end))?;
+            commit.bytes().zip(self.git_ref.bytes()).all(|(a, b)| a.eq_ignore_ascii_case(&b))
+        } else {
+            // The tag of a module in a folder starts with that folder.
+            let tag = self.git_ref.rsplit('/').next()?.trim_start_matches('v');
+            !tag.starts_with(char::is_numeric) || tag.trim_end_matches(".0") == version.trim_end_matches(".0")
+        };
+        (!is_same).then_some(version)
+    }
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -144,5 +162,22 @@ source_code:
             Mappings::parse("source_code:\n  mappings: 3").err().unwrap(),
             ".pyroscope.yaml is invalid in line 2"
         );
+    }
+
+    #[test]
+    fn a_ref_must_not_contradict_the_version_of_a_module() {
+        for (git_ref, version, differs) in [
+            ("v1.10.0", "v1.12.0", true),
+            ("c/v1.10", "v1.10.0+incompatible", false),
+            ("v1.1", "v1.10.0", true),
+            ("0123456", "v1.12.0", false),
+            ("0123456", "v0.0.0-20260101000000-0123456789ab", false),
+            ("0123456", "v0.0.0-20260101000000-ba9876543210", true),
+            ("go1.25.0", "v0.0.1-go1.25.0.linux-amd64", false),
+        ] {
+            let github = GitHub { owner: "a".into(), repo: "b".into(), git_ref: git_ref.into(), path: String::new() };
+            let file = format!("/go/pkg/mod/github.com/a/b@{version}/do.go");
+            assert_eq!(github.other_version(&file).is_some(), differs, "{git_ref} {version}");
+        }
     }
 }

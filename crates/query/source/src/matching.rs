@@ -1,14 +1,19 @@
 //! Finds the file of a profile among the paths of a repository, by the ends of the paths. If in doubt, there is none.
 
-use flamestore_model::frame::{CodeKind, Frame, OwnCode};
+use std::collections::HashSet;
 
 use crate::answer::{Absence, AbsenceReason};
 use crate::paths::{is_absolute, with_slashes};
 use crate::rust_crate::RustFunction;
+use crate::tree::{PathKind, Tree};
 
 /// The server derives `.java` files from the names of classes, which other languages have too.
 const JVM_EXTENSIONS: [&str; 4] = [".kt", ".scala", ".groovy", ".java"];
+const SCRIPT_EXTENSIONS: [&str; 3] = [".js", ".mjs", ".cjs"];
+/// Compilers of JavaScript write to these folders, and keep the names of the files.
+const OUTPUT_FOLDERS: [&str; 4] = ["dist", "build", "out", ".next"];
 const MAX_NAMED: usize = 3;
+const ADVICE: &str = "set the label service_root_path (`.` for the root), or map the file in .pyroscope.yaml";
 
 /// Returns the name of the file and then its folders, in a form in which equal names mean the same file.
 pub fn comparable_names(path: &str) -> Vec<String> {
@@ -45,6 +50,9 @@ pub(crate) struct Search {
     pub function: String,
     /// The folder of the service in the repository, with a slash at its end. Empty for the root.
     pub service: String,
+    /// Without the label `service_root_path`, the service can be in any folder.
+    pub has_root_path: bool,
+    pub repository_name: String,
     /// The path that the usual layouts of builds suggest.
     pub usual_path: Option<String>,
 }
@@ -63,66 +71,137 @@ struct Candidate<'a> {
     /// The profiled path ends with the whole path from the root of the repository, or from the folder of the service.
     is_rooted: bool,
     is_in_service: bool,
+    is_usual: bool,
 }
 
 impl Search {
-    pub(crate) fn among<'a>(&self, paths: impl Iterator<Item = &'a str>) -> Result<Match, Absence> {
-        let profiled = comparable_names(&with_slashes(&self.file));
+    pub(crate) fn among(&self, tree: &Tree) -> Result<Match, Absence> {
+        let file = &self.file;
+        let profiled = comparable_names(&with_slashes(file));
+        let mut namesakes = self.namesakes(tree, &profiled);
+        let has_namesakes = !namesakes.is_empty();
+        self.drop_modules_of_packages(&mut namesakes, tree);
+        let best = self.best(&namesakes, &profiled);
+        let common = best.iter().map(|one| one.overlap.common).max().unwrap_or(0);
+        if let Some(submodule) = tree.paths(PathKind::Submodule).find(|it| self.is_inside(it, &profiled, common)) {
+            return Err(AbsenceReason::External.because(format!("{file} belongs to the submodule {submodule}")));
+        }
+        match best[..] {
+            [one] => self.confirm(&one, tree, &profiled),
+            [] if !has_namesakes => Err(AbsenceReason::NotFound.because(format!("no file has the name of {file}"))),
+            [] if namesakes.is_empty() => Err(AbsenceReason::External.because(format!(
+                "{file} belongs to a library: the repository has that path only inside another package"
+            ))),
+            [] => Err(AbsenceReason::NotFound
+                .because(format!("{file} shares too little with {}: {ADVICE}", list(&namesakes)))),
+            _ => Err(AbsenceReason::Ambiguous.because(format!("{file} can be {}: {ADVICE}", list(&best)))),
+        }
+    }
+
+    /// Symbolic links count, so that no other file takes their place.
+    fn namesakes<'a>(&self, tree: &'a Tree, profiled: &[String]) -> Vec<Candidate<'a>> {
         let stem = profiled.first().map_or("", |name| name.strip_suffix(".java").unwrap_or(name));
-        let namesakes: Vec<Candidate<'_>> = paths
-            .filter(|path| path.contains(stem))
-            .map(|path| self.candidate(path, &profiled))
-            .filter(|candidate| candidate.overlap.common > 0)
-            .collect();
-        let mut plausible: Vec<_> = namesakes.iter().copied().filter(|one| self.is_plausible(one)).collect();
-        if plausible.iter().any(|one| one.is_in_service && one.is_rooted) {
+        let paths = tree.paths(PathKind::File).chain(tree.paths(PathKind::SymbolicLink));
+        let candidates = paths.filter(|path| path.contains(stem)).map(|path| self.candidate(path, profiled));
+        candidates.filter(|candidate| candidate.overlap.common > 0).collect()
+    }
+
+    /// A relative path of Python starts at its outermost package, so `json/decoder.py` is not `blog/json/decoder.py`.
+    fn drop_modules_of_packages(&self, namesakes: &mut Vec<Candidate<'_>>, tree: &Tree) {
+        if !self.file.ends_with(".py") || self.file.starts_with('.') || is_absolute(&with_slashes(&self.file)) {
+            return;
+        }
+        let packages: HashSet<&str> =
+            tree.paths(PathKind::File).filter_map(|path| path.strip_suffix("/__init__.py")).collect();
+        namesakes.retain(|Candidate { path, overlap, .. }| {
+            let start = path.rsplitn(overlap.common + 1, '/').nth(overlap.common);
+            !(overlap.has_whole_profiled && start.is_some_and(|folder| packages.contains(folder)))
+        });
+    }
+
+    /// Returns the files that fit best. More than one means doubt.
+    fn best<'a>(&self, namesakes: &[Candidate<'a>], profiled: &[String]) -> Vec<Candidate<'a>> {
+        let mut plausible: Vec<_> = namesakes.iter().copied().filter(|one| self.is_plausible(one, profiled)).collect();
+        if plausible.iter().any(|one| one.is_in_service && one.is_rooted && one.is_usual) {
             plausible.retain(|one| one.is_in_service || one.is_rooted);
         }
-        if let Some(function) = RustFunction::of(&self.function, &self.file) {
+        let rust_function = RustFunction::of(&self.function, &self.file);
+        if let Some(function) = &rust_function {
             let most = plausible.iter().map(|one| function.named_folders(one.path)).max();
             plausible.retain(|one| Some(function.named_folders(one.path)) == most);
         }
-        let is_usual = |one: &Candidate<'_>| Some(one.path) == self.usual_path.as_deref();
-        let rank = |one: &Candidate<'_>| (one.overlap.common, one.is_rooted, one.is_in_service, is_usual(one));
-        let best = plausible.iter().map(rank).max();
-        plausible.retain(|one| Some(rank(one)) == best || is_usual(one));
-
-        let file = &self.file;
-        let advice = "set the label service_root_path, or map the file in .pyroscope.yaml";
-        match plausible[..] {
-            [Candidate { path, overlap, is_rooted, .. }] => {
-                let is_certain = overlap.common > 1 && (is_rooted || overlap.has_whole_profiled);
-                Ok(Match { path: path.to_owned(), is_certain })
-            }
-            [] if namesakes.is_empty() => {
-                Err(AbsenceReason::NotFound.because(format!("no file has the name of {file}")))
-            }
-            [] => Err(AbsenceReason::NotFound
-                .because(format!("{file} shares too little with {}: {advice}", list(&namesakes)))),
-            _ => Err(AbsenceReason::Ambiguous.because(format!("{file} can be {}: {advice}", list(&plausible)))),
+        let rank = |one: &Candidate<'_>| (one.overlap.common, one.is_rooted, one.is_in_service, one.is_usual);
+        let Some(first) = plausible.iter().copied().max_by_key(rank) else { return plausible };
+        if rust_function.is_none() && !self.has_root_path && !self.follows_repository(&first, profiled) {
+            let is_rival = |one: &Candidate<'_>| one.overlap.common >= first.overlap.common || one.is_usual;
+            return namesakes.iter().copied().filter(is_rival).collect();
         }
+        // If the label and the path disagree, either can be wrong.
+        let fits_label = |one: &Candidate<'_>| one.is_in_service && one.is_rooted && !first.is_rooted;
+        plausible.retain(|one| rank(one) == rank(&first) || one.is_usual || fits_label(one));
+        plausible
+    }
+
+    /// Whether the profiled path is the name of the repository and then the whole path.
+    fn follows_repository(&self, candidate: &Candidate<'_>, profiled: &[String]) -> bool {
+        // A module of Go can end with its major version.
+        let is_version = |name: &&String| name.strip_prefix('v').is_some_and(|major| major.parse::<u32>().is_ok());
+        let before = profiled[candidate.overlap.common..].iter().find(|name| !is_version(name));
+        candidate.overlap.has_whole_path && before.is_some_and(|name| name.eq_ignore_ascii_case(&self.repository_name))
+    }
+
+    /// Whether a submodule has the service, or explains more than `common` names of the profiled path.
+    fn is_inside(&self, submodule: &str, profiled: &[String], common: usize) -> bool {
+        let fits_at = |depth: usize| {
+            let Candidate { overlap, is_rooted, .. } = self.candidate(submodule, &profiled[depth..]);
+            (is_rooted || overlap.common > 1) && depth + overlap.common > common
+        };
+        self.service.starts_with(&format!("{submodule}/")) || (1..profiled.len()).any(fits_at)
+    }
+
+    fn confirm(&self, candidate: &Candidate<'_>, tree: &Tree, profiled: &[String]) -> Result<Match, Absence> {
+        let Candidate { path, overlap, is_rooted, is_usual, .. } = *candidate;
+        let file = &self.file;
+        if tree.paths(PathKind::SymbolicLink).any(|link| link == path) {
+            let message = format!("{path} is a symbolic link: map {file} to its target in .pyroscope.yaml");
+            return Err(AbsenceReason::NotFound.because(message));
+        }
+        if !is_usual && is_compiled_script(file, &profiled[overlap.common..]) {
+            let message = format!("{file} seems to be compiled from {path}, whose lines have other numbers");
+            return Err(AbsenceReason::Mismatch.because(message));
+        }
+        let is_certain = overlap.common > 1 && (overlap.has_whole_profiled || (is_rooted && is_usual));
+        Ok(Match { path: path.to_owned(), is_certain })
     }
 
     fn candidate<'a>(&self, path: &'a str, profiled: &[String]) -> Candidate<'a> {
         let overlap = Overlap::of(path, profiled);
         let in_service = path.strip_prefix(&self.service);
         let is_rooted = overlap.has_whole_path || in_service.is_some_and(|it| Overlap::of(it, profiled).has_whole_path);
-        Candidate { path, overlap, is_rooted, is_in_service: in_service.is_some() }
+        let is_usual = Some(path) == self.usual_path.as_deref();
+        Candidate { path, overlap, is_rooted, is_in_service: in_service.is_some(), is_usual }
     }
 
-    fn is_plausible(&self, candidate: &Candidate<'_>) -> bool {
+    fn is_plausible(&self, candidate: &Candidate<'_>, profiled: &[String]) -> bool {
         let Candidate { overlap, is_rooted, .. } = *candidate;
-        let file = with_slashes(&self.file);
+        let other_folders = &profiled[overlap.common..];
+        if other_folders.iter().any(|folder| folder == "vendor") {
+            return false;
+        }
         // With `-trimpath`, Go starts a path with its module, which stands for the folder of the build.
-        if is_absolute(&file) || file.starts_with("../") || file.ends_with(".go") {
+        if is_absolute(&with_slashes(&self.file)) || self.file.ends_with(".go") {
             return is_rooted || overlap.common > 1;
         }
-        // Interpreters name their own modules like those of a program, so `queue.py` is not `shop/queue.py`.
-        let frame = Frame { name: &self.function, file: &file, ..Frame::default() };
-        let is_library =
-            (file.ends_with(".py") || file.ends_with(".rb")) && frame.origin(OwnCode::default()).kind != CodeKind::Own;
-        overlap.has_whole_profiled && (is_rooted || !is_library)
+        // A compiler that runs in a folder of the repository names files above it.
+        other_folders.iter().all(|folder| folder == "..")
     }
+}
+
+/// `other_folders` are those of the profiled path that the repository lacks, the innermost first.
+fn is_compiled_script(file: &str, other_folders: &[String]) -> bool {
+    let is_output = other_folders.first().is_some_and(|folder| folder == "lib")
+        || other_folders.iter().any(|folder| OUTPUT_FOLDERS.contains(&folder.as_str()));
+    is_output && SCRIPT_EXTENSIONS.iter().any(|extension| file.ends_with(extension))
 }
 
 fn list(candidates: &[Candidate<'_>]) -> String {
@@ -138,16 +217,22 @@ mod tests {
     use super::*;
 
     const PATHS: &str = "main.go app/main.go bank/price/price.go cart/price/price.go cart/run.go libs/money/run.go \
-        web/src/page.js shop/queue.py app.py stock/src/main/kotlin/org/shop/Count.kt";
+        web/src/page.js app.py stock/src/main/kotlin/org/shop/Count.kt";
 
     fn find(file: &str, service: &str, usual_path: Option<&str>) -> Result<String, AbsenceReason> {
         let search = Search {
             file: file.into(),
             function: "f".into(),
             service: service.into(),
+            has_root_path: !service.is_empty(),
+            repository_name: "shop".into(),
             usual_path: usual_path.map(Into::into),
         };
-        search.among(PATHS.split_whitespace()).map(|found| found.path).map_err(|absence| absence.reason)
+        let mut tree = Tree::default();
+        for path in PATHS.split_whitespace() {
+            tree.add(PathKind::File, path);
+        }
+        search.among(&tree).map(|found| found.path).map_err(|absence| absence.reason)
     }
 
     #[test]
@@ -161,6 +246,8 @@ mod tests {
             ("example.org/shop/main.go", "", "main.go"),
             (r"C:\ci\web\src\page.js", "", "web/src/page.js"),
             ("./src/page.js", "", "web/src/page.js"),
+            ("../../src/page.js", "", "web/src/page.js"),
+            ("example.org/shop/v2/main.go", "", "main.go"),
             ("org/shop/Count.java", "", "stock/src/main/kotlin/org/shop/Count.kt"),
         ] {
             assert_eq!(find(file, service, None).as_deref(), Ok(expected), "{file}");
@@ -172,7 +259,7 @@ mod tests {
         assert_eq!(find("/ci/7/price/price.go", "", None), Err(AbsenceReason::Ambiguous));
         // The image has either the folder `app`, or the whole repository in `/app`.
         assert_eq!(find("/app/main.go", "", Some("main.go")), Err(AbsenceReason::Ambiguous));
-        for file in ["/app/dist/page.js", "./dist/page.js", "flask/app.py", "queue.py", "/ci/7/run.go", "other.go"] {
+        for file in ["/app/dist/page.js", "./dist/page.js", "flask/app.py", "../x/app.py", "/ci/7/run.go", "other.go"] {
             assert_eq!(find(file, "", None), Err(AbsenceReason::NotFound), "{file}");
         }
     }

@@ -1,6 +1,6 @@
 //! Maps the path of a source file in a build to its path in the repository. If in doubt, there is none.
 
-use flamestore_model::frame::without_position;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, without_position};
 
 use crate::repository::Repository;
 
@@ -38,20 +38,19 @@ impl FileOrigin<'_> {
     pub fn is_external(&self, file: &str) -> bool {
         let file = with_slashes(file);
         let starts = |list: &str, text: &str| list.split_whitespace().any(|start| text.starts_with(start));
-        let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
         let first_package = self.go_package(&file).and_then(|package| package.split('/').next());
         starts(FOREIGN_STARTS, &file)
             || (jvm_language(&file).is_some() && starts(JVM_PACKAGES, &file))
-            || file.split('/').any(|segment| is_in(FOREIGN_FOLDERS, segment) || has_version(segment))
+            || is_in_foreign_folder(&file)
             || ["/lib/python", "/lib/ruby/", "/include/c++/", "/target/release/build/"].iter().any(|p| file.contains(p))
             || first_package.is_some_and(|package| is_in(GO_PACKAGES, package))
     }
 
-    /// Returns the path of a file below the folder `vendor` of the service. Libraries and Go itself have such folders too.
-    pub(crate) fn vendored(&self, file: &str) -> Option<String> {
+    /// Whether a file is below a folder `vendor` of the program. Libraries and Go itself have such folders too.
+    pub(crate) fn is_vendored(&self, file: &str) -> bool {
         let file = format!("/{}", with_slashes(file).trim_start_matches('/'));
-        let (before, rest) = file.split_once("/vendor/")?;
-        (!self.is_external(&format!("{before}/")) && !self.function.starts_with("vendor/")).then(|| rest.to_owned())
+        let Some((before, _)) = file.split_once("/vendor/") else { return false };
+        !self.is_external(&format!("{before}/")) && !self.function.starts_with("vendor/")
     }
 
     /// Returns the path of a file in the repository, if `root_path` is the absolute folder of the build and has the file.
@@ -180,6 +179,18 @@ impl Layout<'_> {
             _ => joined(&[self.service, path]).filter(|_| self.may_guess),
         }
     }
+}
+
+/// Whether a path names a module of a known library of Python or Ruby. Their relative paths look like those of a program.
+pub fn is_library_module(file: &str) -> bool {
+    let frame = Frame { file, ..Frame::default() };
+    (file.ends_with(".py") || file.ends_with(".rb")) && frame.origin(OwnCode::default()).kind != CodeKind::Own
+}
+
+/// Whether a path is in a folder of a package manager or a build tool.
+pub fn is_in_foreign_folder(path: &str) -> bool {
+    let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
+    path.split('/').any(|segment| is_in(FOREIGN_FOLDERS, segment) || has_version(segment))
 }
 
 /// Returns the folder that build tools have for the language of a file.

@@ -117,10 +117,15 @@ fn known(host: &str) -> Option<SourceHost> {
     }
 }
 
-/// Returns the name that the pages of hosts have for a revision, unless it would change the target of a link.
+/// Returns the name that the pages of hosts have for a revision, unless it has none or would change the target of a link.
 fn revision_name(git_ref: &str) -> Option<&str> {
     let name = ["refs/heads/", "refs/tags/"].iter().find_map(|start| git_ref.strip_prefix(start)).unwrap_or(git_ref);
-    name.split('/').all(is_segment).then_some(name)
+    (name.split('/').all(is_segment) && !is_dirty(name)).then_some(name)
+}
+
+/// Whether a revision has the mark that Git and Go give to a build with uncommitted changes.
+pub(crate) fn is_dirty(git_ref: &str) -> bool {
+    git_ref.ends_with("-dirty") || git_ref.ends_with("+dirty")
 }
 
 /// Whether a text can be the hash of a commit, or its start.
@@ -211,6 +216,7 @@ mod tests {
             ("github.com", "v1"),
             ("github.com/a/b", "../../c"),
             ("github.com/a/b", ""),
+            ("github.com/a/b", "0a1b2c3-dirty"),
         ] {
             assert_eq!(link(repository, git_ref, "m.go"), None, "{repository} {git_ref}");
         }

@@ -1,6 +1,7 @@
 //! Finds a file at one commit of a repository.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_tasks::blocking;
 
@@ -9,9 +10,13 @@ use crate::cache::SourceCache;
 use crate::host::{Commit, Remote};
 use crate::mappings::{self, Mapped, Mappings};
 use crate::matching::{Match, Search};
-use crate::paths::{FileOrigin, is_absolute, normalised, with_slashes};
+use crate::paths::{FileOrigin, is_absolute, is_library_module, normalised, with_slashes};
 use crate::rust_crate::{RustFunction, manifest_path};
-use crate::text::{Content, declared_name};
+use crate::text::{Content, declared_name, has_word};
+use crate::tree::Excess;
+
+/// While its host cannot be asked, a revision keeps its commit for this long. It covers the longest pause of a rate limit.
+const LAST_COMMIT_LIFETIME: Duration = Duration::from_secs(3600);
 
 pub(crate) struct Revision<'a> {
     remote: Remote,
@@ -31,10 +36,29 @@ fn inside(path: &str) -> Result<String, Absence> {
     normalised(path).ok_or_else(|| AbsenceReason::InvalidPath.because(format!("the path {path} leaves the repository")))
 }
 
+fn external(file: &str) -> Absence {
+    let message = format!("{file} belongs to a library, and no mapping in {} names its source", mappings::FILE);
+    AbsenceReason::External.because(message)
+}
+
+fn unlisted(excess: Excess) -> Absence {
+    let advice = "set the label service_root_path, or map the file in .pyroscope.yaml";
+    match excess {
+        Excess::Size => AbsenceReason::TooLarge.because(format!("the repository has too many files to list: {advice}")),
+        Excess::Time => AbsenceReason::Unavailable
+            .because(format!("the host has not listed the files in time: try again in a minute, {advice}")),
+    }
+}
+
 impl<'a> Revision<'a> {
     /// Every later request names the commit, because Gitea answers for the default branch if it does not know a name.
     pub(crate) async fn resolve(remote: Remote, git_ref: &str, cache: &'a SourceCache) -> Result<Self, Absence> {
-        let commit = cache.get(remote.key("commit", git_ref), remote.resolve(git_ref)).await?;
+        let resolve = async {
+            let commit = remote.resolve(git_ref).await?;
+            cache.get(remote.key("address", ""), remote.confirm_address()).await?;
+            Ok(commit)
+        };
+        let commit = cache.get_or_last(remote.key("commit", git_ref), LAST_COMMIT_LIFETIME, resolve).await?;
         Ok(Revision { remote, commit, cache })
     }
 
@@ -49,7 +73,9 @@ impl<'a> Revision<'a> {
         let apply = move || match &*content {
             Content::Missing => Ok(None),
             Content::Text(text) => Ok(Mappings::parse(text)?.apply(&wanted.function, &wanted.file)),
-            Content::TooLarge { .. } | Content::Binary => Err(format!("{} is too large, or no text", mappings::FILE)),
+            Content::TooLarge { .. } | Content::Binary | Content::InLfs => {
+                Err(format!("{} is too large, or no text", mappings::FILE))
+            }
         };
         blocking(apply).await.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))
     }
@@ -70,33 +96,35 @@ impl<'a> Revision<'a> {
     pub(crate) async fn search(&self, service: &str, wanted: &Wanted) -> Result<SourceText, Absence> {
         let Wanted { file, function, root_path, line, .. } = wanted;
         let origin = FileOrigin { function, binary: "", root_path };
-        if let Some(vendored) = origin.vendored(file) {
-            return self.file(&inside(&format!("{service}vendor/{vendored}"))?, *line).await;
+        let is_library = origin.is_external(file);
+        let or_external = |absence: Absence| match absence.reason {
+            AbsenceReason::NotFound if is_library => external(file),
+            _ => absence,
+        };
+        if let Some(path) = origin.below_root(file) {
+            return self.file(&path, *line).await.map_err(or_external);
         }
-        if let Some(path) = origin.below_root(file).filter(|path| !origin.is_external(path)) {
-            return self.file(&path, *line).await;
-        }
-        if origin.is_external(file) {
-            let message = format!("{file} belongs to a library, and no mapping in {} names its source", mappings::FILE);
-            return Err(AbsenceReason::External.because(message));
+        let usual_path = origin.path_in(&self.remote.repository, file);
+        if (is_library && !origin.is_vendored(file)) || (is_library_module(file) && usual_path.is_none()) {
+            return Err(external(file));
         }
         if origin.is_outside_root(file) {
             return Err(AbsenceReason::NotFound.because(format!("{file} is not below service_root_path, {root_path}")));
         }
-        // A compiler that runs in a folder of the repository names files above it.
-        inside(&format!("{service}{file}"))?;
         let search = Search {
             file: file.clone(),
             function: function.clone(),
             service: service.to_owned(),
-            usual_path: origin.path_in(&self.remote.repository, file),
+            has_root_path: !root_path.is_empty(),
+            repository_name: self.remote.repository.name().to_owned(),
+            usual_path,
         };
-        let Match { path, is_certain } = self.find(search).await?;
+        let Match { path, is_certain } = self.find(search).await.map_err(or_external)?;
         if let Some(function) = RustFunction::of(function, file) {
             self.check_crate(&function, &path).await?;
         }
         let source = self.file(&path, *line).await?;
-        match declared_name(function).filter(|name| !is_certain && !source.text.contains(name)) {
+        match declared_name(function).filter(|name| !is_certain && !has_word(&source.text, name)) {
             Some(name) => {
                 Err(AbsenceReason::Mismatch
                     .because(format!("{} resembles {file}, but has no {name}", self.name(&path))))
@@ -117,15 +145,11 @@ impl<'a> Revision<'a> {
 
     async fn find(&self, search: Search) -> Result<Match, Absence> {
         let tree = self.cache.get(self.remote.key("tree", &self.commit.0), self.remote.tree(&self.commit)).await?;
-        if tree.is_incomplete {
-            let path = search.usual_path.filter(|_| !search.service.is_empty());
-            let message = "the repository has too many files to list: set the label service_root_path, or map the file \
-                in .pyroscope.yaml";
-            return path
-                .map(|path| Match { path, is_certain: false })
-                .ok_or_else(|| AbsenceReason::TooLarge.because(message));
+        if let Some(excess) = tree.excess {
+            let path = search.usual_path.filter(|_| search.has_root_path);
+            return path.map(|path| Match { path, is_certain: false }).ok_or_else(|| unlisted(excess));
         }
-        let found = blocking(move || search.among(tree.paths())).await;
+        let found = blocking(move || search.among(&tree)).await;
         found.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
     }
 
@@ -135,7 +159,7 @@ impl<'a> Revision<'a> {
         }
         let content = self.content(path).await?;
         Ok(SourceText {
-            text: content.text(&self.name(path), line)?.to_owned(),
+            text: content.text(path, &self.name(path), line)?,
             path: path.to_owned(),
             repository: Some(self.remote.repository.to_string()),
             commit: Some(self.commit.0.clone()),

@@ -1,6 +1,9 @@
 //! Decides what a tenant may read, and where to ask. Writers choose the labels, so only the limits allow anything.
 
-use std::collections::HashMap;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -65,6 +68,21 @@ impl Sources {
         found.map_or_else(SourceAnswer::Absent, SourceAnswer::Source)
     }
 
+    /// Waits for at most `patience`. The search goes on after that, so that a later request finds its result in the cache.
+    pub async fn find_within(
+        self: &Arc<Self>,
+        patience: Duration,
+        tenants: Vec<Arc<Limits>>,
+        wanted: Wanted,
+    ) -> SourceAnswer {
+        let sources = Arc::clone(self);
+        let search = tokio::spawn(async move { sources.find(&tenants, &wanted).await });
+        match tokio::time::timeout(patience, search).await {
+            Ok(Ok(answer)) => answer,
+            _ => SourceAnswer::Absent(AbsenceReason::Unavailable.because("the host has not answered yet: ask again")),
+        }
+    }
+
     async fn ask_all(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
         let absence = match self.ask_repository(tenants, wanted).await {
             Ok(source) => return Ok(source),
@@ -90,7 +108,7 @@ impl Sources {
         }
         let no_label = |name: &str| AbsenceReason::NoLabel.because(format!("the profiles have no valid label {name}"));
         let repository = Repository::parse(&wanted.repository).ok_or_else(|| no_label("service_repository"))?;
-        let remote = self.remote(tenants, repository)?;
+        let remote = self.remote(tenants, with_listed_port(tenants, repository))?;
         if wanted.git_ref.is_empty() {
             return Err(no_label("service_git_ref"));
         }
@@ -106,6 +124,10 @@ impl Sources {
                 found => found,
             },
             Ok(Some(Mapped { github: Some(github), paths })) => {
+                if let Some(version) = github.other_version(&wanted.file) {
+                    let message = format!("the profile has v{version}, but .pyroscope.yaml names {}", github.git_ref);
+                    return Err(AbsenceReason::Mismatch.because(message));
+                }
                 self.dependency(tenants, &github).await?.first_of("", &paths, wanted.line).await
             }
             Err(problem) => {
@@ -127,7 +149,7 @@ impl Sources {
         let allowed =
             tenants.iter().find_map(|limits| Some((limits, limits.source_repositories.allowing(host, segments)?)));
         let Some((limits, entry)) = allowed.filter(|_| segments.iter().all(|segment| is_name(segment))) else {
-            let has_host = tenants.iter().any(|limits| limits.source_repositories.has_host(host));
+            let has_host = tenants.iter().flat_map(|limits| limits.source_repositories.hosts()).any(|it| it == host);
             let subject = if has_host { format!("the repository {repository}") } else { format!("the host {host}") };
             return Err(
                 AbsenceReason::NotListed.because(format!("{subject} is not in source_repositories of this tenant"))
@@ -146,4 +168,14 @@ impl Sources {
         let create = || Arc::new(Server::new(url, name, Arc::clone(&self.settings)));
         Arc::clone(self.servers.lock().entry(url.to_owned()).or_insert_with(create))
     }
+}
+
+/// An address for SSH lacks the port of the pages. It gets that of the list, if the list has the host with only one.
+fn with_listed_port(tenants: &[Arc<Limits>], mut repository: Repository) -> Repository {
+    let listed = tenants.iter().flat_map(|limits| limits.source_repositories.hosts());
+    let hosts: BTreeSet<&str> = listed.filter(|host| host.split(':').next() == Some(&repository.host)).collect();
+    if let [host] = Vec::from_iter(hosts)[..] {
+        repository.host = host.to_owned();
+    }
+    repository
 }

@@ -1,4 +1,4 @@
-//! The paths of the files of a commit.
+//! The paths of a commit.
 
 use std::time::Duration;
 
@@ -7,43 +7,63 @@ use crate::repository::is_segment;
 
 /// The paths of about 150,000 files.
 const MAX_BYTES: usize = 8 << 20;
-/// A listing may have ended only because the host was slow.
-const INCOMPLETE_LIFETIME: Duration = Duration::from_secs(10 * 60);
+const TOO_LARGE_LIFETIME: Duration = Duration::from_secs(10 * 60);
+/// The host may have been slow or busy only for a moment.
+const TOO_SLOW_LIFETIME: Duration = Duration::from_secs(60);
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum PathKind {
+    File,
+    SymbolicLink,
+    Submodule,
+}
+
+/// The reason why a listing has ended early.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Excess {
+    Size,
+    Time,
+}
 
 #[derive(Default)]
 pub(crate) struct Tree {
-    /// One path on each line.
-    paths: String,
-    /// The listing has reached a limit of size, time or requests. It then has no paths, because no match would be certain.
-    pub is_incomplete: bool,
+    /// For each kind, one path on each line.
+    paths: [String; 3],
+    /// With an excess, the tree has no paths, because no match would be certain.
+    pub excess: Option<Excess>,
 }
 
 impl Tree {
-    pub(crate) fn add(&mut self, path: &str) {
-        if self.paths.len() + path.len() >= MAX_BYTES {
-            self.give_up();
+    pub(crate) fn add(&mut self, kind: PathKind, path: &str) {
+        if self.paths.iter().map(String::len).sum::<usize>() + path.len() >= MAX_BYTES {
+            self.give_up(Excess::Size);
         }
         // A crafted commit can have a folder `..`, which a URL would resolve.
-        if !self.is_incomplete && !path.contains('\n') && path.split('/').all(is_segment) {
-            self.paths.extend([path, "\n"]);
+        if self.excess.is_none() && !path.contains('\n') && path.split('/').all(is_segment) {
+            self.paths[kind as usize].extend([path, "\n"]);
         }
     }
 
-    pub(crate) fn give_up(&mut self) {
-        *self = Tree { paths: String::new(), is_incomplete: true };
+    pub(crate) fn give_up(&mut self, excess: Excess) {
+        self.paths = Default::default();
+        self.excess.get_or_insert(excess);
     }
 
-    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
-        self.paths.split_terminator('\n')
+    pub(crate) fn paths(&self, kind: PathKind) -> impl Iterator<Item = &str> {
+        self.paths[kind as usize].split_terminator('\n')
     }
 }
 
 impl Cached for Tree {
     fn bytes(&self) -> usize {
-        self.paths.capacity()
+        self.paths.iter().map(String::capacity).sum()
     }
 
     fn lifetime(&self) -> Duration {
-        if self.is_incomplete { INCOMPLETE_LIFETIME } else { Duration::MAX }
+        match self.excess {
+            None => Duration::MAX,
+            Some(Excess::Size) => TOO_LARGE_LIFETIME,
+            Some(Excess::Time) => TOO_SLOW_LIFETIME,
+        }
     }
 }

@@ -10,6 +10,9 @@ pub trait Web: Send + Sync {
     ///
     /// `server` is a URL from the configuration. `path` is percent-encoded, and may have a query. No error has a secret.
     async fn get(&self, server: &str, path: &str, accept: &str, max_bytes: usize) -> Result<Reply, Fault>;
+
+    /// Names the credentials that such a request gets. The name is from the configuration, and is no secret.
+    fn account(&self, server: &str, path: &str) -> String;
 }
 
 pub struct Reply {

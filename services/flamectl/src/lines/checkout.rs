@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use flamestore_source::{Overlap, comparable_names};
+use flamestore_source::{Overlap, comparable_names, is_in_foreign_folder, may_lack_lines};
 
 use super::texts::Text;
 use super::{SourceFile, source_text};
@@ -44,20 +44,24 @@ impl Checkout {
     }
 
     /// The error says why there is no text.
-    pub(super) fn read(&self, wanted: &SourceFile) -> Result<Text, String> {
-        let path = self.find(wanted)?;
+    pub(super) fn read(&self, path: &str) -> Result<Text, String> {
         let lines = source_text::read(&self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
-        Ok(Text { origin: path.to_owned(), url: None, lines })
+        Ok(Text { origin: path.to_owned(), url: None, lines, may_lack_lines: may_lack_lines(path) })
     }
 
     /// Returns the file with the path that the server names, or else the one whose path ends most like the profiled one.
-    pub(super) fn find(&self, wanted: &SourceFile) -> Result<&str, String> {
+    ///
+    /// The file of a library needs the whole local path, or one in a folder of packages: programs have such names too.
+    pub(super) fn find(&self, wanted: &SourceFile, is_library: bool) -> Result<&str, String> {
         if let Some(path) = self.files.iter().find(|path| **path == wanted.path) {
             return Ok(path);
         }
         let profiled = comparable_names(&wanted.file);
         let rank = |path: &str| {
             let Overlap { common, has_whole_path, has_whole_profiled } = Overlap::of(path, &profiled);
+            if is_library && !has_whole_path && !is_in_foreign_folder(path) {
+                return None;
+            }
             let is_suffix = has_whole_path || has_whole_profiled;
             // The name alone is weak evidence: libraries have a `server.go` too.
             (common > 1 || (common == 1 && is_suffix && !wanted.external)).then_some((common, has_whole_path))
@@ -81,7 +85,8 @@ mod tests {
         let files = ["a/main.go", "b/main.go", "b/cart/cart.go", "cart.go", "server.go", "src/com/shop/Pay.kt"];
         let checkout = Checkout { root: ".".into(), files: files.map(str::to_owned).into() };
         let find = |file: &str, path: &str, external| {
-            checkout.find(&SourceFile { file: file.into(), path: path.into(), external, ..SourceFile::default() })
+            checkout
+                .find(&SourceFile { file: file.into(), path: path.into(), external, ..SourceFile::default() }, false)
         };
         assert_eq!(find("/build/cart/cart.go", "", false), Ok("b/cart/cart.go"));
         assert_eq!(find(r"C:\build\cart.go", "", false), Ok("cart.go"));
@@ -91,5 +96,15 @@ mod tests {
         assert!(find("/app/main.go", "", false).unwrap_err().starts_with("not found"));
         assert!(find("net/http/server.go", "", true).is_err());
         assert!(find("", "", false).is_err());
+    }
+
+    #[test]
+    fn a_library_does_not_get_the_file_of_the_program() {
+        let files = ["blog/json/decoder.py", "blog/views.py", "web/node_modules/a/index.js"];
+        let checkout = Checkout { root: ".".into(), files: files.map(str::to_owned).into() };
+        let find = |file: &str| checkout.find(&SourceFile { file: file.into(), ..SourceFile::default() }, true).ok();
+        assert_eq!([find("/usr/lib/python3.11/json/decoder.py"), find("json/decoder.py")], [None, None]);
+        assert_eq!(find("/venv/site-packages/blog/views.py"), Some(files[1]));
+        assert_eq!(find("/app/node_modules/a/index.js"), Some(files[2]));
     }
 }

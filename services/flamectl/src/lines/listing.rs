@@ -56,7 +56,7 @@ impl Listing<'_> {
     fn write_file(&self, out: &mut impl Write, file: &SourceFile, found: &Result<Text, String>) -> io::Result<()> {
         let last_line = file.lines.last().map_or(0, |line| line.line);
         let (origin, text) = match found {
-            Ok(Text { origin, lines, .. }) if (lines.len() as i64) < last_line => {
+            Ok(Text { origin, lines, may_lack_lines: false, .. }) if (lines.len() as i64) < last_line => {
                 (format!("no text: {origin} has only {} lines", lines.len()), &[][..])
             }
             Ok(Text { origin, lines, .. }) => (format!("text of {origin}"), &lines[..]),
@@ -128,7 +128,8 @@ mod tests {
         let source = |file: &SourceFile| match file.file.as_str() {
             "" => Err("not found in .: set --source".to_owned()),
             _ => {
-                Ok(Text { origin: "cart.go".into(), url: None, lines: (1..=10).map(|n| format!("text {n}")).collect() })
+                let lines = (1..=10).map(|n| format!("text {n}")).collect();
+                Ok(Text { origin: "cart.go".into(), url: None, lines, may_lack_lines: false })
             }
         };
         for build in &mut report.builds {

@@ -10,16 +10,35 @@ use crate::failure::{Exit, Failure};
 /// The result for one file.
 pub(super) enum Served {
     Text(SourceText),
-    /// The server has looked, and knows that there is no right text or cannot get it now.
-    Absent(String),
-    /// The server is not set up for this file. The text says why, unless it serves no source at all.
-    NotSetUp(Option<String>),
+    Absent(Absence),
+    /// The server was not asked, or serves no source at all.
+    Off,
 }
 
-pub(super) fn fetch(client: &Client, function: &str, build: &Build, file: &SourceFile) -> Result<Served, Failure> {
-    if file.file.is_empty() {
-        return Ok(Served::NotSetUp(None));
+pub(super) struct Server<'a> {
+    client: &'a Client,
+    /// Each further request could wait for a whole time limit again.
+    outage: Option<Absence>,
+}
+
+impl<'a> Server<'a> {
+    pub(super) fn new(client: &'a Client) -> Self {
+        Server { client, outage: None }
     }
+
+    pub(super) fn fetch(&mut self, function: &str, build: &Build, file: &SourceFile) -> Result<Served, Failure> {
+        if let Some(outage) = &self.outage {
+            return Ok(Served::Absent(outage.clone()));
+        }
+        let served = ask(self.client, function, build, file)?;
+        if let Served::Absent(absence @ Absence { reason: AbsenceReason::Unavailable, .. }) = &served {
+            self.outage = Some(absence.clone());
+        }
+        Ok(served)
+    }
+}
+
+fn ask(client: &Client, function: &str, build: &Build, file: &SourceFile) -> Result<Served, Failure> {
     let query = Serializer::new(String::new())
         .append_pair("file", &file.file)
         .append_pair("function", function)
@@ -31,19 +50,16 @@ pub(super) fn fetch(client: &Client, function: &str, build: &Build, file: &Sourc
         .finish();
     let response = match client.get_stream(&format!("/api/v1/source?{query}")) {
         // Servers before version 0.4 lack the route.
-        Err(failure) if failure.exit == Exit::Refused => return Ok(Served::NotSetUp(None)),
+        Err(failure) if failure.exit == Exit::Refused => return Ok(Served::Off),
         // The costs are worth showing without the text.
-        Err(failure) => return Ok(Served::Absent(failure.message)),
+        Err(failure) => {
+            return Ok(Served::Absent(Absence { reason: AbsenceReason::Unavailable, message: failure.message }));
+        }
         Ok(response) => response,
     };
     Ok(match serde_json::from_reader(std::io::BufReader::new(response)).map_err(Failure::bad_answer)? {
         SourceAnswer::Source(source) => Served::Text(source),
-        SourceAnswer::Absent(Absence { reason, message }) => match reason {
-            AbsenceReason::Off => Served::NotSetUp(None),
-            AbsenceReason::NoLabel | AbsenceReason::NotListed | AbsenceReason::External => {
-                Served::NotSetUp(Some(message))
-            }
-            _ => Served::Absent(message),
-        },
+        SourceAnswer::Absent(Absence { reason: AbsenceReason::Off, .. }) => Served::Off,
+        SourceAnswer::Absent(absence) => Served::Absent(absence),
     })
 }

@@ -4,8 +4,10 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use flamestore_source::{Absence, AbsenceReason, is_library_module, may_lack_lines};
+
 use super::checkout::Checkout;
-use super::served::{self, Served};
+use super::served::{Served, Server};
 use super::{Report, revision, source_text};
 use crate::client::Client;
 use crate::failure::Failure;
@@ -18,6 +20,8 @@ pub(super) struct Text {
     /// Its page in the repository, if the server has found one.
     pub(super) url: Option<String>,
     pub(super) lines: Vec<String>,
+    /// Whether it is the right text also if a profiled line is beyond its end.
+    pub(super) may_lack_lines: bool,
 }
 
 /// Gives each file its text, or the reason why it has none. Returns warnings about the checkout.
@@ -26,25 +30,45 @@ pub(super) struct Text {
 pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -> Result<BTreeSet<String>, Failure> {
     let names: Vec<String> = report.builds.iter().flat_map(|build| &build.files).map(|it| it.file.clone()).collect();
     let checkout = LazyCell::new(|| Checkout::scan(folder.unwrap_or(Path::new(".")), &names));
+    let mut server = Server::new(client);
     let mut warnings = BTreeSet::new();
     for build in &mut report.builds {
         let mut texts = Vec::new();
         let mut local_paths = Vec::new();
         for file in &build.files {
-            let served = match folder {
-                None if !file.lines.is_empty() => served::fetch(client, &report.function, build, file)?,
-                _ => Served::NotSetUp(None),
-            };
-            texts.push(match served {
+            let is_asked = folder.is_none() && !file.file.is_empty() && !file.lines.is_empty();
+            let served = if is_asked { server.fetch(&report.function, build, file)? } else { Served::Off };
+            let absence = match served {
                 Served::Text(source) => {
-                    Ok(Text { origin: source.origin(), lines: source_text::lines(&source.text), url: source.url })
+                    texts.push(Ok(Text {
+                        origin: source.origin(),
+                        lines: source_text::lines(&source.text),
+                        may_lack_lines: may_lack_lines(&source.path),
+                        url: source.url,
+                    }));
+                    continue;
                 }
-                Served::Absent(why) => Err(why),
-                Served::NotSetUp(why) => {
-                    local_paths.extend(checkout.find(file).ok().filter(|_| !file.external));
-                    checkout.read(file).map_err(|local| why.map_or(local.clone(), |why| format!("{why}; {local}")))
+                // The checkout has the same files, and would only hide the doubt.
+                Served::Absent(Absence { reason: AbsenceReason::Ambiguous | AbsenceReason::Mismatch, message }) => {
+                    texts.push(Err(message));
+                    continue;
                 }
-            });
+                Served::Absent(absence) => Some(absence),
+                Served::Off => None,
+            };
+            let is_library = file.external
+                || is_library_module(&file.file)
+                || absence.as_ref().is_some_and(|absence| absence.reason == AbsenceReason::External);
+            // A folder that the user has named may be that of the library.
+            let path = checkout.find(file, is_library && folder.is_none());
+            if let Ok(path) = path {
+                local_paths.extend(Some(path).filter(|_| !file.external));
+                warnings.extend(absence.as_ref().and_then(|absence| warning(path, absence)));
+            }
+            texts.push(path.and_then(|path| checkout.read(path)).map_err(|local| match absence {
+                Some(absence) => format!("{}; {local}", absence.message),
+                None => local,
+            }));
         }
         if !local_paths.is_empty() {
             warnings.extend(revision::warnings(&checkout.root, &build.git_ref, &local_paths));
@@ -52,4 +76,11 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
         build.texts = texts;
     }
     Ok(warnings)
+}
+
+/// It is no surprise that the server has no text which it is not set up for.
+fn warning(path: &str, absence: &Absence) -> Option<String> {
+    let is_usual =
+        matches!(absence.reason, AbsenceReason::NoLabel | AbsenceReason::NotListed | AbsenceReason::External);
+    (!is_usual).then(|| format!("{path} is from the current folder, because {}", absence.message))
 }

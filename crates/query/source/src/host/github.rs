@@ -5,6 +5,7 @@ use super::{Commit, Reference, Remote};
 use crate::answer::Absence;
 use crate::repository::{encoded, is_segment};
 use crate::text::Content;
+use crate::tree::Excess;
 
 pub(super) async fn commit(remote: &Remote, reference: Reference<'_>) -> Result<Option<String>, Absence> {
     let name = match reference {
@@ -39,7 +40,7 @@ pub(super) async fn list(route: &str, commit: &Commit, listing: &mut Listing<'_>
         }
         let Some(level) = listing.page::<GitTree>(&route).await? else { break };
         if level.content.truncated {
-            listing.tree.give_up();
+            listing.tree.give_up(Excess::Size);
         }
         let entries = level.content.tree.unwrap_or_default();
         listing.add_files(&path, &entries);

@@ -6,7 +6,7 @@ use serde::de::DeserializeOwned;
 
 use super::server::{JSON, Server};
 use crate::answer::Absence;
-use crate::tree::Tree;
+use crate::tree::{Excess, PathKind, Tree};
 
 const MAX_REQUESTS: usize = 200;
 const SYMBOLIC_LINK: &str = "120000";
@@ -55,15 +55,17 @@ impl<'a> Listing<'a> {
     ) -> Result<Option<Page<T>>, Absence> {
         let settings = &self.server.settings;
         self.requests += 1;
-        if self.requests > MAX_REQUESTS || settings.clock.since(self.started_nanos) > settings.timeout / 2 {
-            self.tree.give_up();
+        if self.requests > MAX_REQUESTS {
+            self.tree.give_up(Excess::Size);
+        } else if settings.clock.since(self.started_nanos) > settings.timeout / 2 {
+            self.tree.give_up(Excess::Time);
         }
-        if self.tree.is_incomplete {
+        if self.tree.excess.is_some() {
             return Ok(None);
         }
         let reply = self.server.get(route, JSON).await?.ok_or_else(|| self.server.unexpected())?;
         if reply.body.is_none() {
-            self.tree.give_up();
+            self.tree.give_up(Excess::Size);
             return Ok(None);
         }
         Ok(Some(Page { content: self.server.parse(reply.body).await?, headers: reply.headers }))
@@ -71,8 +73,14 @@ impl<'a> Listing<'a> {
 
     /// `folder` is empty or ends with a slash.
     pub(super) fn add_files(&mut self, folder: &str, entries: &[Entry]) {
-        for entry in entries.iter().filter(|entry| entry.kind == "blob" && entry.mode != SYMBOLIC_LINK) {
-            self.tree.add(&format!("{folder}{}", entry.path));
+        for entry in entries {
+            let kind = match entry.kind.as_str() {
+                "blob" if entry.mode == SYMBOLIC_LINK => PathKind::SymbolicLink,
+                "blob" => PathKind::File,
+                "commit" => PathKind::Submodule,
+                _ => continue,
+            };
+            self.tree.add(kind, &format!("{folder}{}", entry.path));
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Sends the requests to one server, within its rate limit, and explains its failures.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use flamestore_tasks::blocking;
@@ -25,7 +26,8 @@ pub(crate) struct Server {
     pub(super) url: String,
     name: String,
     pub(super) settings: Arc<SourceSettings>,
-    rate_limit: Mutex<RateLimit>,
+    /// By [account](crate::Web::account), so that one token does not stop the others.
+    rate_limits: Mutex<HashMap<String, RateLimit>>,
     slots: Semaphore,
 }
 
@@ -35,7 +37,7 @@ impl Server {
             url: url.to_owned(),
             name: name.to_owned(),
             settings,
-            rate_limit: Mutex::default(),
+            rate_limits: Mutex::default(),
             slots: Semaphore::new(MAX_CONCURRENT),
         }
     }
@@ -43,7 +45,9 @@ impl Server {
     pub(crate) async fn file(&self, route: &str, accept: &str) -> Result<Content, Absence> {
         let max_bytes = self.settings.max_file_bytes;
         let reply = self.send(route, accept, max_bytes).await?;
-        Ok(reply.map_or(Content::Missing, |reply| Content::of(reply.body, max_bytes)))
+        // GitHub describes a folder or a submodule in JSON, whatever was asked for.
+        let is_file = |reply: &Reply| !reply.header("content-type").is_some_and(|kind| kind.starts_with(JSON));
+        Ok(reply.filter(is_file).map_or(Content::Missing, |reply| Content::of(reply.body, max_bytes)))
     }
 
     /// Returns `None` if the server does not have what the route names.
@@ -75,13 +79,15 @@ impl Server {
     async fn send(&self, route: &str, accept: &str, max_bytes: usize) -> Result<Option<Reply>, Absence> {
         let name = &self.name;
         let _slot = self.slots.acquire().await;
-        self.check_rate_limit()?;
+        let account = self.settings.web.account(&self.url, route);
+        self.check_rate_limit(&account)?;
         let reply = self.settings.web.get(&self.url, route, accept, max_bytes).await;
         let reply =
             reply.map_err(|fault| AbsenceReason::Unavailable.because(format!("{name} is not available: {fault}")))?;
-        let is_limited = self.rate_limit.lock().observe(&reply, &*self.settings.clock);
+        let is_limited =
+            self.rate_limits.lock().entry(account.clone()).or_default().observe(&reply, &*self.settings.clock);
         if is_limited {
-            self.check_rate_limit()?;
+            self.check_rate_limit(&account)?;
         }
         match reply.status {
             StatusCode::OK => Ok(Some(reply)),
@@ -95,8 +101,8 @@ impl Server {
         }
     }
 
-    fn check_rate_limit(&self) -> Result<(), Absence> {
-        match self.rate_limit.lock().pause_left(&*self.settings.clock) {
+    fn check_rate_limit(&self, account: &str) -> Result<(), Absence> {
+        match self.rate_limits.lock().get(account).and_then(|limit| limit.pause_left(&*self.settings.clock)) {
             Some(left) => Err(AbsenceReason::RateLimited.because(format!(
                 "the rate limit of {} is used up: try again in {} s",
                 self.name,
