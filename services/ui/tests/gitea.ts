@@ -33,13 +33,15 @@ export async function startGitea(): Promise<Gitea> {
   let log = '';
   for (const stream of [child.stdout, child.stderr]) stream.on('data', (data) => (log += data));
   const url = `http://127.0.0.1:${port}`;
-  await expect.poll(() => log, { intervals: [100] }).toContain(`Starting new Web server: tcp:127.0.0.1:${port}`);
   const answers = () =>
     fetch(`${url}/api/healthz`).then(
       ({ ok }) => ok,
       () => false,
     );
-  await expect.poll(answers, { intervals: [100] }).toBe(true);
+  const hasEnded = () => child.exitCode !== null || child.signalCode !== null;
+  const listens = () => log.includes(`Starting new Web server: tcp:127.0.0.1:${port}`);
+  await expect.poll(async () => hasEnded() || (listens() && (await answers())), { intervals: [100] }).toBe(true);
+  if (hasEnded()) throw new Error(`Gitea has ended:\n${log}`);
   const tokenFile = join(dir, 'token');
   const headers = {
     Authorization: `Bearer ${readFileSync(tokenFile, 'utf8').trim()}`,

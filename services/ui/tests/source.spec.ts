@@ -79,10 +79,9 @@ const test = base.extend<object, { site: Site }>({
     async ({ browserName: _ }, use) => {
       const dir = mkdtempSync(join(tmpdir(), 'flamestore-ui-'));
       const data = [`-storage.filesystem.dir=${dir}/bucket`, `-pyroscopedb.data-path=${dir}/local`];
-      const [gitea, filling] = await Promise.all([
-        startGitea(),
-        start([...data, '-regressions.enabled=false'], WIDE_LIMITS),
-      ]);
+      // Gitea comes first, so that the server cannot take the port that it has chosen.
+      const gitea = await startGitea();
+      const filling = await start([...data, '-regressions.enabled=false'], WIDE_LIMITS);
       const repository = `${gitea.url}/acme/shop`;
       await Promise.all([fillRepository(gitea), fillServer(filling.url, repository)]);
       await filling.stop();
@@ -198,4 +197,34 @@ test('a user without a grant is told so, at the link that was asked for', async 
   await expect(page.getByRole('alert')).toContainText('guest has no access to this server, because no grant');
   expect(await barriers(page)).toEqual([]);
   expect(page.url()).toBe(site.url + lines('checkout'));
+});
+
+test('the link survives an attempt that has expired', async ({ page, site }) => {
+  await page.goto(lines('checkout'));
+  await page.getByRole('button', { name: 'Log in with Gitea' }).click();
+  await expect(page.getByLabel('Username or Email Address')).toBeVisible();
+  await page.context().clearCookies({ name: 'flamestore_login' });
+  await page.goto('api/v1/login/callback');
+  await expect(page.getByRole('alert')).toContainText('no login in progress');
+  expect(page.url()).toBe(site.url + lines('checkout'));
+});
+
+test('a refresh keeps the text, and a narrow screen shows whole lines, also those beyond the end', async ({ page }) => {
+  let requests = 0;
+  // With this text, line 46 is beyond the end, as inlined code of Kotlin is.
+  await page.route('**/api/v1/source?*', (route) => {
+    requests += 1;
+    return route.fulfill({ json: { source: { path: 'main.go', text: `${COMPILE}\n`.repeat(44) } } });
+  });
+  await page.goto(lines('checkout'));
+  await logIn(page, 'owner');
+  await expect(marked(page).nth(2)).toHaveText('46');
+  const refreshed = page.waitForResponse('**/api/v1/lines');
+  await page.getByRole('button', { name: /^Refresh/ }).click();
+  await refreshed;
+  expect(requests).toBe(1);
+
+  await page.setViewportSize({ width: 390, height: 800 });
+  const hiddenWidth = () => page.locator('.source-text').evaluate((box) => box.scrollWidth - box.clientWidth);
+  await expect.poll(hiddenWidth).toBe(0);
 });

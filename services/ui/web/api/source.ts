@@ -40,7 +40,7 @@ export async function loadSource(client: Client, address: string, signal: AbortS
     return { absence: { reason: string(reason), message: string(message) } };
   }
   const { path, repository, commit, url, text } = fields(answer.source);
-  // Only line feeds end lines, as for compilers.
+  // The server sends a line feed wherever the language of the file ends a line.
   const lines = string(text)
     .replace(/\r?\n$/, '')
     .split(/\r?\n/);

@@ -4,6 +4,7 @@ import { type BuildCost, callLineOf, type FileCost, type Lines } from '../api/li
 import type { Selection } from '../api/querier';
 import type { Source } from '../api/source';
 import { shortName } from '../flame/names';
+import { lineScale } from '../query/line-scale';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
 import { countOf } from '../state/chart';
@@ -186,10 +187,9 @@ interface Props {
 }
 
 /** The server has stored sums for lines. This unit makes them add up to the function's value in the graph. */
-function scaledUnit({ builds, omittedBuilds }: Lines, whole: Props['whole']): Unit | undefined {
-  if (!whole || omittedBuilds > 0) return undefined;
-  const stored = builds.reduce((sum, { total }) => sum + total, 0);
-  return { ...whole.unit, factor: (whole.unit.factor * whole.total) / (stored || 1) };
+function scaledUnit(lines: Lines, name: string, whole: Props['whole']): Unit | undefined {
+  const scale = whole && lineScale(lines, name, whole.total);
+  return whole && scale ? { ...whole.unit, factor: whole.unit.factor * scale } : undefined;
 }
 
 function useLines(selection: Selection, name: string) {
@@ -221,7 +221,9 @@ export function LineCosts({ selection, name, whole }: Props) {
   return (
     <section class="line-costs" aria-label="Lines">
       <h3>Lines</h3>
-      <Answer of={answer}>{(lines) => <Builds name={name} lines={lines} unit={scaledUnit(lines, whole)} />}</Answer>
+      <Answer of={answer}>
+        {(lines) => <Builds name={name} lines={lines} unit={scaledUnit(lines, name, whole)} />}
+      </Answer>
     </section>
   );
 }

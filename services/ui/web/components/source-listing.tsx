@@ -75,6 +75,8 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
       file.lines.flatMap((cost) => [cost.self, cost.total]),
     );
   const ranges = excerpt([file.startLine, ...costs.keys()], opened, source.lines.length);
+  // Kotlin numbers inlined code from the end of the file on.
+  const beyondEnd = [...costs.keys()].filter((line) => line > source.lines.length);
   const open = (range: LineRange) => setOpened([...opened, range]);
   const row = (line: number) => (
     <tr key={line} aria-current={line === marked ? 'true' : undefined}>
@@ -115,6 +117,7 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
             </Fragment>
           ))}
           <Gap first={(ranges.at(-1)?.last ?? 0) + 1} last={source.lines.length} open={open} />
+          {beyondEnd.map(row)}
         </tbody>
       </table>
     </section>

@@ -25,10 +25,18 @@ function cached<T>(compute: (name: string) => T): (name: string) => T {
   };
 }
 
+/** The line in the name of a frame, such as `price (shop.py:7)`. */
+const LINE = /:(?=\d)(?<=(?:^:|node:|[./\\<]).*:)(\d+)(?:_\[\w\])?(?=\)?$| - )/;
+
+export function lineOf(frame: string): number | undefined {
+  const digits = LINE.exec(frame)?.[1];
+  return digits === undefined ? undefined : Number(digits);
+}
+
 /** The function of a frame, as comparisons and costs name it: `price (shop.py:7)` without its line. */
 export function functionOf(frame: string): string {
   const named = frame.replace(/:\(anonymous:L#.*/, ':(anonymous)');
-  return named.replace(/:(?=\d)(?<=(?:^:|node:|[./\\<]).*:)\d+(?:_\[\w\])?(?=\)?$| - )/, '');
+  return named.replace(LINE, '');
 }
 
 /** The directory of a source file, or the installed package that holds it. */

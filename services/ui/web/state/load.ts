@@ -32,8 +32,14 @@ export const partialAnswers = signal<readonly { lacks: string }[]>([]);
 /**
  * `key` names the question: a new one asks again, and `undefined` asks nothing. A refresh asks the same again.
  * An old answer is dropped when a new question fails, and at once when `subject` changes, such as the profile type.
+ * An answer that is `timeless` is not refreshed, so a refresh cannot keep a slow one from arriving.
  */
-export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) => Promise<T>, subject = ''): Loaded<T> {
+export function useLoad<T>(
+  key: string | undefined,
+  ask: (signal: AbortSignal) => Promise<T>,
+  subject = '',
+  { timeless = false } = {},
+): Loaded<T> {
   const [state, setState] = useState<State<T>>({
     key: undefined,
     subject,
@@ -63,7 +69,7 @@ export function useLoad<T>(key: string | undefined, ask: (signal: AbortSignal) =
       },
     );
     return () => controller.abort();
-  }, [key, subject, attempt, now.value]);
+  }, [key, subject, attempt, timeless ? 0 : now.value]);
 
   const outdated = state.key !== key;
   const data = state.subject !== subject || (outdated && state.error) ? undefined : state.data;

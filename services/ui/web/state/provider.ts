@@ -22,7 +22,8 @@ function restoreLink(): boolean {
   try {
     const link = sessionStorage.getItem(LINK_KEY);
     sessionStorage.removeItem(LINK_KEY);
-    if (link && location.value.params.has(RESUME)) go(base + link, 'replace');
+    // An attempt that has expired has lost its link.
+    if (link && (loginProblem || location.value.params.has(RESUME))) go(base + link, 'replace');
     return link !== null;
   } catch {
     return false;

@@ -22,6 +22,7 @@ export function useSource(name: string, build: BuildCost, file: FileCost): Loade
     isWanted ? address : undefined,
     (signal) => loadSource(client, address, signal).catch(withoutRoute),
     subject,
+    { timeless: true },
   );
 }
 
