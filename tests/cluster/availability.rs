@@ -64,7 +64,7 @@ fn an_answer_from_an_async_copy_is_marked() {
 }
 
 #[test]
-#[ignore = "needs Go and versitygw"]
+#[ignore = "long: takes over a minute; needs Go and versitygw"]
 fn no_push_and_no_query_fails_while_one_process_is_killed_paused_or_cut_off() {
     if !tools::have("Go", "go", &["version"]) || !tools::have("versitygw", "versitygw", &["--version"]) {
         return;

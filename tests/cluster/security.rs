@@ -113,7 +113,7 @@ fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
 }
 
 #[test]
-#[ignore = "needs a minute"]
+#[ignore = "long: restarts a cluster several times"]
 fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
     let (dir, ca, load) = (tempfile::tempdir().unwrap(), TestCa::new("cluster"), Load::new());
     let mut flags = shared_directory(&dir.path().join("bucket"));

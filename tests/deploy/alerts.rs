@@ -106,7 +106,7 @@ fn service_alerts_name_the_services_whose_profiles_grew() {
 }
 
 #[test]
-#[ignore = "needs Prometheus and prlimit"]
+#[ignore = "long: waits two minutes for the alerts; needs Prometheus and prlimit"]
 fn health_alerts_fire_after_their_faults() {
     if !has("prometheus") {
         return;

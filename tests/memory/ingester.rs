@@ -49,6 +49,7 @@ fn an_ingester_with_little_memory_accepts_large_profiles() {
 }
 
 #[test]
+#[ignore = "long: takes a minute"]
 fn a_replacement_with_little_memory_takes_over_large_heads() {
     const SERVICES: i64 = 60;
     let flags =

@@ -6,6 +6,7 @@
 
 use std::path::Path;
 
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::golden::{self, TIMELESS};
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::{Client, Server, tools, until};
@@ -116,6 +117,22 @@ fn costs_remain_after_the_profiles_have_expired() {
             assert_eq!(costs(&server.client(), "zone", START).unwrap().0, json!([["a", 6000], ["b", 6000]]));
         }
     }
+}
+
+#[test]
+fn python_functions_are_marked_if_their_earlier_costs_are_in_version_1() {
+    let bucket = bucket("1-only");
+    let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES]);
+    let recording = Path::new(env!("CARGO_MANIFEST_DIR")).join("advice/recordings/python-remedied.pb.gz");
+    let ran = run(&server, &["push", recording.to_str().unwrap(), "--service", "py", "--from", "now-10m"]);
+    assert_eq!(ran.code, Some(0), "{ran:?}");
+    let until = SystemClock::default().now_millis() / 1000;
+    let is_partial = |by: &str| {
+        let path = format!("/api/v1/costs?by={by}&from={}&until={until}&compare={}s", until - 3600, until - END);
+        server.client().fetch(&path).unwrap().headers().contains_key("x-flamestore-partial")
+    };
+    assert!(is_partial("function"));
+    assert!(!is_partial("library"));
 }
 
 fn assert_samples_have_expired(client: &Client) {

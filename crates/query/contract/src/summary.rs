@@ -38,6 +38,8 @@ pub struct FoundSummary {
     pub changed: Option<BTreeSet<String>>,
     /// It was written by the rules of an older version, so samples give a better answer.
     pub is_old_version: bool,
+    /// Whether its functions have the files that tell namesakes apart.
+    pub has_file_names: bool,
     /// Deleted profiles that it may still have.
     pub deleted: Vec<DeletedProfiles>,
     /// The time up to which its profiles may have been deleted.
@@ -69,10 +71,14 @@ pub enum DeletedPart {
 }
 
 impl DeletedPart {
-    pub fn of(section: &Section, window: TimeRange, selector: &Selector, range: TimeRange) -> Result<Self, Fault> {
-        // A section without profiles of its own has the end of an earlier one.
+    /// Returns the times at which a deletion can match a section. One without profiles of its own has the end of an earlier one.
+    pub fn times_of(section: &Section, window: TimeRange) -> TimeRange {
         let before = window.from_nanos.saturating_sub(1_000_000);
-        let times = section.times.unwrap_or(TimeRange { from_nanos: before, to_nanos: before });
+        section.times.unwrap_or(TimeRange { from_nanos: before, to_nanos: before })
+    }
+
+    pub fn of(section: &Section, window: TimeRange, selector: &Selector, range: TimeRange) -> Result<Self, Fault> {
+        let times = Self::times_of(section, window);
         if !range.overlaps(times) {
             return Ok(DeletedPart::Nothing);
         }

@@ -75,6 +75,7 @@ impl ReadContext {
             bucket_nanos: info.period.bucket_nanos(),
             changed: (!info.is_outdated).then(|| info.changed.clone()),
             is_old_version: info.version != SUMMARY_VERSION,
+            has_file_names: info.version > 1,
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
             backfilled: info.backfilled.clone(),

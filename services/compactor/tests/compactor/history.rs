@@ -244,6 +244,7 @@ fn a_deletion_names_the_history_that_it_takes() {
         let whole = tenant.delete("{service_name=\"svc-1\"}", 1..3).await;
         assert_eq!(whole, serde_json::json!({ "hours": 2, "inexactHours": 0, "services": ["svc-1"] }));
         *tenant.sent.get_mut("svc-1").unwrap() -= 4;
+        assert_eq!(tenant.found("{}").await.0, tenant.sent, "the hours around it count at once");
         tenant.pass(40).await;
         tenant.assert_whole().await;
 

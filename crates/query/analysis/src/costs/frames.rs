@@ -56,9 +56,13 @@ impl Session {
             let stored = stored_sections(&plan, &parts, CodeTable::Libraries);
             added = rows.add(table, CodeTable::Libraries, stored, skipped).await?;
         }
-        if added.is_some() {
+        if let Some(table) = &added {
+            // The earlier costs of a function with a file cannot be found among rows without files.
+            let lacks_earlier_costs = table.rows.side() > 0
+                && plan.pieces.iter().any(|piece| !piece.has_file_names)
+                && table.rows.candidates().any(|(_, candidate)| !candidate.file.is_empty());
             let mut answer = plan.answer();
-            answer.completeness.add_if(rows.has_upper_bounds, Missing::ExpiredProfiles);
+            answer.completeness.add_if(rows.has_upper_bounds || lacks_earlier_costs, Missing::ExpiredProfiles);
             self.note(tenant, &answer)?;
         }
         Ok(added)

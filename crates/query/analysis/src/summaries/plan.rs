@@ -95,6 +95,7 @@ pub(crate) struct Piece {
     pub(crate) range: TimeRange,
     /// No samples can take its place.
     pub(crate) is_final: bool,
+    pub(crate) has_file_names: bool,
     pub(crate) files: Arc<dyn SummaryFiles>,
     /// They have the same scope, and are in their stored order.
     pub(crate) sections: Vec<ChosenSection>,
@@ -145,7 +146,8 @@ impl Plan {
         missed.into_iter().for_each(|service| self.rest.entry(Some(service)).or_default().push(range));
         self.label_sets.extend(label_sets);
         for sections in [services, groups].into_iter().filter(|sections| !sections.is_empty()) {
-            let piece = |files| Arc::new(Piece { window: summary.window, range, is_final, files, sections });
+            let FoundSummary { window, has_file_names, .. } = summary;
+            let piece = |files| Arc::new(Piece { window, range, is_final, has_file_names, files, sections });
             self.pieces.extend(summary.files.clone().map(piece));
         }
     }

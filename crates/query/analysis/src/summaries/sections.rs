@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_contract::{SharedLabels, SummaryFiles};
+use flamestore_contract::{DeletedPart, DeletedProfiles, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange};
@@ -203,10 +203,18 @@ impl Selecting {
         if matches == Some(false) || has_profile == Some(false) {
             return Verdict::Excluded;
         }
-        if summary.deleted.iter().any(|deleted| labels.matches(&deleted.selector) != Some(false)) {
+        let varying: Vec<&String> = needs.labels.iter().filter(|name| labels.value(name).is_none()).collect();
+        let lists_labels =
+            needs.content == Content::LabelNames || (needs.content == Content::LabelValues && !varying.is_empty());
+        // Without samples, the sums of an hour outlast a deletion near it. Its lists of labels may have deleted ones.
+        let times =
+            if *is_final && !lists_labels { DeletedPart::times_of(section, summary.window) } else { TimeRange::ALL };
+        let may_match = |deleted: &DeletedProfiles| {
+            deleted.range.overlaps(times) && labels.matches(&deleted.selector) != Some(false)
+        };
+        if summary.deleted.iter().any(may_match) {
             return Verdict::NeedsSamples;
         }
-        let varying: Vec<&String> = needs.labels.iter().filter(|name| labels.value(name).is_none()).collect();
         // A listed value can be that of a profile near the window, or of another group.
         let is_listed = matches!(varying[..], [name] if labels.list(name).is_some())
             && needs.content == Content::LabelValues
