@@ -41,18 +41,19 @@ impl Compactor {
             let is_needed =
                 period == Period::Hour && adopted.iter().all(|it| it.summary.window() != period.window_of(ulid));
             let folder = summary_folder(tenant, period, ulid);
-            let only_copy = match is_needed {
-                true => Box::pin(self.only_copy(tenant, listed, &vanished, ages, ulid)).await,
-                false => Ok(None),
-            };
-            match only_copy {
+            // An upload writes the `meta.json` last, and a deletion removes it first.
+            let is_whole = async || Ok::<_, Fault>(self.bucket.head(&format!("{folder}/{META_FILE}")).await?.is_some());
+            if !is_needed || !is_whole().await? {
+                leftovers.push(folder);
+                continue;
+            }
+            match Box::pin(self.only_copy(tenant, listed, &vanished, ages, ulid)).await {
                 Ok(Some(meta)) => adopted.push(meta),
                 Ok(None) => leftovers.push(folder),
                 Err(fault) if fault.is_data_loss() => {
-                    // An interrupted upload has no `meta.json`. Any other summary may have been the only copy.
-                    let was_whole = self.bucket.head(&format!("{folder}/{META_FILE}")).await?.is_some();
+                    // The summary may have been the only copy, unless it is just being deleted.
                     let hour = period.window_of(ulid);
-                    let is_loss = was_whole && ages.keeps_history() && !ages.is_expired(hour);
+                    let is_loss = is_whole().await? && ages.keeps_history() && !ages.is_expired(hour);
                     damaged.extend(is_loss.then_some(hour));
                     // It shows the hole to a rebuilt index.
                     leftovers.extend((!is_loss).then_some(folder));
@@ -105,9 +106,11 @@ impl Compactor {
         }
         let mut kept = 0;
         for folder in &leftovers {
-            match self.is_abandoned(index, folder).await? {
-                true => self.delete_folder(folder, || {}).await?,
-                false => kept += 1,
+            match self.last_written_in(folder).await? {
+                // In a local directory, an upload creates the folder before its first object.
+                None => self.bucket.remove_folder(folder).await,
+                Some(ms) if self.is_abandoned(index, folder, ms).await? => self.delete_folder(folder, || {}).await?,
+                Some(_) => kept += 1,
             }
         }
         // An adopted summary may have replaced one that is now a leftover. A deletion must also wait for the useless ones.
@@ -214,10 +217,9 @@ impl Compactor {
     }
 
     /// Returns whether no compactor may still list a summary.
-    async fn is_abandoned(&self, index: &Index, folder: &str) -> Result<bool, Fault> {
+    async fn is_abandoned(&self, index: &Index, folder: &str, written_ms: i64) -> Result<bool, Fault> {
         let delay = self.upload_delay(index.tenant()).await.as_millis() as i64;
-        let written_ms = self.last_written_in(folder).await?;
-        if written_ms.is_some_and(|ms| ms.saturating_add(delay) >= self.admin.deletion_clock.now_millis()) {
+        if written_ms.saturating_add(delay) >= self.admin.deletion_clock.now_millis() {
             return Ok(false);
         }
         let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;

@@ -331,6 +331,7 @@ mod tests {
         let mut sums = BTreeMap::<String, f64>::new();
         costs.iter().for_each(|(name, own)| *sums.entry(name.clone()).or_default() += own);
         let mut expected = Vec::from_iter(sums);
+        expected.sort_by_key(|(name, _)| function_id(name, "", ""));
         expected.sort_by(|a, b| b.1.total_cmp(&a.1));
         for (max_bytes, is_one_pass) in [(usize::MAX, true), (50_000, false)] {
             costs.reverse();
