@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use flamestore_model::Kind;
 use flamestore_objstore::remote::MAX_RETRIES;
-use flamestore_objstore::{Bucket, Put, azure, conformance, gcs, s3, self_test};
+use flamestore_objstore::{Bucket, Put, azure, gcs, s3, self_test};
+use flamestore_objstore_testing::conformance;
 use flamestore_tests::stores::{Azurite, BUCKET, Emulator, S3, StoreFaults};
 use futures::TryStreamExt;
 

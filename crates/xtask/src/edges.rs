@@ -49,8 +49,8 @@ const ONLY_INDIRECT: &[(&str, &str)] = &[
     ("store-gateway", "index"),
 ];
 
-/// Crates that may use all others.
-const TOOLS: &[&str] = &["bench-fill", "tests", "xtask"];
+/// Crates that are not part of the product. They may use all others.
+const TOOLS: &[&str] = &["bench-fill", "objstore-testing", "tests", "xtask"];
 
 /// The crates of the workspace that each one uses outside of tests.
 type Edges = BTreeMap<String, BTreeSet<String>>;

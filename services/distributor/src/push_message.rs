@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use flamestore_codec::reader::{BYTES, Reader};
 use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
 use flamestore_pprof::Spy;
 use flamestore_proto::push::v1::PushRequest;
 use prost::Message;
-use prost::encoding::{DecodeContext, WireType, decode_key, decode_varint, skip_field};
 
 /// Maximum total number of series, labels, annotations and profiles of one push. Clients send a few hundred. Without a
 /// limit, empty objects, which have two bytes in the message, could use 50 times as much memory.
@@ -58,17 +58,17 @@ pub(crate) fn uploads(
 
 /// Counts the objects of a message without decoding them. Stops if there are too many or the message is malformed.
 fn objects(message: &[u8]) -> usize {
-    let (mut count, mut rest) = (0, message);
+    let mut count = 0;
+    let mut request = Reader::new(message);
     while count <= MAX_OBJECTS
-        && let Some((field, content)) = next(&mut rest)
+        && let Some((field, mut series)) = next_message(&mut request)
     {
         if field != 1 {
             continue;
         }
         count += 1;
-        let mut series = content;
         while count <= MAX_OBJECTS
-            && let Some((field, _)) = next(&mut series)
+            && let Some((field, _)) = next_message(&mut series)
         {
             count += usize::from(matches!(field, 1..=3));
         }
@@ -76,18 +76,14 @@ fn objects(message: &[u8]) -> usize {
     count
 }
 
-/// Returns the number and content of the next field. For fields that are not length-delimited, returns number 0 and no
-/// content.
-fn next<'a>(rest: &mut &'a [u8]) -> Option<(u32, &'a [u8])> {
-    let (field, wire_type) = decode_key(rest).ok()?;
-    if wire_type != WireType::LengthDelimited {
-        skip_field(wire_type, field, rest, DecodeContext::default()).ok()?;
-        return Some((0, &[]));
+/// Returns the number and content of the next length-delimited field. Other fields are skipped, groups too, as prost does.
+fn next_message<'a>(fields: &mut Reader<'a>) -> Option<(u32, Reader<'a>)> {
+    loop {
+        match fields.key().ok()? {
+            (number, BYTES) => return Some((number, fields.message().ok()?)),
+            key => fields.skip(key, 0).ok()?,
+        }
     }
-    let len = usize::try_from(decode_varint(rest).ok()?).ok()?;
-    let (content, after) = rest.split_at_checked(len)?;
-    *rest = after;
-    Some((field, content))
 }
 
 #[cfg(test)]
@@ -111,6 +107,8 @@ mod tests {
     #[tokio::test]
     async fn objects_of_a_message_are_counted_before_decoding() {
         assert_eq!(objects(&push(3, 4)), 16);
+        let group = [0x13, 0x08, 1, 0x14];
+        assert_eq!(objects(&[&group[..], &push(3, 4)].concat()), 16);
         assert_eq!(read(push(3, 4), &RequestBudget::default()).await.unwrap().series[1].samples.len(), 4);
         let many = read(push(1, MAX_OBJECTS / 2 - 2), &RequestBudget::default()).await;
         assert_eq!(many.unwrap().series.len(), 2, "the maximum is accepted");

@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use clap::{Args, ColorChoice};
+use flamestore_model::MillisRange;
 use flamestore_report::advice::AdviceReport;
 
 use crate::client::Client;
@@ -12,7 +13,7 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::selector;
 use crate::series::write_json;
-use crate::times::{self, Range, RangeArgs};
+use crate::times::{self, RangeArgs};
 use crate::top::{Form, fetch, text_query};
 
 /// List well-known waste of CPU time, with its cost, the own function that causes it, and the usual remedy.
@@ -57,7 +58,7 @@ fn write(out: &mut impl Write, report: &AdviceReport, url: &str, paint: Paint) -
     let titles = AdviceReport::COLUMNS.map(str::to_uppercase);
     let lines = Lines::of(titles.each_ref().map(String::as_str), &report.cells());
     if report.advice.is_empty() {
-        writeln!(out, "No advice from {}", Range { from_ms: report.from_ms, until_ms: report.until_ms })?;
+        writeln!(out, "No advice from {}", MillisRange { from_ms: report.from_ms, until_ms: report.until_ms })?;
     } else {
         writeln!(out, "{}", paint.head(&lines.head))?;
     }

@@ -116,7 +116,7 @@ pub(crate) mod tests {
 
     use super::*;
     use crate::query::collapsed;
-    use crate::times::Range;
+    use flamestore_model::MillisRange;
 
     /// Creates a tree from folded stacks.
     pub(crate) fn tree(lines: &[&str]) -> Tree {
@@ -150,7 +150,7 @@ pub(crate) mod tests {
             "runtime.gcBgMarkWorker;a<b>&\"c\" 100000000",
         ]);
         let profile_type = ProfileType::parse("process_cpu:cpu:nanoseconds:cpu:nanoseconds").unwrap();
-        let range = Range { from_ms: 1_795_000_000_000, until_ms: 1_795_003_600_000 };
+        let range = MillisRange { from_ms: 1_795_000_000_000, until_ms: 1_795_003_600_000 };
         Stacks {
             selection: Selection {
                 short_type: None,

@@ -4,7 +4,7 @@ use std::io::Write;
 
 use clap::{Args, ValueEnum};
 use flamestore_index::DeletedHistory;
-use flamestore_model::TenantId;
+use flamestore_model::{MillisRange, TenantId};
 use form_urlencoded::Serializer;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -16,7 +16,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::labels_alone;
 
-use crate::times::{self, Range};
+use crate::times;
 
 const PATH: &str = "/api/v1/delete";
 
@@ -118,7 +118,7 @@ pub(crate) fn run(client: &Client, args: &Delete) -> Result<Exit, Failure> {
     let answer = match (&args.receipt, &args.from, &args.until) {
         (Some(id), ..) => client.get(&format!("{PATH}/{id}"))?,
         (None, Some(from), Some(until)) => {
-            let range = Range::read(("--from", from), ("--until", until), times::now_nanos())?;
+            let range = times::parse_range(("--from", from), ("--until", until), times::now_nanos())?;
             let query = parameters(&labels_alone(args.selector.as_deref())?, range);
             if args.dry_run {
                 return show(&client.request(&format!("{PATH}/plan?{query}"))?, args.output, write_plan);
@@ -155,7 +155,7 @@ fn show<T: DeserializeOwned>(
     Ok(Exit::Done)
 }
 
-fn parameters(selector: &str, range: Range) -> String {
+fn parameters(selector: &str, range: MillisRange) -> String {
     Serializer::new(String::new())
         .append_pair("query", selector)
         .append_pair("from", &range.from_ms.to_string())
@@ -164,7 +164,7 @@ fn parameters(selector: &str, range: Range) -> String {
 }
 
 fn write_plan(out: &mut Output, plan: &Plan) -> Result<(), Failure> {
-    let range = Range { from_ms: plan.from_ms, until_ms: plan.until_ms };
+    let range = MillisRange { from_ms: plan.from_ms, until_ms: plan.until_ms };
     writeln!(out, "dry run   nothing was deleted\nselector  {}\ntime      {range}", plan.selector)?;
     write_matches(out, plan.profiles, plan.summaries.as_ref())
 }
@@ -186,7 +186,7 @@ fn write_matches(out: &mut Output, profiles: Option<u64>, summaries: Option<&Del
 
 fn write_receipt(out: &mut Output, receipt: &Receipt) -> Result<(), Failure> {
     let Receipt { id, selector, state, promise, .. } = receipt;
-    let range = Range { from_ms: receipt.from_ms, until_ms: receipt.until_ms };
+    let range = MillisRange { from_ms: receipt.from_ms, until_ms: receipt.until_ms };
     let blocks = match (receipt.blocks_to_rewrite, receipt.blocks_to_delete) {
         (0, 0) => String::new(),
         (rewrite, delete) => format!(" ({rewrite} blocks to rewrite, {delete} to delete)"),

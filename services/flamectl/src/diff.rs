@@ -6,7 +6,7 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, ValueEnum};
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
-use flamestore_model::{Missing, Selector};
+use flamestore_model::{MillisRange, Missing, Selector};
 use flamestore_report::Warning;
 
 use crate::answer::Functions;
@@ -16,7 +16,7 @@ use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::selector::Wanted;
-use crate::times::{self, Range, RangeArgs};
+use crate::times::{self, RangeArgs};
 use crate::{profile_type, query, selector};
 
 mod changes;
@@ -156,7 +156,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
         // Sums include the end of their range, and a profile at that time belongs to the side that starts there.
         let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
-        let range = Range { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
+        let range = MillisRange { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
         let mut compared = Compared::of(sums(&Selection { range, ..left.clone() }, "left")?, sums(&right, "right")?);
         compared.left.range = left.range;
         compared
@@ -229,13 +229,13 @@ impl Diff {
     }
 
     /// Parses the time ranges of both sides.
-    fn ranges(&self, now_nanos: i64) -> Result<(Range, Range), Failure> {
+    fn ranges(&self, now_nanos: i64) -> Result<(MillisRange, MillisRange), Failure> {
         let pick = |own: &Option<String>, option: &'static str, shared: &str, shared_option: &'static str| match own {
             Some(text) => (option, text.clone()),
             None => (shared_option, shared.to_owned()),
         };
         let read = |from: (&str, String), until: (&str, String)| {
-            Range::read((from.0, &from.1), (until.0, &until.1), now_nanos)
+            times::parse_range((from.0, &from.1), (until.0, &until.1), now_nanos)
         };
         let RangeArgs { from, until } = &self.range;
         let right = read(
@@ -278,7 +278,7 @@ pub(crate) mod tests {
             "main.main;main.fresh 20000000",
             "runtime.gcBgMarkWorker;a<b>&\"c\" 100000000",
         ]));
-        right.selection.range = Range { from_ms: 1_795_010_000_000, until_ms: 1_795_013_600_000 };
+        right.selection.range = MillisRange { from_ms: 1_795_010_000_000, until_ms: 1_795_013_600_000 };
         Compared::of(left, right)
     }
 
@@ -332,7 +332,7 @@ pub(crate) mod tests {
         }
     }
 
-    fn ranges(words: &[&str]) -> Result<(Range, Range), Failure> {
+    fn ranges(words: &[&str]) -> Result<(MillisRange, MillisRange), Failure> {
         let words = ["flamectl", "diff", "a"].iter().chain(words);
         match Cli::try_parse_from(words).unwrap().command {
             Command::Diff(args) => args.ranges(NOW),

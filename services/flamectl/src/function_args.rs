@@ -2,10 +2,12 @@
 
 use clap::Args;
 
+use flamestore_model::MillisRange;
+
 use crate::failure::Failure;
 use crate::profile_type;
 use crate::selector::{self, Wanted};
-use crate::times::{self, Range, RangeArgs};
+use crate::times::{self, RangeArgs};
 
 #[derive(Debug, Args)]
 pub(crate) struct FunctionArgs {
@@ -23,7 +25,7 @@ pub(crate) struct FunctionArgs {
 }
 
 impl FunctionArgs {
-    pub(crate) fn read(&self) -> Result<(Wanted, Range), Failure> {
+    pub(crate) fn read(&self) -> Result<(Wanted, MillisRange), Failure> {
         let wanted = selector::read(Some(&self.selector), self.profile_type.as_deref())?;
         let range = self.range.read(times::now_nanos())?.back_by(wanted.back);
         Ok((wanted, range))

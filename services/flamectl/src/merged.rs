@@ -3,9 +3,9 @@
 use std::io::{Cursor, Read};
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
-use flamestore_model::ProfileType;
 use flamestore_model::measure::Measure;
 use flamestore_model::short_types::UncountedServices;
+use flamestore_model::{MillisRange, ProfileType};
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
@@ -23,7 +23,6 @@ use crate::quantity::Quantity;
 use crate::sample_filter::SampleFilter;
 use crate::selector::Wanted;
 use crate::shown;
-use crate::times::Range;
 
 const STACKTRACES: &str = "querier.v1.QuerierService/SelectMergeStacktraces";
 const PROFILE: &str = "querier.v1.QuerierService/SelectMergeProfile";
@@ -45,13 +44,13 @@ pub(crate) struct Selection {
     pub(crate) short_type: Option<String>,
     /// A selector in braces.
     pub(crate) labels: String,
-    pub(crate) range: Range,
+    pub(crate) range: MillisRange,
     pub(crate) samples: SampleFilter,
 }
 
 impl Selection {
     /// Creates a selection. Queries the server to resolve a short profile type, and warns if it means several.
-    pub(crate) fn of(client: &Client, wanted: Wanted, range: Range) -> Result<Selection, Failure> {
+    pub(crate) fn of(client: &Client, wanted: Wanted, range: MillisRange) -> Result<Selection, Failure> {
         let (selection, left_out) = Selection::without_warning(client, wanted, range)?;
         profile_type::note_left_out(&left_out);
         Ok(selection)
@@ -61,7 +60,7 @@ impl Selection {
     pub(crate) fn without_warning(
         client: &Client,
         wanted: Wanted,
-        range: Range,
+        range: MillisRange,
     ) -> Result<(Selection, Vec<UncountedServices>), Failure> {
         let word = wanted.type_word.as_deref();
         let ResolvedType { profile_type, short_type, left_out } =

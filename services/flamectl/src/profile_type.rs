@@ -3,7 +3,7 @@
 use flamestore_model::labels::names;
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
-use flamestore_model::{ProfileType, TypeWanted};
+use flamestore_model::{MillisRange, ProfileType, TypeWanted};
 use flamestore_proto::querier::v1::{SeriesRequest, SeriesResponse};
 use serde::Deserialize;
 
@@ -11,7 +11,6 @@ use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
 use crate::shown;
-use crate::times::Range;
 
 /// Help text for all commands with a profile type.
 pub(crate) const HELP: &str = "Profile type: a word such as cpu, wall, alloc_space, memory or goroutine, or a complete \
@@ -44,7 +43,7 @@ pub(crate) fn resolve(
     client: &Client,
     word: Option<&str>,
     labels: &str,
-    range: Range,
+    range: MillisRange,
 ) -> Result<ResolvedType, Failure> {
     let wanted = TypeWanted::parse(word).map_err(Failure::usage)?;
     if let TypeWanted::Exact(profile_type) = wanted {
@@ -54,7 +53,7 @@ pub(crate) fn resolve(
     if stored.is_empty() {
         // A short range can lie within a profile.
         let from_ms = range.from_ms.saturating_sub(USUAL_DURATION_MS).max(1);
-        let around = Range { from_ms, until_ms: range.until_ms.saturating_add(USUAL_DURATION_MS) };
+        let around = MillisRange { from_ms, until_ms: range.until_ms.saturating_add(USUAL_DURATION_MS) };
         stored = self::stored(client, labels, around).unwrap_or_default();
     }
     if stored.is_empty() {
@@ -72,7 +71,7 @@ pub(crate) fn resolve(
     Ok(resolved)
 }
 
-fn parsed(client: &Client, word: Option<&str>, labels: &str, range: Range) -> Option<ParsedSide> {
+fn parsed(client: &Client, word: Option<&str>, labels: &str, range: MillisRange) -> Option<ParsedSide> {
     let parameters = form_urlencoded::Serializer::new(String::new())
         .append_pair("query", &format!("{}{labels}", word.unwrap_or_default()))
         .append_pair("from", &range.from_ms.to_string())
@@ -90,7 +89,7 @@ pub(crate) fn note_left_out(left_out: &[UncountedServices]) {
 }
 
 /// Returns the types of the profiles that start in a range.
-fn stored(client: &Client, labels: &str, range: Range) -> Result<StoredTypes, Failure> {
+fn stored(client: &Client, labels: &str, range: MillisRange) -> Result<StoredTypes, Failure> {
     let request = SeriesRequest {
         matchers: vec![labels.to_owned()],
         label_names: StoredTypes::labels(),

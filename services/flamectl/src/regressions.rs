@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Subcommand, ValueEnum};
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_model::labels::names;
-use flamestore_model::{Matcher, QueryText, Selector};
+use flamestore_model::{Matcher, MillisRange, QueryText, Selector};
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionReport};
 use form_urlencoded::Serializer;
 use serde::Deserialize;
@@ -19,7 +19,7 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::series::write_json;
-use crate::times::{self, Range, RangeArgs};
+use crate::times::{self, RangeArgs};
 
 mod commits;
 mod gate;
@@ -117,7 +117,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
     let (started, mut last_reason) = (clock.monotonic_nanos(), String::new());
     loop {
         // Only the end of the range moves with the time.
-        let range = Range { from_ms, ..args.range.read(times::now_nanos())? };
+        let range = MillisRange { from_ms, ..args.range.read(times::now_nanos())? };
         let answer = fetch(client, args, &selector, range).map(|report| {
             let verdict = gate.as_ref().map_or_else(|| gate::complete(&report), |gate| gate.judge(&report));
             (report, verdict)
@@ -151,7 +151,12 @@ fn selector(args: &Regressions) -> Result<Selector, Failure> {
     Ok(args.service.iter().map(|service| Matcher::equal(names::SERVICE_NAME, service)).fold(selector, Selector::and))
 }
 
-fn fetch(client: &Client, args: &Regressions, selector: &Selector, range: Range) -> Result<RegressionReport, Failure> {
+fn fetch(
+    client: &Client,
+    args: &Regressions,
+    selector: &Selector,
+    range: MillisRange,
+) -> Result<RegressionReport, Failure> {
     let query = Serializer::new(String::new())
         .append_pair("query", &selector.to_string())
         .append_pair("from", &range.from_ms.to_string())

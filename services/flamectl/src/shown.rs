@@ -2,15 +2,17 @@
 
 use serde_json::Value;
 
+use flamestore_model::MillisRange;
+
 use crate::client::Client;
 use crate::failure::Failure;
-use crate::times::{self, Range};
+use crate::times;
 
 const LIMITS: &str = "/api/v1/tenant_limits";
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Returns the failure for a query without results. It names the limit that may be the reason.
-pub(crate) fn nothing(client: &Client, what: &str, range: Range) -> Failure {
+pub(crate) fn nothing(client: &Client, what: &str, range: MillisRange) -> Failure {
     let found = format!("there are no profiles of {what} from {range}");
     if ["span_id=", "trace_id=", "profile_id="].iter().any(|id| what.contains(id)) {
         return Failure::nothing(format!("{found}; ids are not labels: use --id"));
@@ -22,7 +24,7 @@ pub(crate) fn nothing(client: &Client, what: &str, range: Range) -> Failure {
 }
 
 /// Returns the limit that hides the start of a range.
-fn hidden(limits: &Value, range: Range, now_ms: i64) -> Option<String> {
+fn hidden(limits: &Value, range: MillisRange, now_ms: i64) -> Option<String> {
     let age = |name: &str| {
         let text = limits.get(name)?.as_str()?;
         let millis = i64::try_from(times::parse_duration(text).ok()?.as_millis()).ok()?;
@@ -43,7 +45,7 @@ mod tests {
     #[test]
     fn the_nearest_limit_is_named_if_the_range_begins_before_it() {
         let now_ms = 1_795_000_000_000;
-        let range = |days: i64| Range { from_ms: now_ms - days * 86_400_000, until_ms: now_ms };
+        let range = |days: i64| MillisRange { from_ms: now_ms - days * 86_400_000, until_ms: now_ms };
         let limits =
             json!({ "max_query_lookback": "1w", "retention_period": "31d", "compactor_blocks_retention_period": "0s" });
         assert_eq!(hidden(&limits, range(6), now_ms), None);

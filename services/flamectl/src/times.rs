@@ -4,19 +4,12 @@ use std::time::Duration;
 
 use clap::Args;
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_model::time_text;
+use flamestore_model::{MillisRange, time_text};
 use prost_types::Timestamp;
 
 use crate::failure::Failure;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
-
-/// A time range in milliseconds since the Unix epoch. It includes both ends.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Range {
-    pub(crate) from_ms: i64,
-    pub(crate) until_ms: i64,
-}
 
 /// `--from` and `--until`.
 #[derive(Debug, Args)]
@@ -31,39 +24,24 @@ pub(crate) struct RangeArgs {
 }
 
 impl RangeArgs {
-    pub(crate) fn read(&self, now_nanos: i64) -> Result<Range, Failure> {
-        Range::read(("--from", &self.from), ("--until", &self.until), now_nanos)
+    pub(crate) fn read(&self, now_nanos: i64) -> Result<MillisRange, Failure> {
+        parse_range(("--from", &self.from), ("--until", &self.until), now_nanos)
     }
 }
 
-impl Range {
-    /// Parses a range from two texts, each with the name of its option.
-    pub(crate) fn read(from: (&str, &str), until: (&str, &str), now_nanos: i64) -> Result<Range, Failure> {
-        let read = |(option, text): (&str, &str)| {
-            parse_time(text, now_nanos).map(|nanos| nanos / NANOS_PER_MILLI).map_err(|e| e.at(option))
-        };
-        let range = Range { from_ms: read(from)?, until_ms: read(until)? };
-        if range.from_ms > range.until_ms {
-            return Err(Failure::usage(format!("{} {} is after {} {}", from.0, from.1, until.0, until.1)));
-        }
-        Ok(range)
+/// Parses a range from two texts, each with the name of its option.
+pub(crate) fn parse_range(
+    (from_option, from): (&str, &str),
+    (until_option, until): (&str, &str),
+    now_nanos: i64,
+) -> Result<MillisRange, Failure> {
+    let read =
+        |option, text| parse_time(text, now_nanos).map(|nanos| nanos / NANOS_PER_MILLI).map_err(|e| e.at(option));
+    let range = MillisRange { from_ms: read(from_option, from)?, until_ms: read(until_option, until)? };
+    if range.from_ms > range.until_ms {
+        return Err(Failure::usage(format!("{from_option} {from} is after {until_option} {until}")));
     }
-
-    /// Returns the range moved back by an offset.
-    pub(crate) fn back_by(self, offset: Duration) -> Range {
-        let offset = i64::try_from(offset.as_millis()).unwrap_or(i64::MAX);
-        Range { from_ms: self.from_ms.saturating_sub(offset), until_ms: self.until_ms.saturating_sub(offset) }
-    }
-
-    pub(crate) fn seconds(self) -> f64 {
-        (self.until_ms - self.from_ms) as f64 / 1e3
-    }
-}
-
-impl std::fmt::Display for Range {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{} to {}", shown(self.from_ms), shown(self.until_ms))
-    }
+    Ok(range)
 }
 
 /// Returns the current time in nanoseconds since the Unix epoch.
@@ -82,10 +60,7 @@ pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     if let Ok(seconds) = text.parse() {
         return Ok(Duration::from_secs(seconds));
     }
-    time_text::parse_duration(text)
-        .and_then(|n| u64::try_from(n).ok())
-        .map(Duration::from_nanos)
-        .ok_or_else(|| format!("{text:?} is not a duration: write 500ms, 30s, 1h30m or 7d"))
+    time_text::parse_duration(text).ok_or_else(|| format!("{text:?} is not a duration: write 500ms, 30s, 1h30m or 7d"))
 }
 
 /// Formats a time as RFC 3339 without fractions of a second.
@@ -118,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_range_names_the_option_that_is_wrong() {
-        let read = |from, until| Range::read(("--from", from), ("--until", until), NOW);
+        let read = |from, until| parse_range(("--from", from), ("--until", until), NOW);
         let range = read("now-1h", "now").unwrap();
         assert_eq!(range.seconds(), 3600.0);
         assert_eq!(range.to_string(), "2026-11-18T10:10:05Z to 2026-11-18T11:10:05Z");

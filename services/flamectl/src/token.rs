@@ -128,8 +128,8 @@ fn scope(tenants: Option<&str>, all_tenants: bool) -> Result<Option<TenantScope>
 /// Returns the value of `expires` in the file.
 fn expiry(text: &str, now_ms: i64) -> Result<String, Failure> {
     let after_duration = || {
-        let nanos = time_text::parse_duration(text).filter(|_| text.ends_with(char::is_alphabetic))?;
-        now_ms.checked_add(nanos / 1_000_000)
+        let duration = time_text::parse_duration(text).filter(|_| text.ends_with(char::is_alphabetic))?;
+        now_ms.checked_add(duration.as_millis().try_into().ok()?)
     };
     match parse_expiry(text).ok().or_else(after_duration) {
         Some(end_ms) if end_ms > now_ms => Ok(times::shown(end_ms)),

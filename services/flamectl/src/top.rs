@@ -3,6 +3,7 @@
 use std::io::{self, Write};
 
 use clap::{Args, ValueEnum};
+use flamestore_model::MillisRange;
 use flamestore_model::measure::{Column, Gauge, Measure};
 use flamestore_report::costs::{CostReport, CostRow};
 use flamestore_report::wording::gauge_of;
@@ -17,7 +18,7 @@ use crate::output::Output;
 use crate::selector;
 use crate::selector::Wanted;
 use crate::series::write_json;
-use crate::times::{self, Range, RangeArgs};
+use crate::times::{self, RangeArgs};
 
 /// List what costs most in all services: functions, libraries, services, or the values of a label.
 ///
@@ -108,7 +109,7 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
 }
 
 /// Returns the parameters that select the profiles of a report.
-pub(crate) fn text_query(wanted: Wanted, range: Range) -> Serializer<'static, String> {
+pub(crate) fn text_query(wanted: Wanted, range: MillisRange) -> Serializer<'static, String> {
     let mut query = Serializer::new(String::new());
     query
         .append_pair("query", &(wanted.type_word.unwrap_or_default() + &wanted.labels))

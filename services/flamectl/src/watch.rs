@@ -5,6 +5,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice};
+use flamestore_model::MillisRange;
 use flamestore_model::short_types::UncountedServices;
 
 use crate::answer::Functions;
@@ -15,7 +16,7 @@ use crate::output::Output;
 use crate::paint::Paint;
 use crate::query::{self, table};
 use crate::selector::Wanted;
-use crate::times::{self, Range};
+use crate::times;
 use crate::{profile_type, selector};
 
 /// Moves the cursor to the top left corner and clears the rest of the screen. This causes less flicker than clearing
@@ -101,8 +102,8 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
 
 fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<(Functions, Vec<UncountedServices>), Failure> {
     let now_ms = times::now_nanos() / NANOS_PER_MILLI;
-    let until_now = Range { from_ms: now_ms, until_ms: now_ms };
-    let range = Range { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
+    let until_now = MillisRange { from_ms: now_ms, until_ms: now_ms };
+    let range = MillisRange { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
     let (selection, left_out) = Selection::without_warning(client, wanted.clone(), range.back_by(wanted.back))?;
     Ok((query::functions(client, &selection, args.weights())?, left_out))
 }

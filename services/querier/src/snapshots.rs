@@ -215,7 +215,8 @@ impl SingleLogs {
 #[cfg(test)]
 mod tests {
     use flamestore_clock::ManualClock;
-    use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+    use flamestore_objstore::BucketOperation;
+    use flamestore_objstore_testing::{Faulty, Verdict};
     use futures::TryStreamExt;
 
     use super::*;

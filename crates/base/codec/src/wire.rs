@@ -1,4 +1,4 @@
-//! Varints (unsigned LEB128) and protobuf fields.
+//! Reads and writes varints (unsigned LEB128), and writes protobuf fields.
 
 /// Maximum length of a varint.
 pub const MAX_VARINT_BYTES: usize = 10;

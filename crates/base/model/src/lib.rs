@@ -51,6 +51,6 @@ pub use selector::{MatchOp, Matcher, Selector};
 pub use short_types::TypeWanted;
 pub use stacks::{FrameFilter, FramePatterns, FrameVerdict, StackFilter};
 pub use tenant::TenantId;
-pub use time::TimeRange;
+pub use time::{MillisRange, TimeRange};
 pub use unit::Unit;
 pub use values::Values;

@@ -330,6 +330,7 @@ mod tests {
             r#"{offset=1w,service="a"}"#,
             r#"{service="a"}{offset = 6d24h}"#,
             r#"{service="a" , offset=604800s, }"#,
+            r#"{service="a", offset=0.5w3.5d}"#,
         ] {
             let query = QueryText::parse(text).unwrap();
             assert_eq!(

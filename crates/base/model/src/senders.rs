@@ -196,7 +196,7 @@ impl Timing {
 }
 
 fn parse_interval(text: &str) -> Option<i64> {
-    if text == "0" { Some(0) } else { parse_duration(text) }
+    if text == "0" { Some(0) } else { parse_duration(text)?.as_nanos().try_into().ok() }
 }
 
 /// Returns the page of the manual.

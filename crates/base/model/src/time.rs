@@ -1,8 +1,13 @@
-//! Closed ranges of time, in nanoseconds since the epoch.
+//! Ranges of time.
+
+use std::fmt;
+use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// `from ≤ t ≤ to`. Pyroscope's queries are closed on both sides at nanosecond precision.
+use crate::time_text::rfc3339;
+
+/// `from ≤ t ≤ to`, in nanoseconds since the epoch. Pyroscope's queries are closed on both sides at nanosecond precision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TimeRange {
     pub from_nanos: i64,
@@ -58,5 +63,37 @@ impl TimeRange {
 
     pub fn covers(&self, other: TimeRange) -> bool {
         self.from_nanos <= other.from_nanos && other.to_nanos <= self.to_nanos
+    }
+}
+
+/// A range as a client asks for it, in milliseconds since the epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct MillisRange {
+    pub from_ms: i64,
+    pub until_ms: i64,
+}
+
+impl MillisRange {
+    pub fn length_ms(self) -> i64 {
+        self.until_ms - self.from_ms
+    }
+
+    pub fn seconds(self) -> f64 {
+        self.length_ms() as f64 / 1e3
+    }
+
+    /// The same length of time, earlier by an offset.
+    #[must_use]
+    pub fn back_by(self, offset: Duration) -> Self {
+        let ms = i64::try_from(offset.as_millis()).unwrap_or(i64::MAX);
+        MillisRange { from_ms: self.from_ms.saturating_sub(ms), until_ms: self.until_ms.saturating_sub(ms) }
+    }
+}
+
+/// Shows whole seconds.
+impl fmt::Display for MillisRange {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let shown = |ms: i64| rfc3339(ms.saturating_sub(ms.rem_euclid(1000)));
+        write!(f, "{} to {}", shown(self.from_ms), shown(self.until_ms))
     }
 }

@@ -1,6 +1,7 @@
 //! Parses times and durations in URLs, on the command line and in uploads.
 
 use std::fmt;
+use std::time::Duration;
 
 use chrono::{DateTime, NaiveDate, SecondsFormat};
 
@@ -62,10 +63,18 @@ pub fn millis(time: i64) -> i64 {
     }
 }
 
-/// Reads a duration such as `500ms`, `30s`, `1h30m` or `1.5d`, in nanoseconds.
-pub fn parse_duration(text: &str) -> Option<i64> {
+/// Reads a duration such as `500ms`, `30s`, `1h 30m` or `1.5d`, with the units of [`parse`]. The longest is 584 years.
+pub fn parse_duration(text: &str) -> Option<Duration> {
+    // Without its separator, `1,5h` would be 15 hours.
+    let is_split_number = |three: &[u8]| matches!(three, [b'0'..=b'9', b',' | b' ', b'0'..=b'9']);
+    if text.as_bytes().windows(3).any(is_split_number) {
+        return None;
+    }
     let text = without_separators(text);
-    text.starts_with(|c: char| c.is_ascii_digit()).then(|| offset(&text)).flatten().filter(|_| !text.contains('-'))
+    if text.is_empty() || text.starts_with('+') || text.contains('-') {
+        return None;
+    }
+    Some(Duration::from_nanos(offset(&text)?.try_into().ok()?))
 }
 
 fn clipped(text: &str) -> &str {
@@ -88,12 +97,13 @@ fn since_epoch(text: &str) -> Option<i64> {
             return days.checked_mul(DAY);
         }
     }
-    number.times(match number.whole {
+    let unit = match number.whole {
         ..FIRST_MILLIS => SECOND,
         FIRST_MILLIS..FIRST_MICROS => 1_000_000,
         FIRST_MICROS..FIRST_NANOS => 1_000,
         _ => 1,
-    })
+    };
+    number.times(unit).try_into().ok()
 }
 
 /// An optional word such as `now`, followed by an offset.
@@ -116,17 +126,18 @@ fn relative(text: &str, now_nanos: i64) -> Option<i64> {
             if rest.is_empty() || is_ago && has_sign {
                 return None;
             }
-            let offset = offset(rest)?;
+            let offset = i64::try_from(offset(rest)?).ok()?;
             return if has_sign { now_nanos.checked_add(offset) } else { now_nanos.checked_sub(offset) };
         }
         _ => return None,
     };
-    base.checked_add(offset(rest)?)
+    base.checked_add(offset(rest)?.try_into().ok()?)
 }
 
 /// `-1h`, `+5m`, `-1d12h`: a sign holds until the next one.
-fn offset(mut text: &str) -> Option<i64> {
-    let (mut sign, mut sum) = (1, 0i64);
+fn offset(mut text: &str) -> Option<i128> {
+    let mut sign = 1;
+    let mut sum = 0i128;
     while !text.is_empty() {
         if let Some(rest) = text.strip_prefix('-') {
             (sign, text) = (-1, rest);
@@ -135,9 +146,8 @@ fn offset(mut text: &str) -> Option<i64> {
         }
         let digits = text.bytes().take_while(|b| b.is_ascii_digit() || *b == b'.').count();
         let (number, rest) = text.split_at(digits);
-        let letters = rest.bytes().take_while(u8::is_ascii_alphabetic).count();
-        let (unit, rest) = rest.split_at(letters);
-        let step = Decimal::parse(number)?.times(unit_nanos(unit)?)?;
+        let (unit, rest) = rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
+        let step = Decimal::parse(number)?.times(unit_nanos(unit)?);
         sum = sum.checked_add(sign * step)?;
         text = rest;
     }
@@ -151,7 +161,7 @@ fn unit_nanos(unit: &str) -> Option<i64> {
     }
     Some(match unit.to_ascii_lowercase().as_str() {
         "ns" | "nanosecond" | "nanoseconds" => 1,
-        "us" | "microsecond" | "microseconds" => 1_000,
+        "us" | "µs" | "μs" | "microsecond" | "microseconds" => 1_000,
         "ms" | "millisecond" | "milliseconds" => SECOND / 1000,
         "s" | "sec" | "secs" | "second" | "seconds" => SECOND,
         "m" | "min" | "mins" | "minute" | "minutes" => 60 * SECOND,
@@ -177,11 +187,13 @@ impl Decimal {
             return Decimal::parse_exponent(text);
         }
         let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-        if whole.is_empty() || !whole.bytes().chain(fraction.bytes()).all(|b| b.is_ascii_digit()) {
+        if (whole.is_empty() && fraction.is_empty())
+            || !whole.bytes().chain(fraction.bytes()).all(|b| b.is_ascii_digit())
+        {
             return None;
         }
         let digits = fraction.get(..9).unwrap_or(fraction);
-        Some(Decimal { whole: whole.parse().ok()?, billionths: format!("{digits:0<9}").parse().ok()? })
+        Some(Decimal { whole: format!("0{whole}").parse().ok()?, billionths: format!("{digits:0<9}").parse().ok()? })
     }
 
     /// `1.795000205e+09`, as Go prints numbers with a fraction.
@@ -192,10 +204,8 @@ impl Decimal {
         fits.then(|| Decimal { whole: value.trunc() as i64, billionths: (value.fract() * 1e9) as i64 })
     }
 
-    fn times(self, unit: i64) -> Option<i64> {
-        let nanos = i128::from(self.whole) * i128::from(unit)
-            + i128::from(self.billionths) * i128::from(unit) / i128::from(SECOND);
-        i64::try_from(nanos).ok()
+    fn times(self, unit: i64) -> i128 {
+        i128::from(self.whole) * i128::from(unit) + i128::from(self.billionths) * i128::from(unit) / i128::from(SECOND)
     }
 }
 
@@ -219,7 +229,8 @@ fn date_and_time(text: &str) -> Option<i64> {
     let hour = digits(&mut rest, 2)?;
     let has_colons = skip(&mut rest, b":");
     let minute = digits(&mut rest, 2)?;
-    let (mut second, mut nanos) = (0, 0);
+    let mut second = 0;
+    let mut nanos = 0;
     let has_seconds = if has_colons { skip(&mut rest, b":") } else { rest.first().is_some_and(u8::is_ascii_digit) };
     if has_seconds {
         second = digits(&mut rest, 2)?;
@@ -413,9 +424,11 @@ mod tests {
 
     #[test]
     fn durations_have_units() {
-        assert_eq!(parse_duration("1h 30m"), Some(90 * 60 * SECOND));
-        assert_eq!(parse_duration("0.5s"), Some(SECOND / 2));
-        for text in ["", "-5s", "+5s", "5", "ms", "1h-5m", "now"] {
+        for (text, micros) in [("1h 30m", 5_400_000_000), ("0.5s", 500_000), (".5s", 500_000), ("3µs", 3)] {
+            assert_eq!(parse_duration(text), Some(Duration::from_micros(micros)), "{text}");
+        }
+        assert_eq!(parse_duration("500y"), Some(Duration::from_secs(500 * 365 * 86_400)));
+        for text in ["", "-5s", "+5s", "5", "ms", ".s", "1h-5m", "now", "1,5h", "1 5h", "600y"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }

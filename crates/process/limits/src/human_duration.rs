@@ -5,6 +5,7 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::time::Duration;
 
+use flamestore_model::time_text::parse_duration;
 use serde::de::{Error as _, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -13,21 +14,6 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 /// Units: `ns us µs ms s m h d w y`, with a day of 24 hours and a year of 365 days. Never negative.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct HumanDuration(pub Duration);
-
-/// Units with their nanoseconds; longer names first where one is the start of another.
-const UNITS: [(&str, u64); 11] = [
-    ("ns", 1),
-    ("us", 1_000),
-    ("µs", 1_000),
-    ("μs", 1_000),
-    ("ms", 1_000_000),
-    ("s", 1_000_000_000),
-    ("m", 60_000_000_000),
-    ("h", 3_600_000_000_000),
-    ("d", 86_400_000_000_000),
-    ("w", 604_800_000_000_000),
-    ("y", 31_536_000_000_000_000),
-];
 
 /// Units a duration is shown in, largest first.
 const SHOWN: [(&str, u64); 8] = [
@@ -83,31 +69,12 @@ impl FromStr for HumanDuration {
         if whole.starts_with('-') {
             return Err(format!("{text:?} is negative: use 0 to switch off"));
         }
-        let bad = || format!("{text:?} is not a duration: write for example 15s, 1h30m or 7d");
-        let mut rest = whole.strip_prefix('+').unwrap_or(whole);
-        let mut nanos: u64 = 0;
-        if rest.is_empty() {
-            return Err(bad());
-        }
-        while !rest.is_empty() {
-            let digits = rest.bytes().take_while(|c| c.is_ascii_digit() || *c == b'.').count();
-            let (number, tail) = rest.split_at(digits);
-            let letters = tail.bytes().take_while(|c| !c.is_ascii_digit() && *c != b'.').count();
-            let (unit, tail) = tail.split_at(letters);
-            let Some((_, size)) = UNITS.iter().find(|(name, _)| *name == unit) else { return Err(bad()) };
-            let part = match number.split_once('.') {
-                None => number.parse::<u64>().ok().and_then(|n| n.checked_mul(*size)),
-                // A fraction of a unit is exact enough in 53 bits; fractions of years do not occur.
-                Some(_) => number
-                    .parse::<f64>()
-                    .ok()
-                    .map(|n| (n * *size as f64).round())
-                    .and_then(|n| (n.is_finite() && n < u64::MAX as f64).then_some(n as u64)),
-            };
-            nanos = part.and_then(|p| nanos.checked_add(p)).ok_or_else(bad)?;
-            rest = tail;
-        }
-        Ok(HumanDuration(Duration::from_nanos(nanos)))
+        let unsigned = whole.strip_prefix('+').unwrap_or(whole);
+        // In a setting, `1M` is more likely a mistyped minute than a month.
+        let duration = parse_duration(unsigned).filter(|_| !unsigned.contains('M'));
+        duration
+            .map(HumanDuration)
+            .ok_or_else(|| format!("{text:?} is not a duration: write for example 15s, 1h30m or 7d"))
     }
 }
 
@@ -178,7 +145,7 @@ mod tests {
         ] {
             assert_eq!(text.parse::<HumanDuration>().unwrap().as_secs_f64(), secs, "{text}");
         }
-        for bad in ["", "5", "h", "1x", "-1h", "1h-", "1..5h", "99999999999999999999s", "9999999999y", "1 h"] {
+        for bad in ["", "5", "h", "1x", "-1h", "1h-", "1..5h", "99999999999999999999s", "9999999999y", "1,5h", "1M"] {
             assert!(bad.parse::<HumanDuration>().is_err(), "{bad}");
         }
     }

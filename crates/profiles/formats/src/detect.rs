@@ -5,12 +5,12 @@ mod foreign;
 use std::io::Read;
 
 use bytes::Bytes;
+use flamestore_codec::fields::{Fields, Value};
 use flamestore_model::Fault;
 use flate2::read::MultiGzDecoder;
 use memchr::memmem;
 
 use crate::folded::{self, Shape};
-use crate::protobuf::{Fields, Value};
 use crate::{heap_text, inflate, perf_script, text};
 
 /// Number of inflated bytes that are examined to detect the format of a file.
@@ -297,7 +297,7 @@ mod tests {
 
     use super::*;
     use crate::inflate::tests::gzip;
-    use crate::protobuf::write;
+    use crate::test_messages as write;
 
     fn pprof() -> Vec<u8> {
         let mut pprof = PprofWriter::new();

@@ -22,10 +22,11 @@ mod jfr;
 mod multipart;
 mod number;
 mod perf_script;
-mod protobuf;
 mod speedscope;
 mod stacks;
 mod suffix;
+#[cfg(test)]
+mod test_messages;
 mod text;
 mod tree;
 mod trie;

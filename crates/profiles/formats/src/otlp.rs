@@ -11,6 +11,7 @@ mod signal;
 
 use std::borrow::Cow;
 
+use flamestore_codec::fields::{Broken, Fields, Value, messages};
 use flamestore_model::labels::names;
 use flamestore_model::labels::names::UNKNOWN_SERVICE;
 use flamestore_model::{Fault, FaultId, Kind};
@@ -19,7 +20,6 @@ use crate::caps::DecodeLimits;
 use crate::ingested::Ingested;
 use crate::otlp::dictionary::{Attribute, Dictionary, Scalar, too_long};
 use crate::otlp::revision::{Request, Revision};
-use crate::protobuf::{Broken, Fields, Value, messages};
 
 pub use dictionary::MAX_TABLE_ENTRIES;
 pub use signal::check_json;

@@ -8,7 +8,7 @@ use crate::Ingested;
 use crate::ingest::DEFAULT_PERIOD_NANOS;
 use crate::jfr::tests::{chunk, execution_sample};
 use crate::otlp;
-use crate::protobuf::write::{bytes, number, packed};
+use crate::test_messages::{bytes, number, packed};
 use crate::testing::{ingest, sum};
 
 /// Stacks of a few functions, the root first, with their values. Some have no frames.
@@ -57,7 +57,7 @@ fn normalized(ingested: &Ingested) -> (i64, u64) {
 }
 
 fn uvarint(number: usize) -> Vec<u8> {
-    crate::protobuf::write::varint(number as u64)
+    crate::test_messages::varint(number as u64)
 }
 
 proptest! {

@@ -8,13 +8,13 @@
 
 mod ids;
 
+use flamestore_codec::reader::{BYTES, Broken, Reader, VARINT};
 use flamestore_model::{Fault, FaultId};
 
 use crate::inflate::inflate;
 use crate::profile::{
     Function, Line, Location, MISSING, Mapping, NO_MAPPING, Profile, Sample, SampleLabel, StrRef, ValueType,
 };
-use crate::wire::{BYTES, Broken, Reader, VARINT};
 use ids::Ids;
 
 /// Maximum number of sample types of one profile. Each becomes a separate series. Known clients send at most a dozen.

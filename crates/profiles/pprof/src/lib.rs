@@ -12,7 +12,6 @@
 pub mod profile;
 
 mod triple;
-mod wire;
 
 mod inflate;
 

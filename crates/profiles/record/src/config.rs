@@ -100,7 +100,7 @@ fn target(entry: Keys, item: Keys) -> Result<Target, String> {
         (None, Some(url)) => TargetSource::url(&url)?,
         _ => return Err("a target has either process_name or url".into()),
     };
-    let duration = |value: &Value| u64::try_from(time_text::parse_duration(value.as_str()?)?).ok();
+    let duration = |value: &Value| time_text::parse_duration(value.as_str()?);
     let interval = entry.get("interval", "a duration such as 15s", duration)?;
     let cpu_duration = entry.get("cpu_duration", "a duration such as 10s", duration)?;
     let cpu_budget = entry.get("cpu_budget", "a number", |value| as_text(value).parse().ok())?;
@@ -114,9 +114,9 @@ fn target(entry: Keys, item: Keys) -> Result<Target, String> {
         source,
         kinds: words.into_iter().flatten().map(str::parse).collect::<Result<_, _>>()?,
         labels: entry.labels()?.chain(item.labels()?).collect(),
-        interval: interval.map_or(DEFAULT_INTERVAL, Duration::from_nanos),
+        interval: interval.unwrap_or(DEFAULT_INTERVAL),
         cpu_budget: cpu_budget.unwrap_or(DEFAULT_CPU_BUDGET),
-        cpu_duration: cpu_duration.map(Duration::from_nanos),
+        cpu_duration,
     };
     target.check().map(|()| target)
 }

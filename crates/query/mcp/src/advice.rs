@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use flamestore_analysis::advice::AdviceRequest;
 use flamestore_model::frame::without_position;
-use flamestore_model::{Fault, QueryText, TypeWanted};
+use flamestore_model::{Fault, MillisRange, QueryText, TypeWanted};
 use flamestore_report::advice::AdviceReport;
 
 use crate::arguments::Arguments;
-use crate::links::pair;
+use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
-use crate::scope::{self, HOUR_MS, Period};
+use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
@@ -23,7 +23,7 @@ impl Toolbox {
         let query = QueryText { profile_type: TypeWanted::Unsaid, selector, offset_ms: 0 };
         let report =
             self.caller.run(AdviceRequest::new(query, period.from_ms, period.until_ms, arguments.max_rows())).await?;
-        let period = Period { from_ms: report.from_ms, until_ms: report.until_ms };
+        let period = MillisRange { from_ms: report.from_ms, until_ms: report.until_ms };
 
         let row = |cells: [String; 5]| (0.0, cells.map(|cell| arguments.shown(&cell)).into());
         let mut tables = vec![Table {
@@ -32,16 +32,17 @@ impl Toolbox {
             all: (report.matched, 0.0),
             words: ("advice", ""),
         }];
-        let mut notes =
-            vec![format!("Lasting waste {period}. cost is that of all instances, and share its part of the service.")];
+        let mut notes = vec![format!(
+            "Lasting waste from {period}. cost is that of all instances, and share its part of the service."
+        )];
         notes.extend(report.notes());
-        let same = period.fixed_in(arguments.only(&["service", "labels"]));
+        let same = arguments.only(&["service", "labels"]).with_period(period);
         let Some(first) = report.advice.first() else {
             return Ok(Page {
                 notes,
                 tables,
                 next: (Tool::Costs, same),
-                link: self.links.to("", period.link_parameters()),
+                link: self.links.to("", period_parameters(period)),
             });
         };
         let remedies: BTreeMap<_, _> =
@@ -59,7 +60,7 @@ impl Toolbox {
             // Only the lines that cause the waste are left then.
             next.set("stacks_with", without_position(&first.function));
         }
-        let mut link = [vec![pair("query", &first.query)], period.link_parameters()].concat();
+        let mut link = [vec![pair("query", &first.query)], period_parameters(period)].concat();
         link.extend(first.stacks_with.iter().map(|function| pair("keep", function)));
         Ok(Page { notes, tables, next: (tool, next), link: self.links.to("explore", link) })
     }

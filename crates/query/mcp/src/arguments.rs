@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::Fault;
+use flamestore_model::time_text::rfc3339;
+use flamestore_model::{Fault, MillisRange};
 use rmcp::model::JsonObject;
 use serde_json::Value;
 
@@ -63,6 +64,11 @@ impl Arguments {
     pub(crate) fn with(mut self, name: &'static str, value: impl Into<String>) -> Arguments {
         self.set(name, value);
         self
+    }
+
+    /// Adds a range for a later call, for which `now` would be another time.
+    pub(crate) fn with_period(self, period: MillisRange) -> Arguments {
+        self.with("from", rfc3339(period.from_ms)).with("until", rfc3339(period.until_ms))
     }
 
     /// Returns a copy with only some arguments.

@@ -5,14 +5,14 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{Column, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
-use flamestore_model::{Fault, Matcher};
+use flamestore_model::{Fault, Matcher, MillisRange};
 use flamestore_report::wording::SumLine;
 use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{HOUR_MS, Period, Scope};
+use crate::scope::{HOUR_MS, Scope, checked_period};
 use crate::tools::{MAX_ROWS, Tool};
 use crate::{Toolbox, names};
 
@@ -36,7 +36,7 @@ impl Toolbox {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
             let (query, period) = (empty.query(), empty.period);
             let advice = "series with group_by shows when each version ran";
-            return Err(Fault::invalid(format!("{name} has no samples {period}; {advice}; it is {query}")));
+            return Err(Fault::invalid(format!("{name} has no samples from {period}; {advice}; it is {query}")));
         }
 
         let is_listed = |row: &&Row| filter.is_some() || !matches!(row.kind, RowKind::Follows | RowKind::Noise);
@@ -82,7 +82,7 @@ impl Toolbox {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }
         let mut parameters = right.link_parameters();
-        let Period { from_ms, until_ms } = left.period;
+        let MillisRange { from_ms, until_ms } = left.period;
         parameters.extend([pair("leftQuery", left.query()), pair("leftFrom", from_ms), pair("leftUntil", until_ms)]);
         let next = match listed.first() {
             Some(row) => {
@@ -117,7 +117,7 @@ impl Toolbox {
                 (None, None) if differs => (right.period.from_ms, right.period.until_ms),
                 (None, None) => (right.period.from_ms - length_ms, right.period.from_ms),
             };
-        let mut left = self.scope(&own, Period::checked(from_ms, until_ms)?).await?;
+        let mut left = self.scope(&own, checked_period(from_ms, until_ms)?).await?;
         if left.period == right.period && labels.is_none() {
             match (version, arguments.get("version")) {
                 (Some(_), None) => right.exclude_version_of(&left),

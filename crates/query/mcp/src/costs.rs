@@ -7,7 +7,7 @@ use flamestore_model::{Fault, QueryText, TypeWanted};
 use flamestore_report::costs::CostRow;
 
 use crate::arguments::Arguments;
-use crate::links::pair;
+use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header, percentage};
 use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
@@ -19,7 +19,7 @@ impl Toolbox {
         // A mistyped service must not look like one without costs.
         self.stored(&selector, period, Vec::new()).await?;
         let by = arguments.get("by").unwrap_or("library");
-        let mut link = [vec![pair("costs", by), pair("filter", &selector)], period.link_parameters()].concat();
+        let mut link = [vec![pair("costs", by), pair("filter", &selector)], period_parameters(period)].concat();
         let shown = [("function", "function"), ("library", "library"), ("profile_type", "show")];
         link.extend(shown.iter().filter_map(|(name, in_link)| Some(pair(in_link, arguments.get(name)?))));
         let profile_type = TypeWanted::parse(arguments.get("profile_type"))?;
@@ -54,18 +54,20 @@ impl Toolbox {
             words: ("rows", "the total as their self value"),
         };
         let on_average = if report.is_short_run { "" } else { " on average" };
-        let mut notes = vec![format!("Total: {}{on_average} {period}.", report.show_total())];
+        let mut notes = vec![format!("Total: {}{on_average} from {period}.", report.show_total())];
         notes.extend(report.short_data_note((period.until_ms - period.from_ms) as f64 / 1e3));
         notes.extend(report.estimate_note());
         notes.extend(report.left_out.iter().map(UncountedServices::note));
-        let same = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
-        let costs =
-            period.fixed_in(arguments.only(&["service", "labels", "profile_type", "rounding"])).with("by", "service");
+        let same = arguments.only(&["service", "labels", "profile_type"]).with_period(period);
+        let costs = arguments
+            .only(&["service", "labels", "profile_type", "rounding"])
+            .with_period(period)
+            .with("by", "service");
         let next = match (by, report.rows.iter().find(|row| !row.name.is_empty())) {
             ("library", Some(row)) => (Tool::Costs, costs.with("library", &*row.name)),
             ("function", Some(row)) => (Tool::Costs, costs.with("function", &*row.name)),
             ("service", Some(row)) => (Tool::TopFunctions, same.with("service", &*row.name)),
-            _ => (Tool::Services, period.fixed_in(arguments.only(&["labels"]))),
+            _ => (Tool::Services, arguments.only(&["labels"]).with_period(period)),
         };
         Ok(Page { notes, tables: vec![table], next, link: self.links.to("", link) })
     }

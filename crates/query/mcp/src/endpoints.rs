@@ -7,7 +7,7 @@ use flamestore_report::endpoints::EndpointReport;
 
 use crate::Toolbox;
 use crate::arguments::Arguments;
-use crate::links::pair;
+use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
 use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
@@ -17,7 +17,7 @@ impl Toolbox {
         let selector = scope::selector(arguments)?;
         let period = self.period(arguments, HOUR_MS)?;
         self.stored(&selector, period, Vec::new()).await?;
-        let link = [vec![pair("query", &selector)], period.link_parameters()].concat();
+        let link = [vec![pair("query", &selector)], period_parameters(period)].concat();
         let query =
             QueryText { profile_type: TypeWanted::parse(arguments.get("profile_type"))?, selector, offset_ms: 0 };
         let compare_ms =
@@ -33,12 +33,12 @@ impl Toolbox {
             words: ("span names", ""),
         };
         let mut notes = vec![format!(
-            "Costs {period}. spans and usual count only the spans that have samples. id is the slowest one."
+            "Costs from {period}. spans and usual count only the spans that have samples. id is the slowest one."
         )];
         if report.omitted_services > 0 {
             notes.push(format!("{} cheaper services are left out: select them.", report.omitted_services));
         }
-        let mut next = period.fixed_in(arguments.only(&["service", "labels", "profile_type"]));
+        let mut next = arguments.only(&["service", "labels", "profile_type"]).with_period(period);
         if let Some(first) = report.rows.first() {
             next.set("service", &*first.service);
             first.slowest.iter().take(1).for_each(|span| next.set("id", span.id()));

@@ -1,6 +1,6 @@
 //! Builds links to the pages of the UI.
 
-use flamestore_model::TenantId;
+use flamestore_model::{MillisRange, TenantId};
 use flamestore_server::{Context, own_url};
 use http::request::Parts;
 
@@ -24,6 +24,10 @@ impl Links {
         let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(parameters).finish();
         format!("{}/{page}?{query}", self.base)
     }
+}
+
+pub(crate) fn period_parameters(period: MillisRange) -> Vec<(String, String)> {
+    vec![pair("from", period.from_ms), pair("until", period.until_ms)]
 }
 
 pub(crate) fn pair(name: &str, value: impl ToString) -> (String, String) {

@@ -4,14 +4,15 @@ use flamestore_analysis::regressions::RegressionRequest;
 use flamestore_model::frame::without_position;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time_text::rfc3339;
-use flamestore_model::{Fault, Missing, ProfileType, QueryText};
+use flamestore_model::{Fault, MillisRange, Missing, ProfileType, QueryText};
 use flamestore_report::regressions::{
     ALL_FUNCTIONS, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
 };
 
 use crate::arguments::Arguments;
+use crate::links::period_parameters;
 use crate::page::{Page, Table, header, percentage};
-use crate::scope::{self, HOUR_MS, Period};
+use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
@@ -51,14 +52,14 @@ impl Toolbox {
             words: ("regressions", "the extra cores"),
         };
         let mut notes = vec![format!(
-            "Regressions {period}. cost is the increase in all instances. before and after are shares of the service, \
+            "Regressions from {period}. cost is the increase in all instances. before and after are shares of the service, \
              with callees."
         )];
         notes.extend(checks(&report));
         let Some(first) = report.regressions.first() else {
-            let next = period.fixed_in(arguments.only(&["service", "labels"]));
+            let next = arguments.only(&["service", "labels"]).with_period(period);
             let tool = if next.get("service").is_some() { Tool::Compare } else { Tool::Services };
-            let link = self.links.to("", period.link_parameters());
+            let link = self.links.to("", period_parameters(period));
             return Ok(Page { notes, tables: vec![table], next: (tool, next), link });
         };
         // The link only adds to the answer, so a failure leaves it out.
@@ -140,5 +141,5 @@ fn comparison(regression: &Regression) -> Result<Arguments, Fault> {
         .with("baseline_labels", labels(before)?)
         .with("baseline_from", rfc3339(before.from_ms))
         .with("baseline_until", rfc3339(before.until_ms));
-    Ok(Period { from_ms: after.from_ms, until_ms: after.until_ms }.fixed_in(arguments))
+    Ok(arguments.with_period(MillisRange { from_ms: after.from_ms, until_ms: after.until_ms }))
 }

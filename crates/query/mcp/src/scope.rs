@@ -11,51 +11,23 @@ use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::time_text::{parse_parameter, rfc3339};
 use flamestore_model::{
-    AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, Missing, ProfileType, Select, Selector, StackFilter,
-    TypeWanted, value_of,
+    AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, MillisRange, Missing, ProfileType, Select, Selector,
+    StackFilter, TypeWanted, value_of,
 };
 
 use crate::arguments::Arguments;
-use crate::links::pair;
+use crate::links::{pair, period_parameters};
 use crate::{Toolbox, names};
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 const MAX_LISTED_TYPES: usize = 12;
 
-/// A time range whose end is excluded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Period {
-    pub(crate) from_ms: i64,
-    pub(crate) until_ms: i64,
-}
-
-impl Period {
-    pub(crate) fn checked(from_ms: i64, until_ms: i64) -> Result<Period, Fault> {
-        let period = Period { from_ms: from_ms.max(1), until_ms };
-        if period.length_ms() <= 0 {
-            return Err(Fault::invalid(format!("the range {period} is empty: its start must be before its end")));
-        }
-        Ok(period)
+pub(crate) fn checked_period(from_ms: i64, until_ms: i64) -> Result<MillisRange, Fault> {
+    let period = MillisRange { from_ms: from_ms.max(1), until_ms };
+    if period.length_ms() <= 0 {
+        return Err(Fault::invalid(format!("the range from {period} is empty: its start must be before its end")));
     }
-
-    pub(crate) fn length_ms(self) -> i64 {
-        self.until_ms - self.from_ms
-    }
-
-    /// Adds the range to the arguments of a later call, for which `now` would be another time.
-    pub(crate) fn fixed_in(self, arguments: Arguments) -> Arguments {
-        arguments.with("from", rfc3339(self.from_ms)).with("until", rfc3339(self.until_ms))
-    }
-
-    pub(crate) fn link_parameters(self) -> Vec<(String, String)> {
-        vec![pair("from", self.from_ms), pair("until", self.until_ms)]
-    }
-}
-
-impl std::fmt::Display for Period {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "from {} to {}", rfc3339(self.from_ms), rfc3339(self.until_ms))
-    }
+    Ok(period)
 }
 
 /// Profiles of one type that exist.
@@ -64,7 +36,7 @@ pub(crate) struct Scope {
     pub(crate) wanted: CheckedSelect,
     /// The other types that the arguments mean.
     pub(crate) left_out: Vec<UncountedServices>,
-    pub(crate) period: Period,
+    pub(crate) period: MillisRange,
     pub(crate) id: Option<AnyId>,
     /// The arguments that select the same profiles in a later call.
     pub(crate) arguments: Arguments,
@@ -114,14 +86,15 @@ impl Scope {
             None if summary.is_short_run => format!("{whole} in one short run{estimate}"),
             None => format!("{whole} on average ({count} with {each} each){estimate}{gaps}"),
         };
-        let mut notes = vec![format!("Profiles: {} {}", self.query(), self.period), format!("Total{stacks}: {total}.")];
+        let mut notes =
+            vec![format!("Profiles: {} from {}", self.query(), self.period), format!("Total{stacks}: {total}.")];
         notes.extend(self.left_out.iter().map(UncountedServices::note));
         notes
     }
 
     pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
         let FramePatterns { include_regex, exclude_regex, .. } = self.wanted.stacks.frames.patterns();
-        let mut parameters = [vec![pair("query", self.query())], self.period.link_parameters()].concat();
+        let mut parameters = [vec![pair("query", self.query())], period_parameters(self.period)].concat();
         parameters.extend(self.id.map(|id| pair(id.kind(), id)));
         parameters.extend(include_regex.iter().map(|pattern| pair("keep", format!("/{pattern}/"))));
         parameters.extend(exclude_regex.iter().map(|pattern| pair("hide", format!("/{pattern}/"))));
@@ -136,16 +109,16 @@ impl Toolbox {
     }
 
     /// Reads `from` and `until`.
-    pub(crate) fn period(&self, arguments: &Arguments, default_length_ms: i64) -> Result<Period, Fault> {
+    pub(crate) fn period(&self, arguments: &Arguments, default_length_ms: i64) -> Result<MillisRange, Fault> {
         let until_ms = self.time(arguments, "until")?.unwrap_or(self.now_ms);
         let from_ms = self.time(arguments, "from")?.unwrap_or(until_ms - default_length_ms);
-        Period::checked(from_ms, until_ms)
+        checked_period(from_ms, until_ms)
     }
 
-    pub(crate) fn select(&self, selector: &Selector, period: Period) -> Result<Select, Fault> {
+    pub(crate) fn select(&self, selector: &Selector, period: MillisRange) -> Result<Select, Fault> {
         let Some(range) = self.caller.limits.checked(period.from_ms, period.until_ms)? else {
             return Err(Fault::invalid(format!(
-                "the range {period} is older than the server returns: use a later one"
+                "the range from {period} is older than the server returns: use a later one"
             )));
         };
         Ok(Select { selector: selector.clone(), ..Select::everything(range.widened(USUAL_DURATION_MS)) })
@@ -159,7 +132,7 @@ impl Toolbox {
     pub(crate) async fn stored(
         &self,
         selector: &Selector,
-        period: Period,
+        period: MillisRange,
         mut labels: Vec<String>,
     ) -> Result<Vec<LabelSet>, Fault> {
         labels.push(PROFILE_TYPE.to_owned());
@@ -168,7 +141,7 @@ impl Toolbox {
     }
 
     /// Finds the first condition that leaves no profile, and names the values that would.
-    async fn why_empty(&self, selector: &Selector, period: Period) -> Result<String, Fault> {
+    async fn why_empty(&self, selector: &Selector, period: MillisRange) -> Result<String, Fault> {
         let mut met = Selector::default();
         for matcher in &selector.matchers {
             let select = self.select(&met, period)?;
@@ -181,7 +154,7 @@ impl Toolbox {
             } else if !values.is_empty() {
                 let (near, value) = (names::suggestions(&matcher.value, &values), names::quoted(&matcher.value));
                 return Ok(format!(
-                    "no profile has {name}{}{value} {period} (set from for an earlier time); {near}",
+                    "no profile has {name}{}{value} from {period} (set from for an earlier time); {near}",
                     matcher.op.as_str()
                 ));
             } else if ["span_id", "trace_id", "profile_id"].contains(&&*matcher.name) {
@@ -189,13 +162,13 @@ impl Toolbox {
             } else if matcher.name != SERVICE_NAME {
                 let labels = self.caller.label_names(select).await?;
                 let near = names::suggestions(&matcher.name, &public_labels(&labels));
-                return Ok(format!("no profile has the label {name} {period}; {near}"));
+                return Ok(format!("no profile has the label {name} from {period}; {near}"));
             }
         }
-        Ok(format!("there are no such profiles {period}: set an earlier from, or check the tenant"))
+        Ok(format!("there are no such profiles from {period}: set an earlier from, or check the tenant"))
     }
 
-    pub(crate) async fn scope(&self, arguments: &Arguments, period: Period) -> Result<Scope, Fault> {
+    pub(crate) async fn scope(&self, arguments: &Arguments, period: MillisRange) -> Result<Scope, Fault> {
         let (mut selector, labels) = (selector(arguments)?, self.version_labels());
         let version = arguments.get("version");
         let mut read = version.map(|_| labels.clone()).unwrap_or_default();
@@ -209,7 +182,7 @@ impl Toolbox {
                     _ => names::suggestions(version, &known),
                 };
                 let version = names::quoted(version);
-                return Err(Fault::invalid(format!("no profile has the version {version} {period}; {advice}")));
+                return Err(Fault::invalid(format!("no profile has the version {version} from {period}; {advice}")));
             };
             sets.retain(|set| value_of(set, label) == Some(version));
             selector.matchers.push(Matcher::equal(label.as_str(), version));
@@ -219,7 +192,7 @@ impl Toolbox {
         let id = arguments.get("id").map(AnyId::readings).transpose()?.map(|readings| readings[0]);
         id.into_iter().for_each(|id| wanted.add_id(id));
         let kept = arguments.only(&["service", "profile_type", "version", "labels", "stacks_with", "stacks_without"]);
-        Ok(Scope { wanted, left_out, period, id, arguments: period.fixed_in(kept) })
+        Ok(Scope { wanted, left_out, period, id, arguments: kept.with_period(period) })
     }
 
     /// Selects the types that `profile_type` means. Also returns those that cannot be added.
@@ -228,7 +201,7 @@ impl Toolbox {
         arguments: &Arguments,
         sets: &[LabelSet],
         selector: Selector,
-        period: Period,
+        period: MillisRange,
     ) -> Result<(CheckedSelect, Vec<UncountedServices>), Fault> {
         let chosen = choose_type(arguments, sets)?;
         let wanted = TypeWanted::parse(arguments.get("profile_type"))?;
@@ -240,7 +213,7 @@ impl Toolbox {
 
     /// Merges the stacks of a scope. The tree is not empty.
     pub(crate) async fn stacks(&self, scope: &Scope) -> Result<WeightedTree, Fault> {
-        let Period { from_ms, until_ms } = scope.period;
+        let MillisRange { from_ms, until_ms } = scope.period;
         let range = self.caller.limits.checked(from_ms, until_ms)?;
         let stacks = self.caller.run(WeightedTreeRequest { wanted: scope.wanted.clone(), range }).await?;
         if stacks.tree.total() == 0 {
@@ -253,7 +226,7 @@ impl Toolbox {
             } else {
                 "change stacks_with or stacks_without"
             };
-            return Err(Fault::invalid(format!("there are no such stacks {}: {advice}", scope.period)));
+            return Err(Fault::invalid(format!("there are no such stacks from {}: {advice}", scope.period)));
         }
         Ok(stacks)
     }

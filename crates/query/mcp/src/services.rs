@@ -36,7 +36,7 @@ impl Toolbox {
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
         let (wanted, left_out) = self.select_types(arguments, &sets, selector, period).await?;
-        let kept = period.fixed_in(arguments.only(&["labels", "profile_type"]));
+        let kept = arguments.only(&["labels", "profile_type"]).with_period(period);
         let scope = Scope { wanted, left_out, period, id: None, arguments: kept };
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let quantities = self.quantities(&scope, options).await?;
@@ -57,7 +57,7 @@ impl Toolbox {
         found.sort_by(|a, b| b.1.share().total_cmp(&a.1.share()));
         let Some((first, _)) = found.first() else {
             let near = names::suggestions(filter, &services.keys().map(String::as_str).collect::<Vec<_>>());
-            return Err(Fault::invalid(format!("no service matches {} {period}; {near}", names::quoted(filter))));
+            return Err(Fault::invalid(format!("no service matches {} from {period}; {near}", names::quoted(filter))));
         };
 
         let row = |(name, service): &(&String, &Service)| {

@@ -7,7 +7,7 @@ use flamestore_report::spans::SpanReport;
 
 use crate::Toolbox;
 use crate::arguments::Arguments;
-use crate::links::pair;
+use crate::links::{pair, period_parameters};
 use crate::page::{Page, Table, header};
 use crate::scope::HOUR_MS;
 use crate::tools::Tool;
@@ -40,16 +40,16 @@ impl Toolbox {
         };
         let mut period = scope.period;
         period.from_ms = period.from_ms.min(first.start_ms);
-        let mut next = period.fixed_in(Arguments::default().with("id", first.id()));
+        let mut next = Arguments::default().with("id", first.id()).with_period(period);
         next.set("profile_type", &*first.profile_type);
         next.set("service", first.labels.get(SERVICE_NAME).cloned().unwrap_or_default());
         Ok(Page {
-            notes: vec![format!("Sums of the samples {period}. The time is the start of the profile.")],
+            notes: vec![format!("Sums of the samples from {period}. The time is the start of the profile.")],
             tables: vec![table],
             next: (Tool::TopFunctions, next),
             link: self
                 .links
-                .to("request", [vec![pair("id", id.unwrap_or(first.id()))], period.link_parameters()].concat()),
+                .to("request", [vec![pair("id", id.unwrap_or(first.id()))], period_parameters(period)].concat()),
         })
     }
 }

@@ -169,7 +169,8 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
     use flamestore_clock::ManualClock;
-    use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+    use flamestore_objstore::BucketOperation;
+    use flamestore_objstore_testing::{Faulty, Verdict};
     use futures::FutureExt;
 
     use super::*;

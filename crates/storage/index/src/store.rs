@@ -346,7 +346,8 @@ pub(crate) mod tests {
     use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 
     use flamestore_clock::ManualClock;
-    use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+    use flamestore_objstore::BucketOperation;
+    use flamestore_objstore_testing::{Faulty, Verdict};
 
     use super::*;
     use crate::snapshot::Why;

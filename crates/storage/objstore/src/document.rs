@@ -293,7 +293,7 @@ mod tests {
     use std::sync::Arc;
     use std::sync::atomic::{AtomicUsize, Ordering::SeqCst};
 
-    use crate::{BucketOperation, Faulty, Verdict};
+    use flamestore_objstore_testing::{BucketOperation, Faulty, Verdict};
 
     use super::*;
 

@@ -17,11 +17,9 @@ mod refusal;
 mod request_slots;
 
 pub mod azure;
-pub mod conformance;
 pub mod disk_cache;
 pub mod document;
 pub mod environment;
-pub mod faulty;
 pub mod gcs;
 pub mod observe;
 pub mod remote;
@@ -33,6 +31,5 @@ pub use account::Account;
 pub use bucket::{Bucket, LOCAL_GAP_BYTES, MAX_PARALLEL_RANGES, Object, PART_BYTES, Put, REMOTE_GAP_BYTES};
 pub use disk_cache::{DiskCache, Immutable, Sound};
 pub use environment::Environment;
-pub use faulty::{Faulty, Verdict};
 pub use observe::{BucketCall, BucketObserver, BucketOperation};
 pub use refusal::{is_disk_full, is_read_only};

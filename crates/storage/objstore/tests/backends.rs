@@ -6,7 +6,8 @@ use bytes::Bytes;
 use flamestore_clock::ManualClock;
 use flamestore_model::Kind;
 use flamestore_objstore::observe::BucketCall;
-use flamestore_objstore::{Bucket, BucketObserver, BucketOperation, Faulty, Put, Verdict, conformance};
+use flamestore_objstore::{Bucket, BucketObserver, BucketOperation, Put};
+use flamestore_objstore_testing::{Faulty, Verdict, conformance};
 use futures::FutureExt;
 use object_store::memory::InMemory;
 

@@ -13,7 +13,8 @@ use flamestore_contract::Reader;
 use flamestore_index::{Index, Snapshot, Why};
 use flamestore_memory::Scratch;
 use flamestore_model::{ProfileId, ProfileType, Select, TenantId, TimeRange, TreeQuery};
-use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+use flamestore_objstore::BucketOperation;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::{FutureExt, TryStreamExt};
 
 use crate::disk::one_byte_free;

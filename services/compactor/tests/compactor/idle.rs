@@ -6,7 +6,8 @@ use std::time::Duration;
 use flamestore_clock::Clock;
 use flamestore_compactor::Compactor;
 use flamestore_model::ProfileId;
-use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+use flamestore_objstore::BucketOperation;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use parking_lot::Mutex;
 
 use crate::same::filled;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use flamestore_clock::ManualClock;
 use flamestore_compactor::Compactor;
 use flamestore_compactor::lease::{LEASE_FOR, SKEW};
-use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
+use flamestore_objstore::{Bucket, BucketOperation};
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::TryStreamExt;
 
 use crate::same::{filled, live};

@@ -8,7 +8,8 @@ use flamestore_block::{Meta, Ulid};
 use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
 use flamestore_index::snapshot::KEEP_LOST_MS;
 use flamestore_index::{Index, Snapshot};
-use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
+use flamestore_objstore::{Bucket, BucketOperation};
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::TryStreamExt;
 
 use crate::same::{filled, live};

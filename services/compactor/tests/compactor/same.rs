@@ -10,7 +10,8 @@ use flamestore_clock::Clock;
 use flamestore_index::Index;
 use flamestore_index::LocalStore;
 use flamestore_model::ProfileId;
-use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+use flamestore_objstore::BucketOperation;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::TryStreamExt;
 
 use crate::support::{START_NANOS, World, compactor, runtime, tenant_of};

@@ -17,7 +17,8 @@ use flamestore_model::{
     Annotation, Fault, LabelQuery, Labels, LabelsWanted, ProfileId, ProfileType, Select, StoredSeries, TenantId,
     TimeRange, TreeQuery,
 };
-use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
+use flamestore_objstore::{Bucket, BucketOperation};
+use flamestore_objstore_testing::{Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_scan::{ReadConfig, ReadContext};

@@ -3,13 +3,14 @@
 use std::collections::HashMap;
 use std::io::{self, Write};
 
+use flamestore_model::MillisRange;
 use flamestore_model::measure::Column;
 use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState};
 use flamestore_report::wording::gauge_of;
 
 use crate::columns::{Lines, plain};
 use crate::paint::Paint;
-use crate::times::{self, Range};
+use crate::times;
 
 const HEAD: [&str; 9] = ["STATE", "COST", "BEFORE", "AFTER", "INSTANCES", "SINCE", "SERVICE", "VERSION", "FUNCTION"];
 /// Maximum number of listed services that were not examined.
@@ -26,7 +27,7 @@ pub(super) fn write(
     let rows: Vec<[String; 9]> = report.regressions.iter().map(|one| row(one, &report.regressions)).collect();
     let Lines { head, rows } = Lines::of(HEAD, &rows);
     if rows.is_empty() {
-        let range = Range { from_ms: report.from_ms, until_ms: report.until_ms };
+        let range = MillisRange { from_ms: report.from_ms, until_ms: report.until_ms };
         let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
         writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
     } else {

@@ -8,7 +8,8 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng, SeededRng};
-use flamestore_objstore::{Bucket, Faulty, Verdict};
+use flamestore_objstore::Bucket;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use flamestore_remote::{Network, PeerConnection, not_connected};
 use flamestore_ring::SimulatedNetwork;
 use flamestore_rpc::ProcessService;

@@ -5,9 +5,8 @@
 //! | LabelsSnapshot | contexts 1: map of int64 to Context; strings 2: map of int64 to text |
 //! | Context | labels 1: map of int64 to int64, indexes of strings |
 
+use flamestore_codec::fields::{Broken, Fields, Value};
 use hashbrown::HashMap;
-
-use crate::protobuf::{Broken, Fields, Value};
 
 /// Maximum number of labels that are read per context. This exceeds all limits for labels of a sample, so such samples
 /// are still rejected.
@@ -77,7 +76,7 @@ fn entry_of(message: &[u8]) -> Result<(u64, Value<'_>), Broken> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protobuf::write::{bytes, number};
+    use crate::test_messages::{bytes, number};
 
     #[test]
     fn a_context_has_a_set_of_labels() {

@@ -87,7 +87,8 @@ impl Settings {
             let name = pools.resolve(record.text(Slot::Name)).unwrap_or_default();
             let value = pools.resolve(record.text(Slot::Value)).unwrap_or_default();
             // Values like `everyChunk` are not intervals.
-            let number = || value.trim().parse().ok().or_else(|| time_text::parse_duration(&value).filter(|n| *n > 0));
+            let nanos = || i64::try_from(time_text::parse_duration(&value)?.as_nanos()).ok().filter(|n| *n > 0);
+            let number = || value.trim().parse().ok().or_else(nanos);
             match (&*name, types.name(record.number(Slot::Id))) {
                 ("event", _) if value.len() <= MAX_EVENT_BYTES => settings.event = Some(value.to_string()),
                 ("version", _) => settings.is_version_2 = value.starts_with("2."),

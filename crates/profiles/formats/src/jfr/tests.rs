@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::protobuf::write::{bytes, number, varint};
+use crate::test_messages::{bytes, number, varint};
 use crate::testing::{duration, folded, ingest};
 
 const EXECUTION_SAMPLE: u64 = 100;

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use flamestore_codec::fields::{Fields, Value};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Unit};
 use flamestore_pprof::decode::MAX_SAMPLE_TYPES;
@@ -16,7 +17,6 @@ use crate::otlp::dictionary::{Dictionary, at, too_long};
 use crate::otlp::profile::{Head, Sample};
 use crate::otlp::revision::Revision;
 use crate::otlp::{Origin, Reader, broken, text_bytes};
-use crate::protobuf::{Fields, Value};
 
 /// The period types of CPU time: that of OpenTelemetry, and the timers of async-profiler.
 const CPU_CLOCKS: [&str; 4] = ["cpu", "itimer", "ctimer", "perf_events"];

@@ -2,10 +2,10 @@
 
 use std::borrow::Cow;
 
+use flamestore_codec::fields::{Broken, Fields, Value};
 use flamestore_model::{Fault, FaultId};
 
 use crate::otlp::revision::Revision;
-use crate::protobuf::{Broken, Fields, Value};
 
 /// Maximum number of entries of one table. A recorded request for a whole host has some ten thousand.
 pub const MAX_TABLE_ENTRIES: usize = 1 << 21;

@@ -1,12 +1,12 @@
 //! Decodes a profile and its samples according to the revision.
 
+use flamestore_codec::fields::{Broken, Fields, Value, messages, numbers_of_field_1};
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::decode::MAX_SAMPLE_TYPES;
 
 use crate::otlp::broken;
 use crate::otlp::dictionary::{Dictionary, at};
 use crate::otlp::revision::Revision;
-use crate::protobuf::{Broken, Fields, Value, messages, numbers_of_field_1};
 
 /// The fields of a profile that apply to all of its samples.
 #[derive(Default)]

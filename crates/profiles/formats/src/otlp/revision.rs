@@ -12,7 +12,7 @@
 //! | Sample, stack | start 1, length 2 | start 1, length 2 | start 1, length 2 | index 1 | index 1 |
 //! | … values, attributes, link, times | 3 4 5 6 | 3 4 5 6 | 3 4 5 6 | 2 3 4 5 | 4 2 3 5 |
 
-use crate::protobuf::{Broken, Fields, Value, messages};
+use flamestore_codec::fields::{Broken, Fields, Value, messages};
 
 /// See the table above. Later revisions are greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

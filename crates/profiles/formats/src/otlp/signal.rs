@@ -3,11 +3,10 @@
 //! All requests of OpenTelemetry have resources in field 1, scopes in their field 2 and records in the field 2 of those.
 //! The fields of the records tell the signals apart. Only requests without a dictionary can be of other signals.
 
+use flamestore_codec::fields::{Fields, Value, messages};
 use flamestore_model::{Fault, FaultId};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
-
-use crate::protobuf::{Fields, Value, messages};
 
 /// The error for a request with another signal, such as `traces`.
 fn refusal(signal: &str) -> Fault {
@@ -71,7 +70,7 @@ pub fn check_json(body: &[u8]) -> Result<(), Fault> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::protobuf::write::{bytes, fixed, number};
+    use crate::test_messages::{bytes, fixed, number};
 
     #[test]
     fn other_signals_are_refused_by_their_name() {

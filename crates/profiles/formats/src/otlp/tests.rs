@@ -3,7 +3,7 @@
 use proptest::prelude::*;
 
 use super::*;
-use crate::protobuf::write::{bytes, fixed, number, packed};
+use crate::test_messages::{bytes, fixed, number, packed};
 use crate::testing::folded;
 
 const NOW: i64 = 1_795_000_205_000_000_000;

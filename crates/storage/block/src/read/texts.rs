@@ -4,6 +4,7 @@
 
 use std::ops::Range;
 
+use flamestore_codec::wire::read_varint;
 use flamestore_model::Fault;
 use parquet::basic::{Encoding, Type};
 use parquet::column::page::{Page, PageReader};
@@ -152,7 +153,7 @@ fn decode_indexes(bytes: &[u8], count: usize) -> Option<Vec<u32>> {
     let width = usize::from(*width);
     let mut indexes = Vec::with_capacity(count);
     while indexes.len() < count {
-        let header = take_varint(&mut bytes)?;
+        let header = u32::try_from(read_varint(&mut bytes)?).ok()? as usize;
         let left = count - indexes.len();
         let run_bytes = if header % 2 == 0 {
             indexes.resize(indexes.len() + left.min(header / 2), bits_at(bytes, 0, width));
@@ -165,12 +166,6 @@ fn decode_indexes(bytes: &[u8], count: usize) -> Option<Vec<u32>> {
         bytes = bytes.get(run_bytes..)?;
     }
     Some(indexes)
-}
-
-fn take_varint(bytes: &mut &[u8]) -> Option<usize> {
-    let length = bytes.iter().take(5).position(|byte| byte & 0x80 == 0)? + 1;
-    let number = bytes.split_off(..length)?;
-    Some(number.iter().rev().fold(0, |value, byte| value << 7 | usize::from(byte & 0x7f)))
 }
 
 /// Bits beyond the end are 0.

@@ -14,7 +14,8 @@ use flamestore_debuginfo::{
 use flamestore_limits::{Limits, Overrides};
 use flamestore_memory::Budget;
 use flamestore_model::{BuildId, CodeAddress, Fault, Symbolizers, TenantId};
-use flamestore_objstore::{Bucket, BucketOperation, Faulty, Verdict};
+use flamestore_objstore::{Bucket, BucketOperation};
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::{FutureExt, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use tempfile::TempDir;

@@ -7,7 +7,8 @@ use std::time::Duration;
 use flamestore_block::upload::MAX_PARALLEL_PUTS;
 use flamestore_index::LocalStore;
 use flamestore_model::ProfileId;
-use flamestore_objstore::{BucketOperation, Faulty, Verdict};
+use flamestore_objstore::BucketOperation;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::FutureExt;
 use tokio::sync::Semaphore;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_clock::{Clock, SystemClock};
-use flamestore_objstore::{Faulty, Verdict};
+use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::FutureExt;
 
 use crate::support::{Disk, Model, Spec, runtime, shared_fail_points};

@@ -16,7 +16,8 @@ use flamestore_model::{
     Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileId, ProfileType, Select, Selector, StoredSeries,
     Symbolizers, TenantId, TimeRange, TreeQuery,
 };
-use flamestore_objstore::{Bucket, Faulty, Verdict};
+use flamestore_objstore::Bucket;
+use flamestore_objstore_testing::{Faulty, Verdict};
 use flamestore_pprof::NormalizeOptions;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_scan::{ReadConfig, ReadContext};

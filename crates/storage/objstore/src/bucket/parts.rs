@@ -70,7 +70,7 @@ mod tests {
     use object_store::memory::InMemory;
 
     use super::*;
-    use crate::{Faulty, Verdict};
+    use flamestore_objstore_testing::{Faulty, Verdict};
 
     fn parts(last: Result<Bytes, Fault>) -> impl Stream<Item = Result<Bytes, Fault>> + Send {
         futures::stream::iter([Ok(Bytes::from(vec![7; PART_BYTES])), last])

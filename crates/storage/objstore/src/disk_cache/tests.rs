@@ -7,7 +7,7 @@ use object_store::memory::InMemory;
 use tokio::sync::Notify;
 
 use super::*;
-use crate::{Faulty, Verdict};
+use flamestore_objstore_testing::{Faulty, Verdict};
 
 const SIZE: u64 = 3 * PAGE_BYTES + 1000;
 

@@ -1,29 +1,29 @@
 //! Reads the protobuf wire format without a schema.
 //!
-//! This code is performance-critical, because it processes every upload. `benches/decode.rs` measures it.
+//! This code is performance-critical, because it processes every upload. The benchmark of `pprof` measures it.
 
 /// Wire types.
-pub(crate) const VARINT: u32 = 0;
-const FIXED64: u32 = 1;
+pub const VARINT: u32 = 0;
+pub(crate) const FIXED64: u32 = 1;
 /// A length-delimited field: text, a message or packed numbers.
-pub(crate) const BYTES: u32 = 2;
+pub const BYTES: u32 = 2;
 const GROUP: u32 = 3;
 const END_GROUP: u32 = 4;
-const FIXED32: u32 = 5;
+pub(crate) const FIXED32: u32 = 5;
 
 /// The reason why bytes are not a valid protobuf message, for error messages.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Broken(pub(crate) &'static str);
+pub struct Broken(pub &'static str);
 
 const TRUNCATED: Broken = Broken("it ends in the middle of a field");
 const LONG_VARINT: Broken = Broken("a varint is longer than ten bytes");
-const BAD_KEY: Broken = Broken("a field has number 0 or an unknown wire type");
+pub(crate) const BAD_KEY: Broken = Broken("a field has number 0 or an unknown wire type");
 const BAD_GROUP: Broken = Broken("a group does not end");
 const WRONG_TYPE: Broken = Broken("a field has the wrong wire type");
 
 /// Reads the fields of one message. Read a key first, then read or skip its value.
 #[derive(Debug, Clone)]
-pub(crate) struct Reader<'a> {
+pub struct Reader<'a> {
     /// The whole file, not only this message, so that eight bytes can nearly always be read at once.
     text: &'a [u8],
     at: usize,
@@ -32,24 +32,31 @@ pub(crate) struct Reader<'a> {
 }
 
 impl<'a> Reader<'a> {
-    pub(crate) fn new(text: &'a [u8]) -> Self {
+    #[inline]
+    pub fn new(text: &'a [u8]) -> Self {
         Reader { text, at: 0, end: text.len() }
     }
 
     #[inline]
-    pub(crate) fn is_done(&self) -> bool {
+    pub fn is_done(&self) -> bool {
         self.at >= self.end
     }
 
     /// Returns the offset of the unread part in the file, and its length.
     #[inline]
-    pub(crate) fn range(&self) -> (usize, usize) {
+    pub fn range(&self) -> (usize, usize) {
         (self.at, self.end - self.at)
+    }
+
+    /// Returns the unread part of the message.
+    #[inline]
+    pub fn rest(&self) -> &'a [u8] {
+        self.text.get(self.at..self.end).unwrap_or_default()
     }
 
     /// Reads the number and wire type of the next field.
     #[inline]
-    pub(crate) fn key(&mut self) -> Result<(u32, u32), Broken> {
+    pub fn key(&mut self) -> Result<(u32, u32), Broken> {
         let key = match self.text.get(self.at) {
             Some(&b) if b < 0x80 && self.at < self.end => {
                 self.at += 1;
@@ -65,7 +72,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a number. The processor can predict whether a field has at most two bytes, but not whether it has one or two.
     #[inline]
-    pub(crate) fn varint(&mut self) -> Result<u64, Broken> {
+    pub fn varint(&mut self) -> Result<u64, Broken> {
         const CONTINUE: u64 = 0x8080_8080_8080_8080;
         if let Some(eight) = self.text.get(self.at..).and_then(|rest| rest.first_chunk()) {
             let word = u64::from_le_bytes(*eight);
@@ -92,7 +99,7 @@ impl<'a> Reader<'a> {
 
     #[cold]
     fn long_varint(&mut self) -> Result<u64, Broken> {
-        let rest = self.text.get(self.at..self.end).unwrap_or_default();
+        let rest = self.rest();
         let mut value = 0u64;
         for (i, &b) in rest.iter().enumerate().take(10) {
             value |= u64::from(b & 0x7f) << (7 * i);
@@ -106,7 +113,7 @@ impl<'a> Reader<'a> {
 
     /// Returns a reader for a length-delimited field.
     #[inline]
-    pub(crate) fn message(&mut self) -> Result<Reader<'a>, Broken> {
+    pub fn message(&mut self) -> Result<Reader<'a>, Broken> {
         let len = self.varint()?;
         if len > (self.end - self.at) as u64 {
             return Err(TRUNCATED);
@@ -119,7 +126,7 @@ impl<'a> Reader<'a> {
     /// Skips an unknown field. `known` is a bit set of known field numbers. If the field is known, it has the wrong
     /// wire type, and this is an error.
     #[cold]
-    pub(crate) fn skip(&mut self, (number, wire_type): (u32, u32), known: u32) -> Result<(), Broken> {
+    pub fn skip(&mut self, (number, wire_type): (u32, u32), known: u32) -> Result<(), Broken> {
         if number < 32 && known >> number & 1 == 1 {
             return Err(WRONG_TYPE);
         }
@@ -130,18 +137,16 @@ impl<'a> Reader<'a> {
         match wire_type {
             VARINT => self.varint().map(drop),
             BYTES => self.message().map(drop),
-            FIXED64 => self.advance(8),
-            FIXED32 => self.advance(4),
+            FIXED64 => self.fixed::<8>().map(drop),
+            FIXED32 => self.fixed::<4>().map(drop),
             _ => Err(BAD_KEY),
         }
     }
 
-    fn advance(&mut self, len: usize) -> Result<(), Broken> {
-        if len > self.end - self.at {
-            return Err(TRUNCATED);
-        }
-        self.at += len;
-        Ok(())
+    pub(crate) fn fixed<const N: usize>(&mut self) -> Result<[u8; N], Broken> {
+        let bytes = self.rest().first_chunk().ok_or(TRUNCATED)?;
+        self.at += N;
+        Ok(*bytes)
     }
 
     /// Skips a group. This function is not recursive, so that deep nesting cannot overflow the stack.
@@ -173,9 +178,8 @@ fn join_sevens(word: u64) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_codec::wire::*;
-
     use super::*;
+    use crate::wire::put_varint;
 
     #[test]
     fn varints_of_every_length_round_trip() {

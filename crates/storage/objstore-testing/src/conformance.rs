@@ -2,9 +2,8 @@
 
 use bytes::Bytes;
 use flamestore_model::Kind;
+use flamestore_objstore::{Bucket, Put, self_test};
 use futures::{StreamExt, TryStreamExt};
-
-use crate::{Bucket, Put, self_test};
 
 mod faults;
 

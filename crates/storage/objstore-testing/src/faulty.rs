@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_objstore::BucketOperation;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use futures::{FutureExt, StreamExt, TryStreamExt};
@@ -18,8 +19,6 @@ use object_store::{
     ObjectStoreExt, PutMode, PutMultipartOptions, PutOptions, PutPayload, PutResult, RenameOptions, Result,
 };
 use parking_lot::Mutex;
-
-use crate::observe::BucketOperation;
 
 /// The fault that is injected into a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -6,9 +6,10 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use flamestore_model::{Fault, FaultId};
+use flamestore_objstore::{Bucket, BucketOperation, Put};
 use futures::{FutureExt, TryStreamExt};
 
-use crate::{Bucket, BucketOperation, Faulty, Put, Verdict};
+use crate::{Faulty, Verdict};
 
 pub(super) async fn run(bucket: &Bucket) {
     failed_calls_return_errors_and_can_be_repeated(bucket).await;
