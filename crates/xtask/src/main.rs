@@ -77,6 +77,10 @@ fn main() -> ExitCode {
         ["dist", flags @ ..] => dist::dist(flags),
         ["ui"] => ui::build(),
         ["ui-test", flags @ ..] => ui::test(flags),
+        ["help" | "--help" | "-h"] => {
+            print!("{USAGE}");
+            Ok(())
+        }
         _ => {
             eprint!("{USAGE}");
             return ExitCode::from(2);

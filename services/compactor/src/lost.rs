@@ -82,7 +82,7 @@ impl Compactor {
             }
             let keeps_history = self.ages(index.tenant(), snapshot).keeps_history();
             let gone: Vec<_> = snapshot.lost.extract_if(.., |lost| forgotten.contains(&lost.ulid)).collect();
-            gone.iter().filter(|_| keeps_history).for_each(|lost| snapshot.set_evicted(lost.range(), true));
+            gone.iter().filter(|_| keeps_history).for_each(|lost| snapshot.set_evicted(lost.range()));
             Ok(())
         };
         self.admin.edit(index, view, edit).await?;

@@ -52,11 +52,19 @@ impl Compactor {
         let by_age =
             RetentionRules { max_bytes: None, ..self.admin.rules(&self.admin.parts.overrides.of(index.tenant())) };
         let mut restored = Vec::new();
-        for dead in wrong.iter().filter(|dead| dead.why == Why::Retention) {
+        let mut gone_before_marks = Vec::new();
+        let mut still_gone = None;
+        for dead in view.snapshot.dead.iter().filter(|dead| dead.why.is_eviction()) {
             // The `meta.json` is deleted first, so the block is complete if it has one.
-            restored
-                .extend(index.read_meta(dead.ulid).await?.filter(|m| expired(slice::from_ref(m), &by_age).is_empty()));
+            let Some(meta) = index.read_meta(dead.ulid).await? else { continue };
+            if is_wrong(dead) && dead.why == Why::Retention && expired(slice::from_ref(&meta), &by_age).is_empty() {
+                gone_before_marks.push(dead.evicted_before_nanos);
+                restored.push(meta);
+            } else {
+                still_gone = still_gone.max(Some(meta.max_time_nanos));
+            }
         }
+        let gone_until_nanos = gone_before_marks.into_iter().min().flatten().max(still_gone);
         tracing::warn!(
             target: "compactor", tenant = %index.tenant(), marks = wrong.len(), restored = restored.len(),
             "compactor: retention: blocks were marked by a process whose clock was ahead: those that are not expired count \
@@ -64,7 +72,7 @@ impl Compactor {
         );
         self.admin
             .edit(index, view, |snapshot| {
-                restored.iter().for_each(|meta| snapshot.restore(meta.clone()));
+                restored.iter().for_each(|meta| snapshot.restore(meta.clone(), gone_until_nanos));
                 snapshot.dead.iter_mut().filter(|dead| is_wrong(dead)).for_each(|dead| dead.marked_ms = now_ms);
                 Ok(())
             })

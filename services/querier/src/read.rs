@@ -172,7 +172,9 @@ impl Reader for ClusterReader {
                 }
                 part.answer.completeness.merge(&completeness);
                 can_restart = part.is_last && tries < MAX_TRIES;
-                queries = &queries[usize::from(part.is_last)..];
+                if part.is_last {
+                    queries = &queries[1..];
+                }
                 out.send(part).await;
             }
         }

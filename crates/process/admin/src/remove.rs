@@ -93,7 +93,14 @@ pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
     }
     for lost in std::mem::take(&mut snapshot.lost) {
         let (ulid, bytes, origins) = (lost.ulid, lost.bytes, lost.origins);
-        snapshot.dead.push(Dead { ulid, marked_ms: now_ms, why: Why::Deletion, bytes, origins });
+        snapshot.dead.push(Dead {
+            ulid,
+            marked_ms: now_ms,
+            why: Why::Deletion,
+            bytes,
+            origins,
+            evicted_before_nanos: None,
+        });
     }
     snapshot.dead.sort_by_key(|dead| dead.ulid);
     snapshot.deletions.retain(is_removal);

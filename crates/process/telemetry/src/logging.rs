@@ -17,7 +17,7 @@ use std::time::Duration;
 
 use flamestore_clock::Clock;
 use flamestore_model::Fault;
-use tracing::{Event, Level, Subscriber};
+use tracing::{Event, Level, Metadata, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::fmt::format::Writer;
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormatFields, FormattedFields, MakeWriter};
@@ -187,7 +187,7 @@ where
         let meta = event.metadata();
         let mut line = Line::new(self.format);
         line.text("ts", &rfc3339::utc_millis(self.clock.now_nanos()));
-        line.text("level", level_word(*meta.level()));
+        line.text("level", level_word(level_of(meta)));
         line.text("caller", fields.target.as_deref().unwrap_or(meta.target()));
         line.quoted("msg", &fields.message);
         fields.others.iter().for_each(|(name, value)| line.value(name, value));
@@ -215,6 +215,12 @@ impl<'w> FormatFields<'w> for SpanFields {
         fields.others.iter().for_each(|(name, value)| line.value(name, value));
         writer.write_str(line.inner())
     }
+}
+
+/// The library of gossip reports the usual signs of a restarted peer as errors, such as a ping for its former name.
+fn level_of(event: &Metadata<'_>) -> Level {
+    let is_gossip_error = *event.level() == Level::ERROR && event.target().starts_with("memberlist");
+    if is_gossip_error { Level::WARN } else { *event.level() }
 }
 
 fn level_word(level: Level) -> &'static str {
@@ -260,6 +266,12 @@ mod tests {
         tracing::subscriber::with_default(subscriber, log);
         let bytes = sink.0.lock().clone();
         String::from_utf8(bytes).unwrap()
+    }
+
+    #[test]
+    fn errors_of_gossip_are_warnings() {
+        let log = || tracing::error!(target: "memberlist_core::network", "got ping for unexpected node");
+        assert!(lines("info", LogFormat::Logfmt, log).contains("level=warn"));
     }
 
     #[test]

@@ -58,7 +58,7 @@ impl Snapshot {
     /// Records that the summaries of a block's time are now its only copy, and what they lack of it.
     pub(crate) fn record_eviction(&mut self, block: &Meta) {
         self.evicted_until_nanos = self.evicted_until_nanos.max(Some(block.max_time_nanos));
-        self.set_evicted(block.range(), true);
+        self.set_evicted(block.range());
         self.recent_summaries.retain(|summary| !summary.window().overlaps(block.range()));
         for hour in hours_of(block.range()) {
             let in_hour = block.datasets.iter().filter(|dataset| dataset.range().overlaps(hour));
@@ -78,17 +78,29 @@ impl Snapshot {
         }
     }
 
-    /// Takes [`Snapshot::record_eviction`] back.
-    pub(crate) fn undo_eviction(&mut self, block: &Meta) {
-        self.evicted_until_nanos = self.evicted_until_nanos.min(block.max_time_nanos.checked_sub(1));
-        self.set_evicted(block.range(), false);
-        self.remove_holes(HoleCause::Unsummarised, block.range());
+    /// Takes [`Snapshot::record_eviction`] back for the hours after `gone_until_nanos`.
+    pub(crate) fn undo_eviction(&mut self, block: &Meta, gone_until_nanos: Option<i64>) {
+        let before_block = block.max_time_nanos.checked_sub(1);
+        self.evicted_until_nanos = self.evicted_until_nanos.min(before_block).max(gone_until_nanos);
+        let last_gone_hour = gone_until_nanos.map(|nanos| Period::Hour.around(nanos));
+        let from_nanos = last_gone_hour.map_or(i64::MIN, |hour| hour.to_nanos.saturating_add(1));
+        let restored = block.range().cut(TimeRange { from_nanos, ..TimeRange::ALL });
+        if restored.is_empty() {
+            return;
+        }
+        for summary in &mut self.summaries {
+            if summary.window().overlaps(restored) && summary.window().from_nanos >= from_nanos {
+                summary.is_evicted = Some(false);
+                summary.backfilled.clear();
+            }
+        }
+        self.remove_holes(HoleCause::Unsummarised, restored);
     }
 
-    /// Records whether the summaries of a range are the only copy of some profiles.
-    pub fn set_evicted(&mut self, range: TimeRange, is_evicted: bool) {
+    /// Records that the summaries of a range are the only copy of some profiles.
+    pub fn set_evicted(&mut self, range: TimeRange) {
         for summary in self.summaries.iter_mut().filter(|summary| summary.window().overlaps(range)) {
-            summary.is_evicted = Some(is_evicted);
+            summary.is_evicted = Some(true);
             summary.backfilled.clear();
         }
     }

@@ -97,6 +97,9 @@ pub struct Dead {
     pub bytes: u64,
     /// Origins of its profiles, so that a log that still has them does not restore them.
     pub origins: Vec<Origin>,
+    /// The `evicted_until_nanos` of the snapshot before this mark, so that a wrong mark can be taken back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub evicted_before_nanos: Option<i64>,
 }
 
 /// The reason why a block is deleted.
@@ -116,6 +119,11 @@ pub enum Why {
 }
 
 impl Why {
+    /// Returns whether the profiles of the block are lost to a limit, so that only summaries still have them.
+    pub fn is_eviction(self) -> bool {
+        matches!(self, Why::Retention | Why::Size | Why::Disk)
+    }
+
     pub const ALL: [Why; 5] = [Why::Compaction, Why::Retention, Why::Size, Why::Disk, Why::Deletion];
 
     /// The label value in metrics and logs.
@@ -237,10 +245,12 @@ impl Snapshot {
     /// Moves a block from the list to the dead blocks. Returns false if it was not listed.
     pub fn kill(&mut self, ulid: Ulid, why: Why, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
-        if matches!(why, Why::Retention | Why::Size | Why::Disk) {
+        let evicted_before_nanos = self.evicted_until_nanos.filter(|_| why.is_eviction());
+        if why.is_eviction() {
             self.record_eviction(&meta);
         }
-        let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins: meta.origins().to_vec() };
+        let origins = meta.origins().to_vec();
+        let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins, evicted_before_nanos };
         if let Err(at) = self.dead.binary_search_by_key(&ulid, |d| d.ulid) {
             self.dead.insert(at, dead);
         }
@@ -294,11 +304,12 @@ impl Snapshot {
         true
     }
 
-    /// Moves a dead block back to the list and hides its deleted profiles again.
-    pub fn restore(&mut self, meta: Meta) {
+    /// Moves a dead block back to the list and hides its deleted profiles again. Profiles up to `gone_until_nanos` may be
+    /// in other blocks that stay evicted.
+    pub fn restore(&mut self, meta: Meta, gone_until_nanos: Option<i64>) {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
             self.dead.remove(at);
-            self.undo_eviction(&meta);
+            self.undo_eviction(&meta, gone_until_nanos);
             self.list_again(meta);
         }
     }

@@ -38,7 +38,7 @@ where
             return Err(Error::Generic { store: "remote", source });
         }
         // Further copies would add to the load of a store that throttles.
-        if under_way.len() < MAX_REQUESTS && !outage.is_repeating() {
+        if under_way.len() < MAX_REQUESTS && !outage.is_retrying() {
             under_way.push(request());
         }
         wait = (wait * 2).min(GIVE_UP_AFTER - waited);

@@ -1,6 +1,6 @@
-//! Repeats the requests to a remote store through a short outage, such as throttling.
+//! Retries the requests to a remote store through a short outage, such as throttling.
 //!
-//! The client library repeats a request a few times, which takes about a second. This layer below it repeats a request
+//! The client library retries a request a few times, which takes about a second. This layer below it retries a request
 //! for [`MAX_OUTAGE`], but only if the store has worked before. So a wrong address is reported at once, and in a long
 //! outage only the first requests wait.
 
@@ -14,9 +14,9 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::remote::{FIRST_PAUSE, LONGEST_PAUSE, MAX_OUTAGE};
+use crate::remote::{FIRST_BACKOFF, MAX_BACKOFF, MAX_OUTAGE};
 
-/// No request is repeated for this long after one was given up, even if others succeed. The retries of the library and
+/// No request is retried for this long after one was given up, even if others succeed. The retries of the library and
 /// the next requests of a query would each wait again otherwise.
 const GIVEN_UP_FOR: Duration = Duration::from_secs(10);
 
@@ -30,60 +30,60 @@ struct State {
     is_up: bool,
     given_up_at: Option<Instant>,
     /// The latest time at which a failed request will be sent again.
-    repeats_until: Option<Instant>,
+    retries_until: Option<Instant>,
 }
 
 impl Outage {
     /// Whether a failed request waits for its next attempt.
-    pub(crate) fn is_repeating(&self) -> bool {
-        self.0.lock().repeats_until.is_some_and(|until| Instant::now() <= until)
+    pub(crate) fn is_retrying(&self) -> bool {
+        self.0.lock().retries_until.is_some_and(|until| Instant::now() <= until)
     }
 
     /// Returns the time of the next attempt of a failed request, or `None` if it is given up.
-    fn next_attempt(&self, started: Instant, pause: Duration) -> Option<Instant> {
+    fn next_attempt(&self, started: Instant, backoff: Duration) -> Option<Instant> {
         let (mut state, now) = (self.0.lock(), Instant::now());
         if now - started >= MAX_OUTAGE {
             (state.is_up, state.given_up_at) = (false, Some(now));
         }
-        let is_repeated = state.is_up && state.given_up_at.is_none_or(|at| now - at >= GIVEN_UP_FOR);
-        let next = is_repeated.then(|| now + pause);
-        state.repeats_until = state.repeats_until.max(next);
+        let is_retried = state.is_up && state.given_up_at.is_none_or(|at| now - at >= GIVEN_UP_FOR);
+        let next = is_retried.then(|| now + backoff);
+        state.retries_until = state.retries_until.max(next);
         next
     }
 
-    /// Returns a connector whose clients repeat requests.
+    /// Returns a connector whose clients retry requests.
     pub(crate) fn around(self: &Arc<Self>, connector: impl HttpConnector) -> impl HttpConnector {
-        Repeating { inner: connector, outage: self.clone() }
+        Retrying { inner: connector, outage: self.clone() }
     }
 }
 
 #[derive(Debug)]
-struct Repeating<T> {
+struct Retrying<T> {
     inner: T,
     outage: Arc<Outage>,
 }
 
-impl<T: HttpConnector> HttpConnector for Repeating<T> {
+impl<T: HttpConnector> HttpConnector for Retrying<T> {
     fn connect(&self, options: &ClientOptions) -> object_store::Result<HttpClient> {
-        Ok(HttpClient::new(Repeating { inner: self.inner.connect(options)?, outage: self.outage.clone() }))
+        Ok(HttpClient::new(Retrying { inner: self.inner.connect(options)?, outage: self.outage.clone() }))
     }
 }
 
 #[async_trait]
-impl HttpService for Repeating<HttpClient> {
-    /// Every request may be repeated: the writer of a create-only put recognises its own object.
+impl HttpService for Retrying<HttpClient> {
+    /// Every request may be retried: the writer of a create-only put recognises its own object.
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let (started, mut pause) = (Instant::now(), FIRST_PAUSE);
+        let (started, mut backoff) = (Instant::now(), FIRST_BACKOFF);
         loop {
             let response = self.inner.execute(request.clone()).await;
             if response.as_ref().is_ok_and(|response| !is_temporary(response.status().as_u16())) {
                 self.outage.0.lock().is_up = true;
                 return response;
             }
-            let Some(next) = self.outage.next_attempt(started, spread(pause, &request)) else { return response };
+            let Some(next) = self.outage.next_attempt(started, with_jitter(backoff, &request)) else { return response };
             drop(response);
             tokio::time::sleep_until(next).await;
-            pause = (pause * 2).min(LONGEST_PAUSE);
+            backoff = (backoff * 2).min(MAX_BACKOFF);
         }
     }
 }
@@ -93,10 +93,10 @@ fn is_temporary(status: u16) -> bool {
     matches!(status, 408 | 429 | 500 | 502..)
 }
 
-/// Shortens a pause by up to half, so that requests that have failed together are not repeated together.
-fn spread(pause: Duration, request: &HttpRequest) -> Duration {
-    let hash = xxh3_64_with_seed(request.uri().path().as_bytes(), pause.as_millis() as u64);
-    pause.mul_f64(1.0 - (hash % 500) as f64 / 1000.0)
+/// Shortens a backoff by up to half, so that requests that have failed together are not retried together.
+fn with_jitter(backoff: Duration, request: &HttpRequest) -> Duration {
+    let hash = xxh3_64_with_seed(request.uri().path().as_bytes(), backoff.as_millis() as u64);
+    backoff.mul_f64(1.0 - (hash % 500) as f64 / 1000.0)
 }
 
 #[cfg(test)]
@@ -135,7 +135,7 @@ mod tests {
             let started = Instant::now();
             *self.failure.lock() = Some((status, started + Duration::from_secs(failing_seconds)));
             self.requests.store(0, Relaxed);
-            let client = Repeating { inner: HttpClient::new(self.clone()), outage: self.outage.clone() };
+            let client = Retrying { inner: HttpClient::new(self.clone()), outage: self.outage.clone() };
             let get = || async { Ok(client.call(HttpRequest::new(HttpRequestBody::empty())).await.unwrap()) };
             let response = hedge::first_answer(&self.outage, get).await.unwrap();
             (response.status().as_u16(), started.elapsed().as_secs())

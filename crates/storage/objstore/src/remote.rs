@@ -29,9 +29,9 @@ pub const MAX_RETRIES: usize = 5;
 /// that, the caller has to repeat the call, which then uses new credentials.
 pub const RETRY_FOR: Duration = Duration::from_secs(150);
 /// Delay before the first retry. It doubles with each retry.
-pub const FIRST_PAUSE: Duration = Duration::from_millis(100);
+pub const FIRST_BACKOFF: Duration = Duration::from_millis(100);
 /// Maximum delay between two attempts.
-pub const LONGEST_PAUSE: Duration = Duration::from_secs(5);
+pub const MAX_BACKOFF: Duration = Duration::from_secs(5);
 
 /// The parts of a bucket that only a remote store has.
 pub(crate) struct Remote {
@@ -59,7 +59,7 @@ impl Remote {
 
 pub(crate) fn retries(max_retries: usize) -> RetryConfig {
     RetryConfig {
-        backoff: BackoffConfig { init_backoff: FIRST_PAUSE, max_backoff: LONGEST_PAUSE, base: 2.0 },
+        backoff: BackoffConfig { init_backoff: FIRST_BACKOFF, max_backoff: MAX_BACKOFF, base: 2.0 },
         max_retries,
         retry_timeout: RETRY_FOR,
     }

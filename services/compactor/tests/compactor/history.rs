@@ -1,12 +1,20 @@
 //! Tests summaries as the only copy of old days: each answer is right, or is marked for a true reason.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+use std::time::Duration;
+
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::{HoleCause, LabelQuery, LabelsWanted, Missing, Select, TimeRange};
+use flamestore_objstore::BucketOperation;
+use flamestore_objstore_testing::{Faulty, Verdict};
+use futures::StreamExt;
+use object_store::path::Path;
 
 use crate::same::live;
 use crate::summaries::{HOUR_MS, MINUTE_MS, START_MS, maintain, profile, push, quantities, run};
-use crate::support::{TYPE, runtime};
+use crate::support::{TYPE, compactor, runtime};
 use crate::tenant::{DAY_MS, Tenant, usual};
 
 #[test]
@@ -113,6 +121,57 @@ fn late_profiles_are_seen_after_a_longer_retention() {
         tenant.send([0], 6..7).await;
         tenant.pass(40).await;
         tenant.assert_lacks("svc-0").await;
+    });
+}
+
+#[test]
+fn blocks_that_return_after_a_wrong_clock_do_not_displace_the_history_of_their_hours() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(11, usual).await;
+        tenant.send([0], 2..4).await;
+        tenant.expire().await;
+        tenant.keep("30d");
+        tenant.send([1], 2..4).await;
+        tenant.pass(40).await;
+        let jump = Duration::from_secs(40 * 86_400);
+        tenant.world.clock.jump_ahead(jump);
+        tenant.restart().await;
+        tenant.world.compactor().clean_all().await.unwrap();
+        assert_eq!(live(&tenant.world, 0).await, []);
+        tenant.world.clock.jump_back(jump);
+        for _ in 0..2 {
+            tenant.pass(40).await;
+        }
+        assert_ne!(live(&tenant.world, 0).await, []);
+        assert_eq!(tenant.found("{}").await.0, tenant.sent);
+    });
+}
+
+#[test]
+fn a_cleanup_leaves_the_folder_of_a_summary_whose_upload_has_begun() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(12, usual).await;
+        tenant.send([0], 2..3).await;
+        tenant.pass(40).await;
+        let world = &tenant.world;
+        let key = "tenant-0/summaries/day/01KAMX00000000000000000000/load.parquet";
+        let folder = key.trim_end_matches("/load.parquet");
+        // The first listing of the folder is empty, as it is in a directory while the first file is being written.
+        let is_stale = Arc::new(AtomicBool::new(false));
+        let is_next_stale = is_stale.clone();
+        let rule = move |operation, path: &Path| {
+            let is_of_folder = operation == BucketOperation::List && path.as_ref() == folder;
+            if is_of_folder && is_next_stale.swap(false, SeqCst) { Verdict::StaleList } else { Verdict::Pass }
+        };
+        let bucket = world.bucket.clone().through(|store| Arc::new(Faulty::by_rule(store, rule)));
+        assert_eq!(bucket.list(folder).count().await, 0);
+        bucket.put(key, "".into()).await.unwrap();
+        is_stale.store(true, SeqCst);
+        let engine = world.process.as_ref().unwrap().0.clone();
+        let compactor = compactor(&world.dir, &bucket, &world.clock, &world.events, &world.setup, engine, None);
+        compactor.clean_all().await.unwrap();
+        assert!(!is_stale.load(SeqCst), "the cleanup has listed the folder");
+        assert!(bucket.head(key).await.unwrap().is_some());
     });
 }
 

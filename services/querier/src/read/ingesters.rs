@@ -37,16 +37,16 @@ impl Sources<'_> {
     pub(super) fn ingesters<'a>(&'a self, tenant: &'a TenantId, queries: &'a [Query]) -> Vec<AnswerStream<'a>> {
         let stream = |writer: &'a Writer| {
             produce(move |out| async move {
-                let mut left = queries;
-                let why = match self.read_ingester(tenant, writer, &mut left, &out).await {
+                let mut pending = queries;
+                let why = match self.read_ingester(tenant, writer, &mut pending, &out).await {
                     Err(fault) if is_unreachable(&fault) => fault.message,
                     ended => return ended,
                 };
                 let lacks = |query: &Query| may_have(writer, query);
-                if left.iter().any(lacks) {
+                if pending.iter().any(lacks) {
                     tracing::warn!(%tenant, ingester = writer.ingester, %why, "an ingester is missing: the answer is partial");
                 }
-                for partial in left.iter().map(lacks) {
+                for partial in pending.iter().map(lacks) {
                     let completeness = partial.then(|| Missing::ingester(&writer.ingester)).into_iter().collect();
                     out.send(AnswerPart {
                         answer: Answer { completeness, ..Answer::whole(None) },
@@ -61,12 +61,12 @@ impl Sources<'_> {
         self.listed.writers.iter().filter(|writer| queries.iter().any(|it| may_have(writer, it))).map(stream).collect()
     }
 
-    /// Removes the queries that the ingester has answered from `left`.
+    /// Removes the queries that the ingester has answered from `pending`.
     async fn read_ingester(
         &self,
         tenant: &TenantId,
         writer: &Writer,
-        left: &mut &[Query],
+        pending: &mut &[Query],
         out: &AnswerSender,
     ) -> Result<(), Fault> {
         let Shared { cluster, peers, .. } = self.shared;
@@ -86,11 +86,13 @@ impl Sources<'_> {
         let own = &Scope::Unlisted(unlisted.clone());
         let copy = &Scope::Copy { ingester: writer.ingester.clone(), unlisted };
         let scope_of = move |member: &Member| if member.id == writer.ingester { own } else { copy };
-        let queries = *left;
+        let queries = *pending;
         let mut parts = produce(|out| async move { failover.read(tenant, scope_of, queries, &out).await });
-        while !left.is_empty() {
+        while !pending.is_empty() {
             let part = next_part(&mut parts).await?;
-            *left = &left[usize::from(part.is_last)..];
+            if part.is_last {
+                *pending = &pending[1..];
+            }
             out.send(part).await;
         }
         Ok(())

@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use flamestore_contract::{AmountDecoder, CodeDecoder};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, Section};
 use flamestore_model::Fault;
-use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::parts::Parts;
@@ -113,11 +113,10 @@ impl StoredRows {
         let mut reads = futures::stream::iter(0..batches.len()).map(read).buffered(PARALLEL_READS);
         while let Some((number, decode)) = reads.next().await {
             let window = batches[number].piece.window;
-            let Some(decode) = skipped.unless_read(window, decode) else { return Ok(None) };
             let all = self.all.clone();
             let scales = self.scales.clone();
             let batches = batches.clone();
-            let add = move || {
+            let add = move |decode: AmountDecoder| {
                 decode(&mut |at, amounts| {
                     let Stored { part, fraction, .. } = batches[number].sections[at];
                     let describe = |_| Candidate::stored_in(StoredPlace { batch: number, section: at });
@@ -125,7 +124,7 @@ impl StoredRows {
                 })?;
                 Ok(table)
             };
-            let Some(added) = skipped.unless_damaged(window, blocking(add).await?)? else { return Ok(None) };
+            let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
             table = added;
         }
         self.read_names(table, &batches, skipped).await
@@ -147,16 +146,15 @@ impl StoredRows {
         };
         let mut reads = futures::stream::iter(by_batch).map(read).buffered(PARALLEL_READS);
         while let Some((decode, Batch { piece, sections }, places)) = reads.next().await {
-            let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
             let all = self.all.clone();
-            let add = move || {
+            let add = move |decode: CodeDecoder| {
                 decode(&mut |at, rows| {
                     table.add_names(places[at], rows, &all.parts[sections[at].part]);
                     Ok(())
                 })?;
                 Ok(table)
             };
-            let Some(added) = skipped.unless_damaged(piece.window, blocking(add).await?)? else { return Ok(None) };
+            let Some(added) = skipped.add_unless_damaged(piece.window, decode, add).await? else { return Ok(None) };
             table = added;
         }
         let Some(unnamed) = table.rows.places_of_names().pop_first() else { return Ok(Some(table)) };
@@ -181,10 +179,9 @@ impl StoredRows {
             code == CodeTable::Functions && table.choice.function.is_some() && table.choice.by != "function";
         let mut is_complete = true;
         while let Some((decode, Batch { piece, sections })) = reads.next().await {
-            let Some(decode) = skipped.unless_read(piece.window, decode) else { return Ok(None) };
             let all = self.all.clone();
             let scales = self.scales.clone();
-            let add = move || {
+            let add = move |decode: CodeDecoder| {
                 let mut selected = BTreeMap::<usize, Namesakes>::new();
                 decode(&mut |at, rows| {
                     let Stored { section, part, fraction } = &sections[at];
@@ -198,7 +195,7 @@ impl StoredRows {
                     uncertain.map(|(at, _)| sections[*at].section.service.to_string()).collect();
                 Ok::<_, Fault>((table, services))
             };
-            let Some((added, uncertain)) = skipped.unless_damaged(piece.window, blocking(add).await?)? else {
+            let Some((added, uncertain)) = skipped.add_unless_damaged(piece.window, decode, add).await? else {
                 return Ok(None);
             };
             table = added;

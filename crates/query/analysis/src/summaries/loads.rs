@@ -5,7 +5,6 @@ use std::sync::Arc;
 use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
 use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::{Fault, Select, TimeRange};
-use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::plan::{Content, Needs, PartOf, Piece, Plan, Skipped};
@@ -129,9 +128,8 @@ async fn add_pieces<S: Send + 'static>(
     let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(PARALLEL_LOADS);
     while let Some((decode, piece)) = reads.next().await {
         let window = piece.window;
-        let Some(decode) = skipped.unless_read(window, decode) else { return Ok(None) };
-        let added = blocking(move || add_piece(&mut sum, &piece, decode, add).map(|()| sum)).await?;
-        let Some(added) = skipped.unless_damaged(window, added)? else { return Ok(None) };
+        let add = move |decode| add_piece(&mut sum, &piece, decode, add).map(|()| sum);
+        let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
         sum = added;
     }
     Ok(Some(sum))

@@ -9,6 +9,7 @@ use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
+use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
 
@@ -80,9 +81,16 @@ impl Skipped {
         read.map_err(skip).ok()
     }
 
-    /// The same for rows that are decoded and added, which can also fail for the limits of the request.
-    pub(crate) fn unless_damaged<T>(&mut self, window: TimeRange, added: Result<T, Fault>) -> Result<Option<T>, Fault> {
-        match added {
+    /// The same for rows that were read, and that `add` decodes on another thread. It can also fail for the limits of the
+    /// request.
+    pub(crate) async fn add_unless_damaged<R: Send + 'static, T: Send + 'static>(
+        &mut self,
+        window: TimeRange,
+        read: Result<R, Fault>,
+        add: impl FnOnce(R) -> Result<T, Fault> + Send + 'static,
+    ) -> Result<Option<T>, Fault> {
+        let Some(rows) = self.unless_read(window, read) else { return Ok(None) };
+        match blocking(move || add(rows)).await? {
             Err(fault) if !fault.is_data_loss() => Err(fault),
             added => Ok(self.unless_read(window, added)),
         }

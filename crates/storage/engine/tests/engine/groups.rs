@@ -112,7 +112,14 @@ impl Stored {
         other.flush().await.unwrap();
         for meta in sources {
             let origins = meta.origins().to_vec();
-            self.now.dead.push(Dead { ulid: meta.ulid, marked_ms: 0, why: Why::Compaction, bytes: 0, origins });
+            self.now.dead.push(Dead {
+                ulid: meta.ulid,
+                marked_ms: 0,
+                why: Why::Compaction,
+                bytes: 0,
+                origins,
+                evicted_before_nanos: None,
+            });
         }
         self.now.dead.sort_by_key(|dead| dead.ulid);
         let before: Vec<Ulid> = self.blocks.iter().map(|meta| meta.ulid).collect();
