@@ -54,10 +54,12 @@ fn lock_build(name: &str) -> File {
 /// Builds a client unless its sources are unchanged. Another test may be running the files that a build replaces.
 fn build_if_changed(name: &str, steps: impl FnOnce()) {
     let _lock = lock_build(name);
-    let (mut paths, mut hasher) = (files(&sources(name)), DefaultHasher::new());
+    let mut paths = files(&sources(name));
+    let mut hasher = DefaultHasher::new();
     paths.sort();
     paths.iter().for_each(|path| fs::read(path).expect("a source file").hash(&mut hasher));
-    let (stamp, hash) = (built(name).join("sources.hash"), hasher.finish().to_string());
+    let stamp = built(name).join("sources.hash");
+    let hash = hasher.finish().to_string();
     if !fs::read_to_string(&stamp).is_ok_and(|known| known == hash) {
         steps();
         fs::write(stamp, hash).expect("the hash of the sources");

@@ -53,7 +53,8 @@ fn spawn_import(server: &Server, bucket: &Path) -> Child {
 }
 
 fn query(client: &Client, method: &str, selector: &str, more: &Value) -> Value {
-    let (start, end) = (days_ago(400) / 1_000_000, days_ago(-1) / 1_000_000);
+    let start = days_ago(400) / 1_000_000;
+    let end = days_ago(-1) / 1_000_000;
     let mut request = json!({"profileTypeID": CPU, "labelSelector": selector, "start": start, "end": end});
     request.as_object_mut().unwrap().extend(more.as_object().cloned().unwrap_or_default());
     client.call(&format!("querier.v1.QuerierService/{method}"), &request)
@@ -76,8 +77,11 @@ fn fleet(start: i64) -> Vec<Profile> {
 #[test]
 fn both_storages_give_each_profile_once_with_its_lines_spans_and_build_id() {
     for write in [v1_block as Write, v2_segment] {
-        let (server, bucket, start) = (Server::start(&[]), tempfile::tempdir().unwrap(), days_ago(3));
-        let (client, mut profiles) = (server.client(), fleet(start));
+        let server = Server::start(&[]);
+        let bucket = tempfile::tempdir().unwrap();
+        let start = days_ago(3);
+        let client = server.client();
+        let mut profiles = fleet(start);
         // A replica has a part, a retry is there twice, and another profile differs by one nanosecond.
         write(bucket.path(), "anonymous", 1, &profiles[10..]);
         profiles.extend([profiles[0].clone(), Profile { time_nanos: start + 1, ..profiles[40].clone() }]);
@@ -106,7 +110,8 @@ fn both_storages_give_each_profile_once_with_its_lines_spans_and_build_id() {
 
 #[test]
 fn live_profiles_are_not_added_again_and_keep_their_dotted_labels_and_their_series_limit() {
-    let (bucket, start) = (tempfile::tempdir().unwrap(), SystemClock::default().now_nanos() - 600 * SECOND);
+    let bucket = tempfile::tempdir().unwrap();
+    let start = SystemClock::default().now_nanos() - 600 * SECOND;
     let server =
         Server::start(&["-ingester.max-global-series-per-tenant=2", "-distributor.ingestion-rate-limit-mb=0.001"]);
     let client = server.client();
@@ -140,7 +145,8 @@ fn live_profiles_are_not_added_again_and_keep_their_dotted_labels_and_their_seri
 
 #[test]
 fn the_setting_for_underscores_also_applies_to_the_labels_of_samples() {
-    let (server, mut writer) = (Server::start(&["-validation.disable-label-sanitization=false"]), PprofWriter::new());
+    let server = Server::start(&["-validation.disable-label-sanitization=false"]);
+    let mut writer = PprofWriter::new();
     writer.sample_type("cpu", "nanoseconds");
     writer.period("cpu", "nanoseconds", 1);
     let frame = writer.frame("main");
@@ -155,7 +161,9 @@ fn the_setting_for_underscores_also_applies_to_the_labels_of_samples() {
 
 #[test]
 fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
-    let (server, bucket, start) = (Server::start(&[TENANTS]), tempfile::tempdir().unwrap(), days_ago(2));
+    let server = Server::start(&[TENANTS]);
+    let bucket = tempfile::tempdir().unwrap();
+    let start = days_ago(2);
     let total_of = |tenant: &str| total(&server.client().tenant(tenant), "{}");
     v1_block(bucket.path(), "a", 1, &[fleet(days_ago(40)), fleet(start)].concat());
     v2_segment(bucket.path(), "b", 2, &fleet(start));
@@ -177,7 +185,8 @@ fn tenants_services_and_ranges_are_selected_and_the_retention_is_announced() {
 
 #[test]
 fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
-    let (server, start) = (Server::start(&[]), days_ago(1));
+    let server = Server::start(&[]);
+    let start = days_ago(1);
     let cut: Damage = |bytes| bytes.truncate(bytes.len() / 2);
     let cases: [(Write, &str, Damage, &str); 8] = [
         (v1_block, "profiles.parquet", cut, "the profiles: a Parquet file has no valid footer"),
@@ -200,7 +209,8 @@ fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
         ),
     ];
     for (number, (write, name, damage, says)) in (1..).zip(cases) {
-        let (bucket, start) = (tempfile::tempdir().unwrap(), start + number * 1000 * SECOND);
+        let bucket = tempfile::tempdir().unwrap();
+        let start = start + number * 1000 * SECOND;
         write(bucket.path(), "anonymous", 1, &fleet(start)[40..]);
         let object = write(bucket.path(), "anonymous", 2, &fleet(start)[..40]);
         let file = if name.is_empty() { object } else { object.join(name) };
@@ -216,8 +226,8 @@ fn each_damaged_file_is_listed_and_the_other_objects_are_imported() {
 
 #[test]
 fn a_profile_above_a_limit_is_counted_and_fails_the_command() {
-    let (server, bucket) =
-        (Server::start(&["-validation.max-profile-stacktrace-samples=1"]), tempfile::tempdir().unwrap());
+    let server = Server::start(&["-validation.max-profile-stacktrace-samples=1"]);
+    let bucket = tempfile::tempdir().unwrap();
     v1_block(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
     let ran = import(&server, bucket.path(), &[]);
     ran.failed(3, "");
@@ -227,7 +237,8 @@ fn a_profile_above_a_limit_is_counted_and_fails_the_command() {
 #[test]
 fn imported_days_get_blocks_and_summaries_of_their_own() {
     let flags = ["-compactor.compaction-interval=1s", "-compactor.summary-retention-period=400d"];
-    let (mut server, bucket) = (Server::start(&flags), tempfile::tempdir().unwrap());
+    let mut server = Server::start(&flags);
+    let bucket = tempfile::tempdir().unwrap();
     for days in [20, 19, 5] {
         v1_block(bucket.path(), "anonymous", days as u32, &fleet(days_ago(days)));
     }
@@ -251,7 +262,9 @@ fn imported_days_get_blocks_and_summaries_of_their_own() {
 
 #[test]
 fn blocks_that_pyroscope_merges_during_an_import_are_read_from_the_merged_one() {
-    let (server, bucket, profiles) = (Server::start(&[]), tempfile::tempdir().unwrap(), fleet(days_ago(1)));
+    let server = Server::start(&[]);
+    let bucket = tempfile::tempdir().unwrap();
+    let profiles = fleet(days_ago(1));
     let [first, second, merged] = [(1, 0..20), (2, 20..41), (3, 0..41)]
         .map(|(id, range)| v1_block(bucket.path(), "anonymous", id, &profiles[range]));
     fs::rename(merged.join("meta.json"), merged.join("uploading")).unwrap();
@@ -271,7 +284,8 @@ fn blocks_that_pyroscope_merges_during_an_import_are_read_from_the_merged_one() 
 
 #[test]
 fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_fails() {
-    let (server, bucket) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    let server = Server::start(&[]);
+    let bucket = tempfile::tempdir().unwrap();
     v2_segment(bucket.path(), "anonymous", 1, &fleet(days_ago(1)));
     for running in [(); 3].map(|()| spawn_import(&server, bucket.path())) {
         assert!(running.wait_with_output().unwrap().status.success());
@@ -293,7 +307,8 @@ fn concurrent_imports_store_each_profile_once_and_one_soon_after_a_deletion_fail
 
 #[test]
 fn an_import_that_stores_nothing_fails_and_says_why() {
-    let (server, bucket) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    let server = Server::start(&[]);
+    let bucket = tempfile::tempdir().unwrap();
     v1_block(bucket.path(), "anonymous", 1, &fleet(days_ago(40)));
     import(&server, bucket.path(), &[]).failed(7, "nothing was stored: the profiles are older than the retention");
     let stripped = Profile::cpu(&[("service_name", "idle"), ("__sampled__", "true")], days_ago(1)).with("main", 1, 0);
@@ -332,7 +347,8 @@ fn what_is_found_and_not_read_is_listed_and_is_no_damage() {
     let server = Server::start(&[]);
     let dir = tempfile::tempdir().unwrap();
     let other = fleet(days_ago(2));
-    let (bucket, block) = (dir.path(), |id| v1_block(dir.path(), "anonymous", id, &other));
+    let bucket = dir.path();
+    let block = |id| v1_block(dir.path(), "anonymous", id, &other);
     v2_segment(&bucket.join("staging/data"), "anonymous", 1, &other);
     let ran = import(&server, bucket, &[]);
     ran.failed(7, "warning: not read: staging: staging/data/segments/1/anonymous/0000");
@@ -409,13 +425,12 @@ fn write_a_large_bucket() {
         lines.rev().map(frame).collect()
     };
     let (stacks, rng): (Vec<Arc<[Frame]>>, _) = (file.samples.iter().map(stack).collect(), SeededRng::new(1));
-    let (write, percent) = (
-        if variable("STORAGE") == "v1" { v1_block as Write } else { v2_segment },
-        variable("PERCENT").parse().unwrap(),
-    );
+    let write = if variable("STORAGE") == "v1" { v1_block as Write } else { v2_segment };
+    let percent = variable("PERCENT").parse().unwrap();
     for hour in 0..variable("HOURS").parse().unwrap() {
         let profile = |n: i64| {
-            let (service, pod) = (format!("service-{}", n % 5), format!("pod-{}", n % 10));
+            let service = format!("service-{}", n % 5);
+            let pod = format!("pod-{}", n % 10);
             let time_nanos = days_ago(20) + (i64::from(hour) * 3600 + n / 10 * 15) * SECOND;
             let stacks = stacks.iter().filter(|_| rng.next_u64() % 100 < percent);
             let samples =

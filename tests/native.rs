@@ -79,7 +79,8 @@ fn the_server_gets_its_own_names() {
     let dir = tempfile::tempdir().unwrap();
     let binaries = [programs::server(dir.path())];
     let server = Server::start_program(binaries[0].stripped.clone(), tempfile::tempdir().unwrap(), None, &[], &[]);
-    let (client, pid) = (server.client(), server.pid());
+    let client = server.client();
+    let pid = server.pid();
     let recording = thread::scope(|scope| {
         let sampling = scope.spawn(|| Recording::of_process(pid, &binaries));
         while !sampling.is_finished() {
@@ -106,7 +107,8 @@ fn a_cluster_names_the_frames_of_heads_and_of_blocks() {
     if !have(&[]) {
         return;
     }
-    let (binaries, bucket) = (programs::cpp("shop-pie"), tempfile::tempdir().unwrap());
+    let binaries = programs::cpp("shop-pie");
+    let bucket = tempfile::tempdir().unwrap();
     let trial = Trial::of_program(&binaries);
     let mut members = start_all_roles(&shared_directory(bucket.path()));
     let [writes, reads] = ["distributor", "query-frontend"].map(|role| at(&mut members, role).server.client());

@@ -76,7 +76,8 @@ impl Sender {
 
     /// Returns the total of each profile type of a service in the last hour.
     fn totals(&self, service: &str) -> BTreeMap<String, i64> {
-        let (from, until) = (self.now - 3600, self.now + 600);
+        let from = self.now - 3600;
+        let until = self.now + 600;
         let selector = format!("{{service_name={service:?}}}");
         let answer = self.client.call(
             "querier.v1.QuerierService/Series",

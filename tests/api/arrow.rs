@@ -42,7 +42,8 @@ fn push(client: &Client, name: &str, time_nanos: i64, samples: &[Sample<'_>]) {
         let labels: Vec<_> = labels.iter().map(|(key, text)| EncodedLabel::Text { key, text }).collect();
         writer.sample(&frames, &[*value], &labels);
     }
-    let (path, body) = (format!("/ingest?name={}&format=pprof", encoded(name)), writer.finish());
+    let path = format!("/ingest?name={}&format=pprof", encoded(name));
+    let body = writer.finish();
     let (status, text) = client.post(&path, "application/octet-stream", &[], &body).expect("an answer");
     assert_eq!(status, 200, "{text}");
 }
@@ -117,7 +118,8 @@ fn cluster(bucket: &std::path::Path, has_tenants: bool) -> Vec<Member> {
 #[test]
 fn rows_keep_the_time_and_the_labels_of_their_profile_in_heads_and_blocks() {
     let mut server = Server::start(&[]);
-    let (client, start) = (server.client(), now_nanos() - 1800 * SECOND);
+    let client = server.client();
+    let start = now_nanos() - 1800 * SECOND;
     // The labels of each series of this profile are a subset of those of the next one.
     let labelled: [Sample<'_>; 4] = [
         ("main;gc", 1, &[]),
@@ -183,7 +185,8 @@ fn exports_larger_than_the_memory_wait_for_their_clients_and_hold_up_no_query() 
     // An export has 240 MB.
     push_wide(&server.client(), 750);
     let expected = WIDE_PROFILES * 750 * 3;
-    let (kept, abandoned) = (open(&server, "a", "wide").unwrap(), open(&server, "a", "wide").unwrap());
+    let kept = open(&server, "a", "wide").unwrap();
+    let abandoned = open(&server, "a", "wide").unwrap();
     let now = now_nanos() / SECOND;
     assert_eq!(server.client().cpu("{}", now - 600, now).total, expected);
     let refusal = open(&server, "a", "wide").err().expect("a refusal");
@@ -252,10 +255,12 @@ fn pyarrow_runs_the_example_of_the_manual_and_refuses_a_broken_stream() {
         return;
     }
     let python = |code: &str| run(Command::new(tools::python()).args(["-c", code]), LIMIT);
-    let (bucket, one_process) = (tempfile::tempdir().unwrap(), Server::start(&[]));
+    let bucket = tempfile::tempdir().unwrap();
+    let one_process = Server::start(&[]);
     let members = cluster(bucket.path(), false);
     for server in [&one_process, &members[1].server] {
-        let (client, start) = (server.client(), now_nanos() - 600 * SECOND);
+        let client = server.client();
+        let start = now_nanos() - 600 * SECOND;
         // These rows fill several batches, with different dictionaries.
         let stacks: Vec<String> = (0..3000).map(|n| format!("main;{n:0>400};encode")).collect();
         let samples: Vec<Sample<'_>> = stacks.iter().map(|stack| (stack.as_str(), 1_000_000, &[][..])).collect();

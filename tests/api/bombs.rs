@@ -56,12 +56,15 @@ fn decompression_bombs_use_limited_memory_and_other_pushes_succeed() {
     // Freed pages are returned at once, so that the peak does not depend on the speed of the machine.
     let server = Server::start_with(&flags, &[("_RJEM_MALLOC_CONF", "dirty_decay_ms:0")]);
     let before = server.memory_bytes("VmHWM");
-    let (bombs, attacking) = (bombs(), AtomicUsize::new(SENDERS));
+    let bombs = bombs();
+    let attacking = AtomicUsize::new(SENDERS);
     let now = SystemClock::default().now_nanos() / 1_000_000_000;
     let mut pushed = 0;
     thread::scope(|scope| {
         for attacker in 0..SENDERS {
-            let (bombs, attacking, client) = (&bombs, &attacking, server.client());
+            let bombs = &bombs;
+            let attacking = &attacking;
+            let client = server.client();
             scope.spawn(move || {
                 for turn in 0..bombs.len() {
                     let Bomb { path, content_type, packed, body } = &bombs[(attacker + turn) % bombs.len()];

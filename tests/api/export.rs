@@ -46,7 +46,8 @@ fn chunks(server: &Server, path: &str) -> (usize, Vec<u8>) {
     let headers: Vec<String> = std::iter::from_fn(|| Some(line()).filter(|l| !l.is_empty())).collect();
     assert!(headers.contains(&"transfer-encoding: chunked".to_owned()), "{headers:?}");
     assert!(headers.iter().any(|h| h.contains("profile.pb.gz")), "{headers:?}");
-    let (mut count, mut body) = (0, Vec::new());
+    let mut count = 0;
+    let mut body = Vec::new();
     loop {
         let mut size = String::new();
         answer.read_line(&mut size).expect("the size of a chunk");
@@ -76,7 +77,8 @@ fn by_stack(profile: &Profile) -> BTreeMap<Vec<String>, i64> {
 fn a_large_export_is_streamed() {
     let fast = ["-distributor.ingestion-rate-limit-mb=1000", "-distributor.ingestion-burst-size-mb=1000"];
     let server = Server::start(&fast);
-    let (client, now) = (server.client(), SystemClock::default().now_nanos() / 1_000_000_000);
+    let client = server.client();
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
     for push in 0..PUSHES {
         let (status, text) = client.push_folded("large", now - 60, &stacks(push)).unwrap();
         assert_eq!(status, 200, "{text}");
@@ -100,9 +102,11 @@ fn a_large_export_is_streamed() {
 #[test]
 fn an_export_equals_the_response_of_the_rpc() {
     let server = Server::start(&[]);
-    let (client, now) = (server.client(), SystemClock::default().now_nanos() / 1_000_000_000);
+    let client = server.client();
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
     assert_eq!(client.push_folded("small", now - 10, "main;work 3\nmain 1\n").unwrap().0, 200);
-    let (start, end) = ((now - 600) * 1000, (now + 60) * 1000);
+    let start = (now - 600) * 1000;
+    let end = (now + 60) * 1000;
     let path = format!("/api/v1/query?query=small&format=pprof&from={start}&until={end}");
     let exported = Profile::decode(gunzip(&chunks(&server, &path).1).as_slice()).expect("a pprof");
     let request = SelectMergeProfileRequest {

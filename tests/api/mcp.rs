@@ -139,7 +139,8 @@ fn tables_have_rates_and_shares_and_say_what_they_leave_out() {
     let deployed = deploy(&client, [10, 10]);
     let old = |mut arguments: Value| {
         arguments["service"] = json!("shop");
-        (arguments["from"], arguments["until"]) = (json!(deployed - 10 * MINUTE), json!(deployed));
+        arguments["from"] = json!(deployed - 10 * MINUTE);
+        arguments["until"] = json!(deployed);
         arguments
     };
     let top = call(&client, "top_functions", old(json!({"max_rows": 2})));
@@ -164,7 +165,8 @@ fn tables_have_rates_and_shares_and_say_what_they_leave_out() {
     has(&calls, &["\n100.0% 2.25 cores main\n", "\n53.3% 1.20 cores db.Query\n26.7% 0.600 cores json.Marshal\n"]);
     has(&calls, &["Left out: 1 of 3 callees, with 13.3% of the function."]);
 
-    let (from, until) = (deployed - 10 * MINUTE, deployed + 10 * MINUTE);
+    let from = deployed - 10 * MINUTE;
+    let until = deployed + 10 * MINUTE;
     let arguments =
         json!({"function": "xml.Encode", "group_by": "version", "from": from, "until": until, "max_rows": 2});
     let series = call(&client, "series", arguments);
@@ -214,7 +216,8 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
 
 #[test]
 fn a_leak_of_any_speed_is_the_first_row_of_a_comparison() {
-    let (server, start) = (Server::start(&["-validation.reject-older-than=0"]), now() - 120 * MINUTE);
+    let server = Server::start(&["-validation.reject-older-than=0"]);
+    let start = now() - 120 * MINUTE;
     let client = server.client();
     let constant: String = (0..20).map(|n| format!("main;load;f{n} {}\n", 10 << 20)).collect();
     for (mib, shown) in [(20, "20.0"), (100, "100"), (300, "300")] {
@@ -224,7 +227,9 @@ fn a_leak_of_any_speed_is_the_first_row_of_a_comparison() {
             let stacks = format!("{constant}main;serve;leak {}\n", (mib << 20) * minute / 60);
             assert_eq!(client.post(&path, "text/plain", &[], stacks.as_bytes()).expect("a response").0, 200);
         }
-        let (service, from, until) = (format!("app{mib}"), start + 60 * MINUTE, start + 120 * MINUTE);
+        let service = format!("app{mib}");
+        let from = start + 60 * MINUTE;
+        let until = start + 120 * MINUTE;
         let arguments = json!({"service": service, "profile_type": "inuse_space", "from": from, "until": until});
         has(
             &call(&client, "compare", arguments),

@@ -32,7 +32,8 @@ impl Scene {
 
     fn push(&self, name: &str, [from, until]: [i64; 2], format: &str, body: &[u8]) {
         let name: String = form_urlencoded::byte_serialize(name.as_bytes()).collect();
-        let (from, until) = (self.start + from, self.start + until);
+        let from = self.start + from;
+        let until = self.start + until;
         let path = format!("/ingest?name={name}&format={format}&from={from}&until={until}&sampleRate=100");
         let (status, text) = self.writer.post(&path, "application/octet-stream", &[], body).expect("a response");
         assert_eq!(status, 200, "{text}");
@@ -55,7 +56,8 @@ impl Scene {
     }
 
     fn request(&self, profile_type: &str, [from, until]: [i64; 2], more: &Value) -> Value {
-        let (start, end) = ((self.start + from) * 1000, (self.start + until) * 1000);
+        let start = (self.start + from) * 1000;
+        let end = (self.start + until) * 1000;
         let mut body = json!({"profileTypeID": profile_type, "labelSelector": "{}", "start": start, "end": end});
         body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         body
@@ -67,7 +69,8 @@ impl Scene {
 
     /// The self value of each function that has one, in `unit`.
     fn functions(&self, profile_type: &str, range: [i64; 2], unit: f64, mut more: Value) -> Vec<(String, f64)> {
-        (more["weighted"], more["format"]) = (json!(true), json!("PROFILE_FORMAT_FUNCTIONS"));
+        more["weighted"] = json!(true);
+        more["format"] = json!("PROFILE_FORMAT_FUNCTIONS");
         let request = self.request(profile_type, range, &more);
         let answer = self.reader.call(&format!("{QUERIER}/SelectMergeStacktraces"), &request);
         let scale = number(&answer["quantity"]["scale"]);
@@ -150,7 +153,8 @@ fn a_constant_load_reads_the_same_from_heads_blocks_and_roll_ups() {
     let mut flush = |scene: &mut Scene| {
         server.stop();
         server.start_again();
-        (scene.writer, scene.reader) = (server.client(), server.client());
+        scene.writer = server.client();
+        scene.reader = server.client();
     };
     push_fleet(&scene, [0, 240]);
     flush(&mut scene);

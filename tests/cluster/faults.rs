@@ -108,8 +108,9 @@ impl Cluster {
 
     /// Stores a history, and notes the answer to a request of each kind that the cluster knows.
     fn fix_answers(&mut self, is_known: impl Fn(&Kind) -> bool) {
-        let (past, distributor, frontend) =
-            (Past::start(), &self.clients("distributor")[0], &self.clients("query-frontend")[0]);
+        let past = Past::start();
+        let distributor = &self.clients("distributor")[0];
+        let frontend = &self.clients("query-frontend")[0];
         kinds::push_older(&past, distributor);
         kinds::push_newer(&past, distributor);
         let answered = |kind: Kind| (kind.clone(), until(kind.name, || kind.ask(frontend)));
@@ -118,7 +119,8 @@ impl Cluster {
 
     /// Repeats the fixed requests until `stop` is set. They may fail or be partial, but not differ.
     fn watch_fixed(&self, stop: Arc<AtomicBool>) -> thread::JoinHandle<()> {
-        let (fixed, clients) = (self.fixed.clone(), self.clients("query-frontend"));
+        let fixed = self.fixed.clone();
+        let clients = self.clients("query-frontend");
         thread::spawn(move || {
             for (kind, expected) in fixed.iter().cycle().take_while(|_| !stop.load(Ordering::Relaxed)) {
                 for answer in clients.iter().filter_map(|client| kind.ask(client).ok()) {

@@ -85,7 +85,8 @@ fn deleted_profiles_stay_hidden_while_the_bucket_is_away() {
 fn a_reader_without_the_bucket_is_passed_over() {
     let Some(store) = S3::start() else { return };
     let mut members = start_with_ingesters(1, &store.flags());
-    let (front, proxy) = (members[1].server.client(), FaultyProxy::start(store.addr(), 0));
+    let front = members[1].server.client();
+    let proxy = FaultyProxy::start(store.addr(), 0);
     push(&front, "api", 5);
     members[0].server.stop();
     for name in ["reader-0", "reader-1"] {

@@ -36,8 +36,8 @@ fn a_distributor_needs_no_bucket_and_no_folder_for_pushes() {
     let distributor = Member::start("distributor-0", "distributor", &[], &members).server;
     push(&distributor.client(), "api", 1);
     assert!(!distributor.bucket().exists() && !distributor.local().exists());
-    let (path, offer) =
-        ("/debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload", json!({"file": {"gnuBuildId": "ab"}}));
+    let path = "/debuginfo.v1alpha1.DebuginfoService/ShouldInitiateUpload";
+    let offer = json!({"file": {"gnuBuildId": "ab"}});
     let (status, text) =
         distributor.client().post(path, "application/json", &[], offer.to_string().as_bytes()).unwrap();
     assert!(

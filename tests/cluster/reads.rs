@@ -41,7 +41,8 @@ impl Cluster {
                 members.push(Member::start(&format!("{role}-{n}"), role, &flags, &members));
             }
         }
-        let (distributor, gossip) = (at(&mut members, "distributor").server.client(), members[0].gossip());
+        let distributor = at(&mut members, "distributor").server.client();
+        let gossip = members[0].gossip();
         kinds::push_older(past, &distributor);
         at(&mut members, "ingester").server.stop();
         at(&mut members, "ingester").start_again(&[gossip]);
@@ -52,7 +53,8 @@ impl Cluster {
             }
         });
         kinds::push_newer(past, &distributor);
-        let (kinds, frontend) = (kinds::all(past), at(&mut members, "query-frontend").server.client());
+        let kinds = kinds::all(past);
+        let frontend = at(&mut members, "query-frontend").server.client();
         for _ in 0..QUERIERS {
             until("complete answers", || kinds::answers(&kinds, &frontend));
         }
@@ -99,7 +101,8 @@ impl Cluster {
 
 #[test]
 fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
-    let (past, single) = (Past::start(), Server::start(&FLAGS));
+    let past = Past::start();
+    let single = Server::start(&FLAGS);
     let again = past.again();
     kinds::push_older(&again, &single.client());
     kinds::push_newer(&again, &single.client());
@@ -116,7 +119,8 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
         }
     }
 
-    let (clock, checks) = (SystemClock::default(), cluster.index_checks());
+    let clock = SystemClock::default();
+    let checks = cluster.index_checks();
     let started = clock.monotonic_nanos();
     for _ in 0..4 {
         let reads = cluster.reads_of("comparison");

@@ -45,7 +45,8 @@ fn wait_for_each_other(members: &[Member]) {
 
 #[test]
 fn a_process_without_the_cluster_secret_cannot_join_or_call() {
-    let (dir, ca) = (tempfile::tempdir().unwrap(), TestCa::new("cluster"));
+    let dir = tempfile::tempdir().unwrap();
+    let ca = TestCa::new("cluster");
     let mut flags = [shared_directory(&dir.path().join("bucket")), tls_flags(&ca)].concat();
     flags.extend([secret_flag(&dir.path().join("secret"), OLD), "-ingester.client.tls-enabled".into()]);
     let mut members = vec![Member::start("ingester-0", "ingester", &flags, &[])];
@@ -115,7 +116,9 @@ fn under_load(load: &Load, client: &Client, change: impl FnOnce()) {
 #[test]
 #[ignore = "long: restarts a cluster several times"]
 fn a_running_cluster_turns_on_its_secret_and_tls_and_rotates_the_secret() {
-    let (dir, ca, load) = (tempfile::tempdir().unwrap(), TestCa::new("cluster"), Load::new());
+    let dir = tempfile::tempdir().unwrap();
+    let ca = TestCa::new("cluster");
+    let load = Load::new();
     let mut flags = shared_directory(&dir.path().join("bucket"));
     flags.push("-auth.reload-period=100ms".into());
     let mut members = vec![Member::start("a", ROLES, &flags, &[])];

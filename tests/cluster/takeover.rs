@@ -17,8 +17,11 @@ const FLAGS: [&str; 2] = ["-distributor.replication-factor=3", "-ingester.max-he
 /// responses until then must be complete or marked. Returns the cluster and its load.
 fn recover_from(store: &S3, happen: impl FnOnce(&mut [Member])) -> (Vec<Member>, Load) {
     let mut members = start_with_ingesters(3, &[store.flags(), FLAGS.map(String::from).to_vec()].concat());
-    let (front, load, clock) = ([members[3].server.client()], Load::new(), SystemClock::default());
-    let (running, watching) = (load.run_with(&front, PAUSE), load.watch(&front));
+    let front = [members[3].server.client()];
+    let load = Load::new();
+    let clock = SystemClock::default();
+    let running = load.run_with(&front, PAUSE);
+    let watching = load.watch(&front);
     load.exceeds(100);
     let started = clock.monotonic_nanos();
     happen(&mut members);
@@ -61,7 +64,8 @@ fn an_ingester_of_a_silent_zone_is_taken_over_and_joins_again() {
         members[silent].signal("STOP");
     });
     let front = [members[3].server.client()];
-    let (running, watching) = (load.run_with(&front, PAUSE), load.watch(&front));
+    let running = load.run_with(&front, PAUSE);
+    let watching = load.watch(&front);
     members[silent].signal("CONT");
     members[silent].server.wait_for_log("it joins again");
     until("three ingesters", || is(3, metric(&front[0], r#"pyroscope_ring_members{name="ingester",state="ACTIVE"}"#)));
@@ -100,7 +104,8 @@ fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_once()
     let dir = tempfile::tempdir().unwrap();
     let timeouts = ["-ingester.heartbeat-period=1s", "-ring.heartbeat-timeout=8s"].map(String::from);
     let mut members = start_with_ingesters(1, &[shared_directory(dir.path()), timeouts.to_vec()].concat());
-    let (front, seed) = (members[1].server.client(), [members[1].gossip()]);
+    let front = members[1].server.client();
+    let seed = [members[1].gossip()];
     push(&front, "api", 5);
     members[0].server.lose_disk();
     members[0].start_again(&seed);

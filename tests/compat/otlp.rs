@@ -36,7 +36,8 @@ pub(super) fn start_collector(manual: &str, server: &Server, environment: &[(&st
     static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| go_build("otelcol", &[], "otelcol"));
     let program = &*PROGRAM;
     Process::start(|address, dir| {
-        let (receiver, exporter) = (address.to_string(), server.http().to_string());
+        let receiver = address.to_string();
+        let exporter = server.http().to_string();
         let config = replaced(manual, &[("localhost:4318", &receiver), ("localhost:4040", &exporter)]);
         // The Collector would serve its own metrics on a fixed port.
         std::fs::write(dir.path().join("config.yaml"), config + "  telemetry: { metrics: { level: none } }\n").unwrap();
@@ -69,9 +70,11 @@ fn every_released_version_of_otlp_is_supported() {
     let server = Server::start(&[]);
     for (revision, arguments) in REVISIONS {
         let program = go_build("otlp", arguments, &format!("otlp-{revision}"));
-        let (http, grpc) = (server.http().to_string(), server.grpc().to_string());
+        let http = server.http().to_string();
+        let grpc = server.grpc().to_string();
         let did = work(Command::new(program).args([revision, &http, &grpc]));
-        let (busy, idle) = (number(&did, "work_ns"), number(&did, "idle_ns"));
+        let busy = number(&did, "work_ns");
+        let idle = number(&did, "idle_ns");
         let services = did["services"].as_array().expect("services");
         assert_eq!(services.len(), 6);
         for service in services {
@@ -95,7 +98,8 @@ fn exports_of_the_collector_keep_their_spans() {
     }
     let server = Server::start(&[]);
     let did = export(server.http(), "compat.collector");
-    let (busy, now) = (number(&did, "work_ns"), SystemClock::default().now_nanos() / 1_000_000);
+    let busy = number(&did, "work_ns");
+    let now = SystemClock::default().now_nanos() / 1_000_000;
     for service in did["services"].as_array().expect("services") {
         let service = service.as_str().expect("a name");
         let selector = format!(r#"{{service_name="{service}", region="eu"}}"#);

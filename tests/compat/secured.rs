@@ -59,7 +59,8 @@ fn sdks(url: &str, ca: &Path, dir: &Path) -> Option<[Sdk; 5]> {
         command.env(variable, value);
         Sdk { command, service, profile_type: CPU, credential: basic.clone() }
     };
-    let (java, store) = (java::workload(url)?, dir.join("trust.p12"));
+    let java = java::workload(url)?;
+    let store = dir.join("trust.p12");
     let mut keytool = Command::new("keytool");
     keytool.args(["-importcert", "-noprompt", "-alias", "flamestore", "-storepass", "changeit"]);
     run(keytool.arg("-file").arg(ca).arg("-keystore").arg(&store), RUN_LIMIT);
@@ -97,7 +98,8 @@ fn wait_for_refusals(secured: &Secured, count: u64, details: impl Fn() -> String
 }
 
 fn check_sdks(secured: &Secured) {
-    let (url, dir) = (format!("https://{}", secured.distributor().http()), tempfile::tempdir().expect("a directory"));
+    let url = format!("https://{}", secured.distributor().http());
+    let dir = tempfile::tempdir().expect("a directory");
     let Some(mut sdks) = sdks(&url, &secured.ca.path, dir.path()) else { return };
     // They run one at a time, because the metric does not name the client.
     for sdk in &mut sdks {
@@ -108,7 +110,8 @@ fn check_sdks(secured: &Secured) {
     assert_nothing_is_stored(secured);
 
     let running = sdks.each_mut().map(|sdk| Running::start(sdk.command.envs(sdk.credential.clone())));
-    let (reader, now) = (reader(secured), SystemClock::default().now_millis() / 1000);
+    let reader = reader(secured);
+    let now = SystemClock::default().now_millis() / 1000;
     for (sdk, running) in sdks.iter().zip(running) {
         let selector = format!(r#"{{service_name="{}", phase="spin"}}"#, sdk.service);
         until(&format!("a profile of {}", sdk.service), || {

@@ -78,7 +78,8 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     let client = server.client();
     let rng = SeededRng::new(9);
     let start = SystemClock::default().now_millis() / 1000;
-    let (mut refused, mut sent) = (0, 0);
+    let mut refused = 0;
+    let mut sent = 0;
     for push in 0..PUSHES {
         let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
@@ -124,7 +125,8 @@ fn blocks(disk: &SmallDisk) -> Vec<PathBuf> {
 
 /// Pushes until the disk has `count` blocks. Returns the number of pushes.
 fn fill(server: &Server, disk: &SmallDisk, count: usize) -> usize {
-    let (client, rng) = (server.client(), SeededRng::new(7));
+    let client = server.client();
+    let rng = SeededRng::new(7);
     let now = SystemClock::default().now_millis() / 1000;
     let mut pushed = 0;
     until("enough blocks", || {
@@ -192,7 +194,8 @@ fn the_oldest_blocks_are_deleted_if_no_inodes_are_free() {
     let others = disk.0.join("others");
     fs::create_dir(&others).expect("a folder");
     (0..).take_while(|n: &u32| fs::File::create(others.join(n.to_string())).is_ok()).for_each(drop);
-    let (rng, now) = (SeededRng::new(8), SystemClock::default().now_millis() / 1000);
+    let rng = SeededRng::new(8);
+    let now = SystemClock::default().now_millis() / 1000;
     let mut pushed = 0;
     until("new blocks on a disk without free inodes", || {
         let answer = server.client().push_folded("full", now, &stacks(1000 + pushed, &rng));

@@ -52,7 +52,8 @@ fn push(client: &Client) {
 
 /// Returns the flame graph of each series, by its labels.
 fn answers(client: &Client) -> Value {
-    let (from, until) = (START - 60, START + 3600);
+    let from = START - 60;
+    let until = START + 3600;
     let range = |mut body: Value| {
         body["start"] = (from * 1000).into();
         body["end"] = (until * 1000).into();

@@ -46,7 +46,8 @@ fn acknowledged_profiles_count_once_after_every_kill() {
 fn check_coverage(server: &Server, load: &Load) -> Result<String, String> {
     let stored = files(&server.bucket());
     let ending = |end: &str| stored.iter().filter(|p| p.to_string_lossy().ends_with(end)).count();
-    let (blocks, compactions) = (ending("meta.json"), ending(".json.zst"));
+    let blocks = ending("meta.json");
+    let compactions = ending(".json.zst");
     let pushes = load.acknowledged();
     let found = format!("{pushes} pushes acknowledged, {blocks} blocks, {compactions} snapshots of the index");
     if compactions > 3 && pushes > KILLS && blocks > 3 { Ok(found) } else { Err(found) }

@@ -47,7 +47,8 @@ fn alert_names(groups: &[Value]) -> Vec<&str> {
 /// Repeats `action` until each alert has fired.
 #[track_caller]
 fn until_fired(cluster: &Monitored, alerts: &[&str], action: impl Fn()) {
-    let (start, mut silent) = (now_seconds(), alerts.to_vec());
+    let start = now_seconds();
+    let mut silent = alerts.to_vec();
     until("alerts", || {
         action();
         let since_start = format!("max_over_time(ALERTS[{}s])", now_seconds() - start + 1);
@@ -156,7 +157,8 @@ fn break_bucket(cluster: &Monitored) {
     until_fired(cluster, &["FlamestoreDataLost"], || query(cluster));
 
     // All requests for the tenant fail while its folder is a link to itself.
-    let (tenant, saved) = (cluster.path("bucket/anonymous"), cluster.path("saved"));
+    let tenant = cluster.path("bucket/anonymous");
+    let saved = cluster.path("saved");
     fs::rename(&tenant, &saved).unwrap();
     until("a broken bucket", || {
         let _ = fs::remove_dir_all(&tenant);

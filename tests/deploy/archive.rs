@@ -17,7 +17,8 @@ const LIMIT: Duration = Duration::from_secs(600);
 #[ignore = "needs binutils and GNU tar"]
 fn the_archive_works_outside_of_the_repository() {
     let dir = tempfile::tempdir().unwrap();
-    let (out, home) = (dir.path().join("dist"), dir.path().join("usr"));
+    let out = dir.path().join("dist");
+    let home = dir.path().join("usr");
     fs::create_dir(&home).unwrap();
     let mut dist = Command::new(built("flamestore-xtask"));
     dist.args(["dist", "--binaries"]).arg(all_built()).arg("--out").arg(&out);

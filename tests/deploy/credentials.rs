@@ -77,7 +77,9 @@ fn the_script_for_compose_creates_credentials_and_keeps_them() {
     let create = || run(Command::new("sh").arg(path("script")), LIMIT);
     fs::write(path(".env"), "FLAMESTORE_LISTEN=0.0.0.0").unwrap();
     create();
-    let (variables, writer, grafana) = (text(".env"), text("secrets/auth/writer"), text("secrets/auth/grafana"));
+    let variables = text(".env");
+    let writer = text("secrets/auth/writer");
+    let grafana = text("secrets/auth/grafana");
     assert!(variables.starts_with("FLAMESTORE_LISTEN=0.0.0.0\n"), "{variables}");
     let mode = |name| fs::metadata(path(name)).unwrap().permissions().mode() & 0o777;
     assert_eq!([".env", "secrets", "secrets/auth", "secrets/auth/monitor"].map(mode), [0o600, 0o700, 0o755, 0o644]);
@@ -120,7 +122,8 @@ struct Release {
 impl Release {
     /// Mounts the Secrets, and issues the certificate as cert-manager would.
     fn install(rendered: &Rendered) -> Release {
-        let (folder, ca) = (tempfile::tempdir().unwrap(), TestCa::new("release"));
+        let folder = tempfile::tempdir().unwrap();
+        let ca = TestCa::new("release");
         mount_secrets(rendered, folder.path());
         let names = rendered.all("Certificate").into_iter().find_map(|object| object["spec"]["dnsNames"].as_array());
         let certificate = ca.issue(&names.unwrap().iter().map(|name| name.as_str().unwrap()).collect::<Vec<_>>());
@@ -218,7 +221,8 @@ fn a_token_of_the_chart_is_replaced_as_its_readme_says() {
     let tokens = keys.map(|key| fs::read_to_string(folder.path().join(key)).unwrap());
     assert_eq!(BTreeSet::from_iter(&tokens).len(), keys.len());
 
-    let (old, new) = (&tokens[0], "0123456789abcdef0123456789abcdef");
+    let old = &tokens[0];
+    let new = "0123456789abcdef0123456789abcdef";
     fs::write(folder.path().join("writer-next"), new).unwrap();
     let file = format!("-auth.file={}", folder.path().join("credentials.yaml").display());
     let server = Server::start(&[&file, "-auth.reload-period=1s"]);

@@ -35,7 +35,8 @@ impl Volume {
         let environment = dockerfile.lines().filter_map(|line| line.strip_prefix("ENV ")?.split_once('='));
         let mut command = Command::new(binary());
         let (server, url) = Installed::spawn(command.args(args).envs(environment).current_dir(dir), &dir.join("log"));
-        let (client, now) = (Client::new(&url), now_seconds());
+        let client = Client::new(&url);
+        let now = now_seconds();
         until("readiness", || client.get("/ready"));
         assert_eq!(client.push_folded("svc", now, "main 1\n").unwrap().0, 200);
         assert_eq!(client.cpu("{}", now - 3600, now + 1).total, profiles * 10_000_000, "{args:?}");

@@ -38,7 +38,9 @@ struct Example {
 /// Returns the commands in `sh` code blocks, including continuation lines.
 fn examples(path: &Path) -> Vec<Example> {
     let text = std::fs::read_to_string(path).expect("a page");
-    let (mut found, mut inside, mut open) = (Vec::new(), false, String::new());
+    let mut found = Vec::new();
+    let mut inside = false;
+    let mut open = String::new();
     for (line, number) in text.lines().zip(1..) {
         if line.starts_with("```") {
             inside = line == "```sh";
@@ -71,7 +73,8 @@ fn pages() -> Vec<PathBuf> {
 /// Starts a server with the services of the examples. They have profiles of today and of a week ago, in blocks.
 fn server() -> Server {
     let mut server = Server::start(&["-validation.reject-older-than=0"]);
-    let (client, now) = (server.client(), SystemClock::default().now_nanos() / 1_000_000_000);
+    let client = server.client();
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
     for at in [now - 60, now - 60 - 7 * 86_400] {
         for (name, more) in [
             ("checkout.cpu%7Bversion=1.4,pod=a1%7D", "&sampleRate=100"),

@@ -37,7 +37,8 @@ fn created_and_rotated_tokens_open_the_server_for_their_roles_and_tenants() {
     assert_eq!(fs::read_to_string(&path).unwrap(), text);
 
     let server = Server::start(&["-auth.multitenancy-enabled=true", &format!("-auth.file={file}")]);
-    let (url, with_password) = (format!("http://{}", server.http()), format!("http://app:{rotated}@{}", server.http()));
+    let url = format!("http://{}", server.http());
+    let with_password = format!("http://app:{rotated}@{}", server.http());
     let push = ["push", "-", "--service", "shop"];
     run_at(&url, &[&push[..], &["--token", &format!("{writer}\r\n")]].concat(), b"a;b 1\n").text();
     run_at(&with_password, &push, b"a;b 2\n").text();
@@ -54,7 +55,8 @@ fn created_and_rotated_tokens_open_the_server_for_their_roles_and_tenants() {
 #[test]
 fn a_token_is_printed_with_its_entry() {
     let created = token(&["app", "--role", "writer", "--all-tenants", "--expires", "2200-01-01", "-o", "json"]).json();
-    let (secret, hash) = (created["token"].as_str().unwrap(), created["sha256"].as_str().unwrap());
+    let secret = created["token"].as_str().unwrap();
+    let hash = created["sha256"].as_str().unwrap();
     assert!(secret.starts_with("fst_") && secret.len() == 68, "{secret}");
     let item = format!("- {{ sha256: \"{hash}\", expires: \"2200-01-01T00:00:00Z\" }}");
     assert_eq!(
@@ -78,10 +80,12 @@ fn a_token_is_printed_with_its_entry() {
 
 #[test]
 fn a_client_certificate_is_a_credential() {
-    let (dir, ca) = (tempfile::tempdir().unwrap(), TestCa::new("flamectl"));
+    let dir = tempfile::tempdir().unwrap();
+    let ca = TestCa::new("flamectl");
     let file = dir.path().join("credentials.yaml");
     fs::write(&file, "credentials: [{name: ci, roles: [reader], certificates: [ci.example]}]").unwrap();
-    let (own, ci) = (ca.server(), ca.issue(&["ci.example"]));
+    let own = ca.server();
+    let ci = ca.issue(&["ci.example"]);
     let mut flags = [own.flags("http"), ca.client_auth_flags("http", "VerifyClientCertIfGiven")].concat();
     flags.push(format!("-auth.file={}", file.display()));
     let server = Server::start(&flags.iter().map(String::as_str).collect::<Vec<_>>());
@@ -108,7 +112,8 @@ fn a_self_signed_certificate_is_its_own_ca() {
     let dir = tempfile::tempdir().unwrap();
     let own = TestCa::self_signed(dir.path());
     let server = Server::start(&own.flags("http").iter().map(String::as_str).collect::<Vec<_>>());
-    let (url, args) = (format!("https://{}", server.http()), ["ready", "--tls-ca", own.cert_path.to_str().unwrap()]);
+    let url = format!("https://{}", server.http());
+    let args = ["ready", "--tls-ca", own.cert_path.to_str().unwrap()];
     assert_eq!(run_at(&url, &args, b"").text(), "ready\n");
     run_at(&url, &["ready"], b"").failed(4, "with --tls-ca");
     run_at(&url.replace("127.0.0.1", "localhost"), &args, b"").failed(4, "not valid for name");

@@ -50,7 +50,8 @@ fn a_removed_tenant_leaves_no_data_and_its_name_can_be_used_again() {
         "-compactor.cleanup-interval=100ms",
         "-compactor.deletion-delay=0s",
     ]);
-    let (dir, now) = (tempfile::tempdir().unwrap(), SystemClock::default().now_millis() / 1000);
+    let dir = tempfile::tempdir().unwrap();
+    let now = SystemClock::default().now_millis() / 1000;
     let library = library(dir.path(), "shop.so", &["-g"]);
     let [gone, stays] = ["gone", "stays"].map(|tenant| {
         let client = server.client().tenant(tenant);
@@ -112,7 +113,8 @@ fn a_tenant_that_never_existed_is_not_removed_and_gets_no_folder() {
 #[test]
 fn any_data_makes_a_tenant_and_its_removal_can_be_repeated() {
     let server = Server::start(&["-auth.multitenancy-enabled=true"]);
-    let (dir, now) = (tempfile::tempdir().unwrap(), SystemClock::default().now_millis() / 1000);
+    let dir = tempfile::tempdir().unwrap();
+    let now = SystemClock::default().now_millis() / 1000;
     let client = |tenant: &str| server.client().tenant(tenant);
     client("head").push_folded("shop", now, "main 1\n").unwrap();
     client("settings").call("settings.v1.SettingsService/Set", &json!({ "setting": { "name": "a", "value": "b" } }));

@@ -21,9 +21,11 @@ fn write_source(root: &Path) {
 
 #[test]
 fn the_text_comes_from_the_given_folder_and_never_from_outside() {
-    let (server, dir) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    let server = Server::start(&[]);
+    let dir = tempfile::tempdir().unwrap();
     push_cart(&server.client(), "shop{version=1.5}", "abcd", 2, 1_000_000);
-    let (checkout, other) = (dir.path().join("checkout"), dir.path().join("other"));
+    let checkout = dir.path().join("checkout");
+    let other = dir.path().join("other");
     write_source(&checkout);
     let lines = |service: &str, function: &str, source: &Path, form: &str| {
         run(&server, &["lines", service, function, "--source", source.to_str().unwrap(), "-o", form])
@@ -61,7 +63,8 @@ fn another_revision_or_a_changed_file_gets_a_warning() {
     if !tools::have("git", "git", &["--version"]) {
         return;
     }
-    let (server, dir) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    let server = Server::start(&[]);
+    let dir = tempfile::tempdir().unwrap();
     let git = |arguments: &[&str]| {
         let mut command = Command::new("git");
         command.args(["-c", "user.name=a", "-c", "user.email=a@example.org", "-c", "commit.gpgsign=false"]);

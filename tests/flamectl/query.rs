@@ -171,7 +171,8 @@ fn function_tables_work_with_servers_that_do_not_support_them() {
 
 #[test]
 fn text_for_a_terminal_has_no_control_characters_of_names() {
-    let (server, name) = (Server::start(&[]), "work\x1b[2J\u{9b}0m\x07\u{202e}forged");
+    let server = Server::start(&[]);
+    let name = "work\x1b[2J\u{9b}0m\x07\u{202e}forged";
     let url = format!("http://{}", server.http());
     let args = ["push", "-", "--format", "folded", "--service", "demo", "--label", &format!("team={name}")];
     run_at(&url, &args, format!("main;{name} 3\n").as_bytes()).text();

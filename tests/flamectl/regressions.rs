@@ -114,8 +114,9 @@ fn the_endpoint_compares_levels_searches_and_filters() {
     }
     fleet.push("app.inuse_space{version=2,pod=a}", 0..8, "main;Cache.add(int) 5000\nmain;rest 8000\n");
     let side = |version: &str| {
-        let (start, end, selector) =
-            (fleet.time(0) * 1000, fleet.time(8) * 1000, format!(r#"{{version="{version}"}}"#));
+        let start = fleet.time(0) * 1000;
+        let end = fleet.time(8) * 1000;
+        let selector = format!(r#"{{version="{version}"}}"#);
         json!({"profileTypeID": "memory:inuse_space:bytes::", "labelSelector": selector, "start": start, "end": end})
     };
     let post = |body: Value| {

@@ -12,7 +12,8 @@ use crate::flamectl::run;
 
 #[test]
 fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
-    let (server, past) = (Server::start(&FLAGS), Past::start());
+    let server = Server::start(&FLAGS);
+    let past = Past::start();
     let client = server.client();
     past.push(&client, "app", "version=1", 100..160, USUAL);
     past.push(&client, "app", "version=2", 160..200, USUAL);
@@ -41,7 +42,8 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
 
 #[test]
 fn regressions_wait_for_the_profiles_of_a_rollout() {
-    let (server, past) = (Server::start(&FLAGS), Past::start());
+    let server = Server::start(&FLAGS);
+    let past = Past::start();
     past.push(&server.client(), "app", "version=1", 140..200, USUAL);
     let mut child = Command::new(built("flamectl"))
         .args(["regressions", "--fail", "--version", "2", "--min-duration", "1h", "--wait", "1m"])

@@ -33,7 +33,8 @@ fn push(fleet: &Fleet, service: &str, minute: i64, sample_type: [&str; 2], sampl
 
 /// The slow span of `shop` takes 130 ms in two profiles, and two others 10 ms each. Its trace also reaches `bank`.
 fn fleet() -> Fleet {
-    let (fleet, cpu) = (Fleet::start(), ["cpu", "nanoseconds"]);
+    let fleet = Fleet::start();
+    let cpu = ["cpu", "nanoseconds"];
     let usual = |span| ("render", span, "", 10 * MS);
     push(&fleet, "shop", 0, cpu, &[("retry", SLOW, TRACE, 70 * MS), usual("00000000000000b1")]);
     push(&fleet, "shop", 1, cpu, &[("retry", SLOW, TRACE, 50 * MS), ("render", SLOW, TRACE, 10 * MS)]);

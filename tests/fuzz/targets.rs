@@ -79,7 +79,8 @@ fn ingest(format: &str, content_type: &str, body: Bytes) -> Result<Ingested, Fau
 /// the body.
 fn ingest_request(bytes: &[u8]) {
     let mut parts = bytes.splitn(3, |b| *b == b'\n');
-    let (query, content_type) = (parts.next().unwrap_or(&[]), parts.next().unwrap_or(&[]));
+    let query = parts.next().unwrap_or(&[]);
+    let content_type = parts.next().unwrap_or(&[]);
     let body = parts.next().unwrap_or(&[]).to_vec();
     let query = String::from_utf8_lossy(query);
     let pairs = query.split('&').filter_map(|pair| pair.split_once('='));
@@ -148,7 +149,8 @@ fn pprof(bytes: &[u8]) {
         go: true,
         spy: Spy::Rbspy,
     };
-    let (a, b) = (normalize(profile.clone(), &options), normalize(profile, &options));
+    let a = normalize(profile.clone(), &options);
+    let b = normalize(profile, &options);
     assert_eq!(a.groups.len(), b.groups.len());
     for (x, y) in a.groups.iter().zip(&b.groups) {
         assert_eq!(x.rows, y.rows);
@@ -205,7 +207,8 @@ fn wal(bytes: &[u8]) {
     // Uses an in-memory file system if possible, because opening a log syncs.
     let dir = tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a folder");
     std::fs::write(dir.path().join(format!("{:020}.wal", 1)), bytes).expect("a segment");
-    let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
+    let clock = Arc::new(SystemClock::default());
+    let rng = Arc::new(SeededRng::new(1));
     let Ok((_, found)) = Wal::open(dir.path(), WalOptions::default(), clock, rng, Arc::new(SilentWalObserver)) else {
         return;
     };

@@ -127,7 +127,8 @@ impl Past {
     #[track_caller]
     pub fn get(&self, client: &Client, route: &str, minutes: Range<i64>, query: &str) -> Value {
         let query: String = form_urlencoded::byte_serialize(query.as_bytes()).collect();
-        let (from, until) = (self.time_ms(minutes.start), self.time_ms(minutes.end));
+        let from = self.time_ms(minutes.start);
+        let until = self.time_ms(minutes.end);
         let text = client.get(&format!("/api/v1/{route}?from={from}&until={until}&query={query}")).expect("an answer");
         serde_json::from_str(&text).expect("JSON")
     }

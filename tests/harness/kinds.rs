@@ -43,7 +43,9 @@ pub fn push_newer(past: &Past, client: &Client) {
 }
 
 pub fn all(past: &Past) -> Vec<Kind> {
-    let (start, deploy, end) = (past.time_ms(START), past.time_ms(DEPLOY), past.time_ms(END));
+    let start = past.time_ms(START);
+    let deploy = past.time_ms(DEPLOY);
+    let end = past.time_ms(END);
     let side =
         |selector, start, end| json!({"profileTypeID": CPU, "labelSelector": selector, "start": start, "end": end});
     let post = |name, path: &str, mut body: Value, more: Value| {
@@ -61,7 +63,8 @@ pub fn all(past: &Past) -> Vec<Kind> {
     let sides = json!({"left": side(APP, start, deploy - 1), "right": side(APP, deploy, end)});
     let labels = json!({"matchers": [ALL], "start": start, "end": end});
     let cause = json!({"frameFilter": {"includeFunctionNames": [CAUSE]}});
-    let (average, profiles) = ("TIME_SERIES_AGGREGATION_TYPE_AVERAGE", "HEATMAP_QUERY_TYPE_INDIVIDUAL");
+    let average = "TIME_SERIES_AGGREGATION_TYPE_AVERAGE";
+    let profiles = "HEATMAP_QUERY_TYPE_INDIVIDUAL";
     vec![
         post("series", "/querier.v1.QuerierService/Series", labels.clone(), json!({})),
         post("label values", "/querier.v1.QuerierService/LabelValues", labels, json!({"name": "pod"})),
@@ -107,7 +110,8 @@ impl Kind {
             Some(body) => client.exchange(&self.path, "application/json", &[], body.to_string().as_bytes())?,
             None => client.fetch(&self.path)?,
         };
-        let (body, text) = (response.body(), String::from_utf8_lossy(response.body()));
+        let body = response.body();
+        let text = String::from_utf8_lossy(response.body());
         if response.status() != 200 || response.headers().contains_key("x-flamestore-partial") {
             return Err(format!(
                 "{} {:?}: {text:.300}",

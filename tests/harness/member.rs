@@ -23,7 +23,8 @@ impl Member {
         if roles == "all" || roles.contains(',') {
             return Self::start_as(binary(), name, roles, flags, others);
         }
-        let (dir, file) = (tempfile::tempdir().expect("a directory"), format!("flamestore-{roles}"));
+        let dir = tempfile::tempdir().expect("a directory");
+        let file = format!("flamestore-{roles}");
         let program = dir.path().join(&file);
         fs::hard_link(built(&file), &program).or_else(|_| fs::copy(built(&file), &program).map(drop)).expect("a copy");
         Self::start_in(dir, program, name, flags.to_vec(), &[], others)

@@ -214,7 +214,9 @@ impl Server {
             let log = self.log();
             let listening = |key| logged_address(&log, "listening", key);
             if let (Some(http), Some(grpc)) = (listening("http"), listening("grpc")) {
-                (self.http, self.grpc, self.has_tls) = (http, grpc, log.contains(" http_tls=true"));
+                self.http = http;
+                self.grpc = grpc;
+                self.has_tls = log.contains(" http_tls=true");
                 // The HTTP port may require a client certificate.
                 let probe = self.admin().map_or_else(|| self.client(), |admin| Client::new(&format!("http://{admin}")));
                 // Tests read the lines of the start, which are all in the log before this one.

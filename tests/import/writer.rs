@@ -81,9 +81,12 @@ impl Dataset {
         sorted.sort_by_key(|profile| (&profile.labels, profile.time_nanos));
         let build_id = json!({"repository": "https://example.com/shop", "build_id": BUILD_ID}).to_string();
         let mut strings = Interned::starting_with(["", "/app/shop", &build_id].map(String::from));
-        let (mut functions, mut locations) = (Interned::starting_with([]), Interned::starting_with([]));
-        let (mut nodes, mut series) = (Interned::starting_with([[-1, 0]]), Interned::starting_with([]));
-        let (mut rows, mut stacks) = (Vec::new(), HashMap::new());
+        let mut functions = Interned::starting_with([]);
+        let mut locations = Interned::starting_with([]);
+        let mut nodes = Interned::starting_with([[-1, 0]]);
+        let mut series = Interned::starting_with([]);
+        let mut rows = Vec::new();
+        let mut stacks = HashMap::new();
         for profile in sorted {
             let mut stack = |frames: &Arc<[Frame]>| {
                 let node = |parent, (name, file, line): &Frame| {
@@ -98,7 +101,8 @@ impl Dataset {
             row.push(profile.samples.iter().map(|sample| sample.2.swap_bytes() as i64).collect());
             rows.push(row);
         }
-        let (mut tree, mut last_parent) = (Vec::new(), 0);
+        let mut tree = Vec::new();
+        let mut last_parent = 0;
         for pair in nodes.0.chunks(2) {
             tree.push(0xff);
             for [parent, location] in pair {
@@ -134,7 +138,8 @@ impl Dataset {
 
 /// Writes a block of the first storage, and returns its folder.
 pub(super) fn v1_block(bucket: &Path, tenant: &str, id: u32, profiles: &[Profile]) -> std::path::PathBuf {
-    let (folder, set) = (bucket.join(format!("{tenant}/phlaredb/{id:026}")), Dataset::of(profiles));
+    let folder = bucket.join(format!("{tenant}/phlaredb/{id:026}"));
+    let set = Dataset::of(profiles);
     let flat = |names: &str| names.split(' ').map(|name| format!("required int64 {name};")).collect::<String>();
     let rows = |rows: Vec<Vec<i64>>| {
         rows.into_iter().map(|row| row.into_iter().map(|n| vec![n]).collect()).collect::<Vec<_>>()
@@ -156,7 +161,9 @@ pub(super) fn v1_block(bucket: &Path, tenant: &str, id: u32, profiles: &[Profile
         ),
         ("strings", "required binary String;".into(), rows((0..set.strings.len() as i64).map(|at| vec![at]).collect())),
     ];
-    let (mut files, mut counts, mut ranges) = (Vec::new(), Vec::new(), Vec::new());
+    let mut files = Vec::new();
+    let mut counts = Vec::new();
+    let mut ranges = Vec::new();
     for (name, schema, rows) in tables {
         let groups = rows.chunks(PAGES_PER_GROUP * set.page_rows);
         counts.push(groups.len());
@@ -199,11 +206,12 @@ pub(super) fn v2_segment_with_kinds(
     profiles
         .iter()
         .for_each(|profile| by_service.entry(&profile.labels["service_name"]).or_default().push(profile.clone()));
-    let (mut object, mut metadata) =
-        (Vec::new(), [number(1, 1), field(11, b""), field(11, tenant.as_bytes())].concat());
+    let mut object = Vec::new();
+    let mut metadata = [number(1, 1), field(11, b""), field(11, tenant.as_bytes())].concat();
     metadata.extend(kinds.iter().flat_map(|kind| field(10, &[number(1, 1), number(9, *kind)].concat())));
     for (name, (service, profiles)) in (2..).zip(by_service) {
-        let (set, start) = (Dataset::of(&profiles), object.len());
+        let set = Dataset::of(&profiles);
+        let start = object.len();
         let mut dataset = [(1, 1), (2, name), (3, set.range_ms[0] as u64), (4, set.range_ms[1] as u64)]
             .map(|(id, n)| number(id, n))
             .concat();
@@ -245,7 +253,8 @@ fn runs(set: &Dataset) -> Vec<u8> {
         (set.functions.len(), functions.collect()),
         (set.strings.len(), strings.collect()),
     ];
-    let (mut symbols, mut places) = (set.tree.clone(), Vec::new());
+    let mut symbols = set.tree.clone();
+    let mut places = Vec::new();
     for (items, runs) in tables {
         let table: Vec<u8> = runs.iter().flat_map(|(header, columns)| [&header[..], columns].concat()).collect();
         places.extend(
@@ -277,7 +286,8 @@ fn packed(numbers: &[i64]) -> Vec<u8> {
 }
 
 fn series_index(series: &[&BTreeMap<String, String>]) -> Vec<u8> {
-    let (mut strings, mut entries) = (Interned::starting_with([]), Vec::new());
+    let mut strings = Interned::starting_with([]);
+    let mut entries = Vec::new();
     for (number, labels) in series.iter().enumerate() {
         let ids = labels.iter().flat_map(|(name, value)| [name, value]).map(|text| strings.id(text) as u64);
         let numbers = [labels.len() as u64].into_iter().chain(ids).chain([1, 0, 0, 0, number as u64]);
@@ -315,15 +325,18 @@ fn table(fields: &str, rows: &[Vec<Vec<i64>>], texts: &[String], page_rows: usiz
     for rows in rows.chunks(PAGES_PER_GROUP * page_rows) {
         let mut group = writer.next_row_group().unwrap();
         for (at, description) in columns.iter().enumerate() {
-            let (mut values, mut levels, mut repeats) = (Vec::new(), Vec::new(), Vec::new());
+            let mut values = Vec::new();
+            let mut levels = Vec::new();
+            let mut repeats = Vec::new();
             for (index, value) in rows.iter().flat_map(|row| row[at].iter().enumerate()) {
                 let is_null = *value == 0 && description.self_type().is_optional();
                 values.extend((!is_null).then_some(*value));
                 levels.push(description.max_def_level() - i16::from(is_null));
                 repeats.push(i16::from(index > 0));
             }
-            let (mut column, levels, repeats) =
-                (group.next_column().unwrap().unwrap(), Some(&levels[..]), Some(&repeats[..]));
+            let mut column = group.next_column().unwrap().unwrap();
+            let levels = Some(&levels[..]);
+            let repeats = Some(&repeats[..]);
             match column.untyped() {
                 ColumnWriter::Int64ColumnWriter(to) => to.write_batch(&values, levels, repeats),
                 ColumnWriter::Int32ColumnWriter(to) => {

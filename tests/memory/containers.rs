@@ -93,7 +93,8 @@ fn at_once(count: usize, work: impl Fn(usize) + Sync) {
 /// fit into a small container.
 fn push_large(container: &Container, mib: u64) {
     at_once(CLIENTS, |client| {
-        let (service, seed) = (format!("large{client}"), client as u64);
+        let service = format!("large{client}");
+        let seed = client as u64;
         if client == 0 {
             let stacks = if mib < LARGE_MIB { 5_000 } else { BUSHY.stacks };
             container.push_until_kept(&service, Shape { stacks, ..BUSHY }, seed);
@@ -108,7 +109,8 @@ fn push_large(container: &Container, mib: u64) {
 }
 
 fn ask_at_once(container: &Container, count: usize, prefix: &str) {
-    let (selector, expected) = (format!("{{service_name=~\"{prefix}.*\"}}"), container.expected(prefix));
+    let selector = format!("{{service_name=~\"{prefix}.*\"}}");
+    let expected = container.expected(prefix);
     at_once(count, |_| assert_eq!(container.total(&selector), expected, "{selector}"));
 }
 

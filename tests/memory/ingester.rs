@@ -54,7 +54,8 @@ fn a_replacement_with_little_memory_takes_over_large_heads() {
     const SERVICES: i64 = 60;
     let flags =
         ["-ingester.log-copy=sync", "-ingester.max-head-bytes=1000000000", "-distributor.ingestion-rate-limit-mb=1000"];
-    let (mut server, now) = (Server::start(&flags), SystemClock::default().now_millis() / 1000);
+    let mut server = Server::start(&flags);
+    let now = SystemClock::default().now_millis() / 1000;
     // Long names make heads large at little cost: more than 2 MB for each service.
     let shape = Shape { stacks: 100, depth: 100, functions: 2500, shared: 0 };
     let (body, total) = profile(shape, &"x".repeat(900), 1, now * 1_000_000_000);

@@ -45,7 +45,8 @@ fn total(seed: usize) -> i64 {
 
 /// Pushes a profile of a separate service. Retries while the server is busy.
 fn push(client: &Client, seed: usize, at: i64) {
-    let (body, path) = (profile(seed), format!("/ingest?name=large{seed}&format=pprof&from={at}&until={at}"));
+    let body = profile(seed);
+    let path = format!("/ingest?name=large{seed}&format=pprof&from={at}&until={at}");
     until("a successful push", || {
         let (status, text) = client.post(&path, "application/octet-stream", &[], &body)?;
         assert!(matches!(status, 200 | 429 | 503), "{status}: {text}");
@@ -87,7 +88,8 @@ fn pushes_queries_and_a_restart_stay_within_the_limit() {
     for mib in [128, 256, 512] {
         let limit = format!("-memory-limit={}", mib * MIB);
         let mut server = Server::start(&[&limit, "-self-profiling.disable-push=true"]);
-        let (at, watch) = (now(), Watch::start(server.pid()));
+        let at = now();
+        let watch = Watch::start(server.pid());
         push_many(&server, 6, 2, at);
         thread::scope(|scope| {
             for _ in 0..4 {

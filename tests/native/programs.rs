@@ -75,7 +75,9 @@ pub(super) fn go(dir: &Path, build_mode: &str, link_mode: &str) -> Binary {
 
 /// Splits the server into a stripped program and a debug file.
 pub(super) fn server(dir: &Path) -> Binary {
-    let (full, stripped, uploaded) = (binary(), dir.join("flamestore"), dir.join("flamestore.debug"));
+    let full = binary();
+    let stripped = dir.join("flamestore");
+    let uploaded = dir.join("flamestore.debug");
     tool(Command::new("strip").arg(&full).arg("-o").arg(&stripped));
     tool(Command::new("objcopy").arg("--only-keep-debug").arg(&full).arg(&uploaded));
     Binary { language: Language::Rust, stripped, uploaded, full }

@@ -101,7 +101,8 @@ impl<'a> Trial<'a> {
     pub(super) fn check_no_wrong_names(&self, client: &Client, detail: Detail) -> Vec<&str> {
         let mut absent = Vec::new();
         for agent in Agent::ALL {
-            let (found, service) = (self.export(client, agent).unwrap(), self.service(agent));
+            let found = self.export(client, agent).unwrap();
+            let service = self.service(agent);
             for (key, expected) in &self.expected {
                 let function = expected.last().unwrap().function.as_str();
                 match (&found[key][..], detail) {
@@ -119,12 +120,15 @@ impl<'a> Trial<'a> {
         for (key, frames) in different.iter().take(SHOWN_DIFFERENCES) {
             let found = found.get(*key).map_or(&[][..], Vec::as_slice);
             let equal = frames.iter().zip(found).take_while(|(a, b)| a == b).count();
-            let (expected, found) = (frames.get(equal), found.get(equal));
+            let expected = frames.get(equal);
+            let found = found.get(equal);
             println!("offset {:#x}, frame {equal}:\n  expected {expected:?}\n  found    {found:?}", key.1);
         }
         let count = |has: fn(&[Frame]) -> bool| self.expected.values().filter(|frames| has(frames)).count();
-        let (with_lines, inlined) = (count(|all| all.iter().any(|f| f.line > 0)), count(|all| all.len() > 1));
-        let (all, equal) = (self.expected.len(), self.expected.len() - different.len());
+        let with_lines = count(|all| all.iter().any(|f| f.line > 0));
+        let inlined = count(|all| all.len() > 1);
+        let all = self.expected.len();
+        let equal = self.expected.len() - different.len();
         let percent = 100.0 * equal as f64 / all as f64;
         let service = self.service(agent);
         println!("{service}: {equal} of {all} agree ({percent:.2} %); {with_lines} have lines, {inlined} are inlined");
@@ -137,8 +141,8 @@ impl<'a> Trial<'a> {
 
     /// Exports the profile of an agent, and checks its total.
     fn export(&self, client: &Client, agent: Agent) -> Result<Frames, String> {
-        let (selector, at) =
-            (format!("{{service_name={:?}}}", self.service(agent)), self.time_nanos as u64 / 1_000_000);
+        let selector = format!("{{service_name={:?}}}", self.service(agent));
+        let at = self.time_nanos as u64 / 1_000_000;
         let range = [number(3, at - 60_000), number(4, at + 60_000)].concat();
         let request = [field(1, CPU.as_bytes()), field(2, selector.as_bytes()), range].concat();
         let path = "/querier.v1.QuerierService/SelectMergeProfile";
@@ -159,7 +163,8 @@ fn has_names(found: &Frames, build_id: &str) -> bool {
 fn frames_of(profile: &Profile, language: Language) -> Frames {
     let frame = |line: &Line| {
         let function = &profile.functions[line.function as usize];
-        let (name, file) = (profile.str(function.name), profile.str(function.filename));
+        let name = profile.str(function.name);
+        let file = profile.str(function.filename);
         let function = match language {
             Language::Cpp => reference::without_parameters(name),
             // Up to Go 1.20, the table has this in place of the shapes that DWARF has.

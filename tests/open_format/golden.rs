@@ -73,7 +73,8 @@ fn lined(at: i64) -> Vec<u8> {
     writer.sample_type("cpu", "nanoseconds");
     writer.period("cpu", "nanoseconds", 1);
     writer.time_nanos(at * 1_000_000_000);
-    let (main, name) = (writer.frame("main"), writer.string("lined"));
+    let main = writer.frame("main");
+    let name = writer.string("lined");
     let function = writer.function(name, name, name, 1);
     for line in 1..=100 {
         let location = writer.location(0, 0, &[(function, line)], false);
@@ -117,7 +118,8 @@ fn create_blocks(server: &mut Server, more: &[String]) {
     push_round(&server.client(), START + 2 * DAY, 3);
     server.stop();
     server.start_again();
-    let (from, until) = (START * 1000, (START + 60) * 1000);
+    let from = START * 1000;
+    let until = (START + 60) * 1000;
     let path = format!("/api/v1/delete?query=%7Bservice_name%3D%22other%22%7D&from={from}&until={until}");
     let (status, text) = server.client().post(&path, "text/plain", &[], b"").expect("an answer");
     assert_eq!(status, 202, "{text}");
@@ -125,7 +127,8 @@ fn create_blocks(server: &mut Server, more: &[String]) {
 
 /// Returns the results of several queries. Sorts the unordered parts.
 fn answers(client: &Client) -> Value {
-    let (from, until) = (START - 60, START + 3 * DAY);
+    let from = START - 60;
+    let until = START + 3 * DAY;
     let ask = |method: &str, mut body: Value| {
         body["start"] = (from * 1000).into();
         body["end"] = (until * 1000).into();

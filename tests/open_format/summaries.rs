@@ -162,7 +162,8 @@ fn a_query_frontend_of_its_own_marks_exports_of_expired_time() {
 fn a_dry_run_names_the_history_of_a_deletion_and_deletes_nothing() {
     let bucket = bucket("1-only");
     let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES]);
-    let (from, until) = ((START + 1800).to_string(), END.to_string());
+    let from = (START + 1800).to_string();
+    let until = END.to_string();
     let ran = run(&server, &["delete", "shop", "--from", &from, "--until", &until, "--dry-run"]);
     let expected =
         "profiles  0\nsummaries 2 hours whose profiles have expired, of shop\n          1 of them cannot tell";
@@ -188,7 +189,8 @@ fn damaged_and_missing_summaries_fail_the_verification() {
 
 /// Checks the most expensive function of the first recipe, and returns the rows of all.
 pub(super) fn run_recipes(engine: &str) -> Value {
-    let (root, mut script) = (Path::new(env!("CARGO_MANIFEST_DIR")), python("summaries.py"));
+    let root = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let mut script = python("summaries.py");
     script.env("SPARK_LOCAL_IP", "127.0.0.1").arg(engine).arg(root.join("../docs/reference/summary-format.md"));
     let found = answer(script.arg(root.join("golden/summaries/4/anonymous")));
     assert_eq!(found[0][0], json!(["users.work", "users", 4 * 7_200_000_000_000_i64, 4 * 7_200_000_000_000_i64]));

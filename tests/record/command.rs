@@ -128,7 +128,8 @@ fn a_name_finds_a_child_of_the_recorder() {
 
 #[test]
 fn a_service_that_hangs_does_not_delay_the_end() {
-    let (dir, service) = (tempdir().unwrap(), TcpListener::bind("127.0.0.1:0").unwrap());
+    let dir = tempdir().unwrap();
+    let service = TcpListener::bind("127.0.0.1:0").unwrap();
     let mut running = Running::start(&mut record(&dir, &[&format!("http://{}", service.local_addr().unwrap())]));
     let _request = service.accept().unwrap();
     signal(running.pid(), "TERM");
@@ -138,7 +139,8 @@ fn a_service_that_hangs_does_not_delay_the_end() {
 
 #[test]
 fn too_many_series_drops_the_profile_with_the_exit_code_of_a_refusal() {
-    let (dir, server) = (tempdir().unwrap(), Server::start(&["-ingester.max-local-series-per-tenant=1"]));
+    let dir = tempdir().unwrap();
+    let server = Server::start(&["-ingester.max-local-series-per-tenant=1"]);
     assert_eq!(server.client().push_folded("other", super::now_seconds(), "a;b 1\n").unwrap().0, 200);
     let service = serve(|_| answer("200 OK", &pprof()));
     let mut running =
@@ -171,7 +173,8 @@ fn profiles_wait_while_the_server_is_away() {
     if !has_perf() {
         return;
     }
-    let (dir, port) = (tempdir().unwrap(), flamestore_tests::ports::ReservedPort::reserve());
+    let dir = tempdir().unwrap();
+    let port = flamestore_tests::ports::ReservedPort::reserve();
     let url = format!("http://{}", port.addr());
     // The shell waits for its input, so the recording lasts until the server is there.
     let mut flamectl =
@@ -199,18 +202,22 @@ fn pprof() -> Vec<u8> {
 
 #[test]
 fn a_push_whose_answer_was_lost_counts_once() {
-    let (dir, server, scrapes) = (tempdir().unwrap(), Server::start(&[]), AtomicU32::new(0));
+    let dir = tempdir().unwrap();
+    let server = Server::start(&[]);
+    let scrapes = AtomicU32::new(0);
     let service = serve(move |path| match scrapes.fetch_add(1, Relaxed) {
         0 if path == "/debug/pprof/profile?seconds=1" => answer("200 OK", &pprof()),
         _ => answer("503 Service Unavailable", b"busy"),
     });
     // Relays each connection. The first one is closed when the server answers.
-    let (relay, address) = (TcpListener::bind("127.0.0.1:0").unwrap(), server.http());
+    let relay = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = server.http();
     let url = format!("http://{}", relay.local_addr().unwrap());
     thread::spawn(move || {
         for (count, mut client) in relay.incoming().flatten().take(2).enumerate() {
             let mut server = TcpStream::connect(address).unwrap();
-            let (mut from, mut to) = (client.try_clone().unwrap(), server.try_clone().unwrap());
+            let mut from = client.try_clone().unwrap();
+            let mut to = server.try_clone().unwrap();
             thread::spawn(move || io::copy(&mut from, &mut to));
             let _ = if count == 0 { server.read_exact(&mut [0]) } else { io::copy(&mut server, &mut client).map(drop) };
             let _ = client.shutdown(Shutdown::Both);

@@ -121,7 +121,8 @@ pub(super) fn has_py_spy() -> bool {
 #[ignore = "needs py-spy"]
 fn python_below_a_shell_has_its_split_and_its_time() {
     if has_py_spy() {
-        let (python, script) = (tools::python(), source("split.py"));
+        let python = tools::python();
+        let script = source("split.py");
         let command = ["sh".as_ref(), "-c".as_ref(), r#""$0" "$@"; true"#.as_ref(), python.as_ref(), script.as_ref()];
         // py-spy samples at random times. With 2,000 samples, 5 points are 4.5 standard deviations.
         check(&tempdir().unwrap(), &command, "20", "split.py");

@@ -151,8 +151,10 @@ impl Setup {
         };
         let credentials = ROLES.map(entry);
         let content = json!({ "issuers": [issuer("keys.json", &credentials)], "credentials": credentials });
-        let (files, ca) = (AuthFiles::new(&content), TestCa::new("walk"));
-        let (mut flags, certificate) = (files.flags(), ca.server());
+        let files = AuthFiles::new(&content);
+        let ca = TestCa::new("walk");
+        let mut flags = files.flags();
+        let certificate = ca.server();
         for port in ["http", "grpc"] {
             flags.extend(certificate.flags(port));
             flags.extend(ca.client_auth_flags(port, "VerifyClientCertIfGiven"));
@@ -204,7 +206,8 @@ impl Setup {
     /// Calls each route of the ports with each protocol and one caller of each group. The callers of a group take turns,
     /// so that every route meets every kind of credential. Returns the routes.
     fn walk(&self, server: &Server, groups: &[Vec<Caller>], ports: &[(&str, SocketAddr)]) -> Vec<Route> {
-        let (routes, mut wrong) = (routes(server.client().bearer(&token("admin"))), Vec::new());
+        let routes = routes(server.client().bearer(&token("admin")));
+        let mut wrong = Vec::new();
         for (port, address) in ports {
             let mut wires = BTreeMap::new();
             let calls = routes.iter().filter(|route| route.port == *port);
@@ -260,7 +263,9 @@ fn every_route_of_a_standalone_process_requires_its_role() {
 
 #[test]
 fn every_route_of_each_program_requires_its_role() {
-    let (setup, bucket, mut members) = (Setup::new(), tempfile::tempdir().unwrap(), Vec::new());
+    let setup = Setup::new();
+    let bucket = tempfile::tempdir().unwrap();
+    let mut members = Vec::new();
     let flags = [setup.flags.clone(), shared_directory(bucket.path())].concat();
     for role in ["store-gateway", "ingester", "querier", "query-frontend", "distributor", "compactor"] {
         members.push(Member::start(role, role, &flags, &members));
@@ -279,7 +284,8 @@ fn the_manual_lists_every_route_with_its_role() {
     let routes = routes(Server::start(&[RULES]).client());
     let mut table = String::from("| role | routes |\n|---|---|\n");
     for role in ["none", "any"].into_iter().chain(ROLES) {
-        let (mut http, mut rpc) = (BTreeMap::<&str, Vec<&str>>::new(), BTreeMap::<&str, BTreeSet<&str>>::new());
+        let mut http = BTreeMap::<&str, Vec<&str>>::new();
+        let mut rpc = BTreeMap::<&str, BTreeSet<&str>>::new();
         for route in routes.iter().filter(|route| route.port == "http" && route.role == role) {
             match route.path[1..].split_once('/').filter(|_| route.method == "RPC") {
                 Some((service, method)) => _ = rpc.entry(service).or_default().insert(method),

@@ -91,7 +91,8 @@ impl Recorded {
         let cpu = self.first_page("cpu");
         let heaps = self.first_page("inuse_space");
         for service in ["go-workers", "python-workers", "node-workers"] {
-            let (workers, with_heap) = (number(&cpu(service)["instances"]), number(&heaps(service)["instances"]));
+            let workers = number(&cpu(service)["instances"]);
+            let with_heap = number(&heaps(service)["instances"]);
             assert!((1.5..1.25 * workers).contains(&with_heap), "{service}: {with_heap} of {workers}");
         }
     }
@@ -120,7 +121,8 @@ fn the_pages_show_the_cpu_time_and_the_kinds_of_real_programs() {
     let client = server.client();
     services.iter().for_each(|truth| replay(&client, truth["service"].as_str().unwrap()));
     let times = || services.iter().flat_map(|truth| ["fromMs", "untilMs"].map(|name| truth[name].as_i64().unwrap()));
-    let (from_ms, until_ms) = (times().min().unwrap() - 90_000, times().max().unwrap() + 90_000);
+    let from_ms = times().min().unwrap() - 90_000;
+    let until_ms = times().max().unwrap() + 90_000;
     let recorded = Recorded { client, services, from_ms, until_ms };
     recorded.check_cpu_time();
     recorded.check_heaps();

@@ -94,7 +94,8 @@ mod tests {
 
     #[test]
     fn artifacts_of_the_workspace_are_not_copied() {
-        let (from, to) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let from = tempfile::tempdir().unwrap();
+        let to = tempfile::tempdir().unwrap();
         let files = [
             (".fingerprint/zstd-sys-01/lib", true),
             ("build/zstd-sys-01/output", true),

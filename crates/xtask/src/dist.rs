@@ -27,7 +27,9 @@ const BUILD_FOLDER: &str = "/src/target/dist/image/";
 /// Flags: `--binaries DIR` uses compiled programs, `--out DIR` writes to another folder, `--only image`
 /// leaves out the archive.
 pub(crate) fn dist(flags: &[&str]) -> Result<(), Failure> {
-    let (mut binaries, mut out, mut has_archive) = (None, target_dir().join("dist"), true);
+    let mut binaries = None;
+    let mut out = target_dir().join("dist");
+    let mut has_archive = true;
     for pair in flags.chunks(2) {
         match pair {
             ["--binaries", dir] => binaries = Some(PathBuf::from(dir)),
@@ -120,7 +122,8 @@ struct Programs {
 impl Programs {
     /// A package with `src/main.rs` has a program with the same name, and one for each file in `src/bin`.
     fn find() -> Result<Programs, Failure> {
-        let (mut packages, mut names) = (Vec::new(), Vec::new());
+        let mut packages = Vec::new();
+        let mut names = Vec::new();
         for service in fs::read_dir(root().join("services"))? {
             let service = service?.path();
             if !service.join("src/main.rs").exists() {
@@ -148,7 +151,8 @@ impl Programs {
 fn fill_tree(tree: &Path, binaries: &Path, programs: &[String]) -> Result<(), Failure> {
     fs::create_dir_all(tree.join("bin"))?;
     for program in programs {
-        let (from, to) = (binaries.join(program), tree.join("bin").join(program));
+        let from = binaries.join(program);
+        let to = tree.join("bin").join(program);
         // Keeps function names, which the profiles of the server itself need.
         run(Path::new("strip"), &["--strip-debug", "-o", &text(&to), &text(&from)])?;
     }
@@ -326,7 +330,9 @@ fn pack(out: &Path, name: &str, archive: &str) -> Result<(), Failure> {
         Ok(time) => time,
         Err(_) => output(Path::new("git"), &["log", "-1", "--format=%ct"])?.trim().to_owned(),
     };
-    let (time, dir, archive) = (format!("--mtime=@{time}"), text(out), text(&out.join(archive)));
+    let time = format!("--mtime=@{time}");
+    let dir = text(out);
+    let archive = text(&out.join(archive));
     let same = ["--sort=name", "--owner=0", "--group=0", "--numeric-owner", "--format=gnu", "--mode=u+w,go-w"];
     let packed = ["--use-compress-program=gzip -n", "--directory", &dir, "--create", "--file", &archive, name];
     run(Path::new("tar"), &[&same[..], &[&time], &packed].concat())

@@ -113,7 +113,8 @@ fn faults(edges: &Edges) -> Vec<String> {
 
 /// Returns the direct and indirect dependencies of a crate, each with a path to it.
 fn reached<'a>(edges: &'a Edges, from: &'a str) -> BTreeMap<&'a str, String> {
-    let (mut reached, mut next) = (BTreeMap::new(), vec![(from, from.to_owned())]);
+    let mut reached = BTreeMap::new();
+    let mut next = vec![(from, from.to_owned())];
     while let Some((user, path)) = next.pop() {
         for used in edges.get(user).into_iter().flatten() {
             reached.entry(used.as_str()).or_insert_with(|| {

@@ -27,12 +27,14 @@ fn git(args: &[&str]) -> Result<String, Failure> {
 /// Returns the server of a commit, `target/upgrade/COMMIT/flamestore`. Builds it if it does not exist.
 fn build(commit: &str) -> Result<PathBuf, Failure> {
     let home = std::path::absolute(target_dir())?.join("upgrade").join(commit);
-    let (program, source) = (home.join("flamestore"), home.join("source"));
+    let program = home.join("flamestore");
+    let source = home.join("source");
     if program.exists() {
         return Ok(program);
     }
     fs::create_dir_all(&source)?;
-    let (archive, target) = (source.join("source.tar"), source.join("target"));
+    let archive = source.join("source.tar");
+    let target = source.join("target");
     finish(command("git").args(["archive", commit, "--output"]).arg(&archive))?;
     finish(command("tar").arg("-xf").arg(&archive).current_dir(&source))?;
     // Cargo gives the packages of both revisions the same file names, so they cannot share a target directory.

@@ -47,7 +47,8 @@ impl Compactor {
             let jobs = TenantJobs { due: free.len() + leased_by_others.len(), left_to_others: leased_by_others.len() };
             self.blocks_by_tenant.set_jobs(tenant.as_str(), jobs);
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
-            let (mut failed, mut done) = (None, 0);
+            let mut failed = None;
+            let mut done = 0;
             // The futures are created before the first await, so that the compiler can prove that the combined future
             // is `Send`.
             let running: Vec<_> =
@@ -125,7 +126,8 @@ impl Compactor {
         let started = self.clock.monotonic_nanos();
         match Box::pin(self.run_job(index, view, &job)).await {
             Ok(created) => {
-                let (tenant, took) = (index.tenant(), self.clock.since(started));
+                let tenant = index.tenant();
+                let took = self.clock.since(started);
                 for created in &created {
                     tracing::info!(
                         target: "compactor", %tenant, block = %created.ulid, level = created.level, sources = job.sources.len(),
@@ -157,7 +159,8 @@ impl Compactor {
 
     /// Returns the new blocks. There are none if all profiles of the sources were deleted.
     async fn run_job(&self, index: &Index, view: &View, job: &Job) -> Result<Vec<Meta>, Fault> {
-        let (tenant, base) = (index.tenant(), &view.snapshot);
+        let tenant = index.tenant();
+        let base = &view.snapshot;
         let hidden = hidden(base);
         let mut sources = Vec::with_capacity(job.sources.len());
         for meta in &job.sources {
@@ -169,7 +172,8 @@ impl Compactor {
         let resources = self.resources(job.limits);
         // Boxed because the futures are large and would be part of all their callers' futures.
         let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
-        let (ids, mut created) = (Arc::<[Ulid]>::from(merge.upcoming()), Vec::new());
+        let ids = Arc::<[Ulid]>::from(merge.upcoming());
+        let mut created = Vec::new();
         self.merging.lock().retain(|ids| ids.strong_count() > 0);
         self.merging.lock().push(Arc::downgrade(&ids));
         // The plan would have the same job again and again.

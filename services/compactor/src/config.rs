@@ -60,7 +60,8 @@ pub struct DiskRules {
 
 impl CompactorConfig {
     pub fn of(config: &Config) -> Self {
-        let (compactor, db) = (&config.compactor, &config.pyroscopedb);
+        let compactor = &config.compactor;
+        let db = &config.pyroscopedb;
         let local = config.storage.backend == Backend::Filesystem && !db.disable_enforcement;
         let longest = compactor.block_ranges.iter().copied().fold(Duration::from_hours(24), Duration::max);
         let in_a_query = |bytes_each: usize| match config.querier.max_query_bytes {

@@ -49,7 +49,8 @@ impl Compactor {
             return Ok(());
         }
         let always = TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX };
-        let (select, mut last) = (Select { profile_ids: ids, ..Select::everything(always) }, Ok(()));
+        let select = Select { profile_ids: ids, ..Select::everything(always) };
+        let mut last = Ok(());
         for found in self.tenants().await?.iter().filter(|found| self.config.compacts(&found.tenant)) {
             last = Box::pin(self.merge_blocks_with(&found.tenant, &select)).await.and(last);
         }

@@ -175,7 +175,8 @@ impl Compactor {
         let blocks: Vec<Meta> = tenants.iter().flat_map(|t| t.view.live.iter().cloned()).collect();
         let mut removable =
             removable(&blocks, limit.min_kept(space), |block| limit.resource.used_by(block)).into_iter();
-        let (mut deleted, mut inconclusive) = (0, 0);
+        let mut deleted = 0;
+        let mut inconclusive = 0;
         loop {
             if !limit.is_short(space) {
                 return (None, last);
@@ -244,7 +245,8 @@ impl Compactor {
     /// Waits until about as many bytes are free as were deleted, because some file systems free space later. Returns
     /// false if that does not happen.
     async fn wait_until_freed(&self, limit: DiskLimit<'_>, freed_space: &mut FreedSpace) -> Result<bool, Fault> {
-        let (mut waited, mut pause) = (Duration::ZERO, MIN_POLL_INTERVAL);
+        let mut waited = Duration::ZERO;
+        let mut pause = MIN_POLL_INTERVAL;
         let max_wait = |freed_space: &FreedSpace| {
             if freed_space.is_inconclusive() {
                 limit.rules.settle.min(MAX_INCONCLUSIVE_WAIT)
@@ -311,7 +313,9 @@ fn report_stopped(state: &mut DiskState, stopped: Option<RetentionStopped>, spac
     if state.reported == stopped {
         return;
     }
-    let (dir, free, required) = (limit.rules.dir.display(), space.free, limit.required(space));
+    let dir = limit.rules.dir.display();
+    let free = space.free;
+    let required = limit.required(space);
     let unit = limit.resource.as_str();
     match stopped {
         Some(RetentionStopped::NothingFreed) => tracing::error!(

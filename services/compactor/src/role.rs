@@ -36,8 +36,9 @@ pub const ROLE: RoleSpec = RoleSpec {
 
 fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let memory = context.memory.budget.part("compaction", context.memory.parts.compaction);
-    let (cluster, is_standalone, started) =
-        (context.cluster.clone(), context.is_standalone, context.clock.monotonic_nanos());
+    let cluster = context.cluster.clone();
+    let is_standalone = context.is_standalone;
+    let started = context.clock.monotonic_nanos();
     let is_upgraded = move || {
         let knows_members = is_standalone || cluster.clock().since(started) >= GOSSIP_TIME;
         knows_members && cluster.members().iter().all(|member| member.protocol >= FORMATS_SINCE)
@@ -69,7 +70,9 @@ fn reads(context: &Context, memory: &Budget) -> Result<Arc<ReadContext>, Fault> 
         ..ReadConfig::in_dir(&context.config.pyroscopedb.data_path)
     };
     // A large read waits until its whole budget is free, so the cache and the results must not count for that.
-    let (bucket, clock, whole) = (context.bucket()?, context.clock.clone(), &context.memory.budget);
+    let bucket = context.bucket()?;
+    let clock = context.clock.clone();
+    let whole = &context.memory.budget;
     Ok(ReadContext::with_symbolizers(&config, bucket, cache, whole, clock, Arc::new(()), context.debuginfo()?))
 }
 

@@ -83,7 +83,8 @@ impl Compactor {
     /// Does no I/O.
     pub fn new(config: CompactorConfig, admin: Arc<Admin>, parts: CompactorParts) -> Self {
         let spill = Scratch::new(&config.data_dir, "compactor.data_dir");
-        let (bucket, clock) = (admin.parts.bucket.clone(), admin.parts.clock.clone());
+        let bucket = admin.parts.bucket.clone();
+        let clock = admin.parts.clock.clone();
         let metrics = CompactorMetrics::initialised(&parts.metrics);
         let leases = Leases::new(parts.name.clone(), &admin.parts, metrics.clone());
         let started_ms = clock.now_millis();
@@ -114,7 +115,8 @@ impl Compactor {
         }
         self.clear_folder().await;
         self.clear_unfinished().await;
-        let (mut compact, mut round) = (interval(self.config.compaction_interval.max(MIN_INTERVAL)), 0);
+        let mut compact = interval(self.config.compaction_interval.max(MIN_INTERVAL));
+        let mut round = 0;
         compact.set_missed_tick_behavior(MissedTickBehavior::Delay);
         // Errors have been reported, and the next round retries.
         let cleanups = Periodic::every(self.config.admin.cleanup_interval.max(MIN_INTERVAL)).run(|| {
@@ -184,7 +186,9 @@ impl Compactor {
             tracing::warn!(target: "compactor", %fault, "compactor: the tenants cannot be listed");
             self.metrics.run_ended(0, 1, 0, self.clock.now_millis());
         })?;
-        let (mut processed, mut failed, mut last) = (0, 0, Ok(()));
+        let mut processed = 0;
+        let mut failed = 0;
+        let mut last = Ok(());
         for tenant in tenants.iter().filter(|t| self.config.compacts(t)) {
             let compacted = match passes_over_idle && self.has_no_jobs(tenant) {
                 true => Ok(true),

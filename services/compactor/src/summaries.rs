@@ -56,8 +56,9 @@ fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) ->
 impl Compactor {
     /// Writes the summaries that are due, the newest first, for at most half of the compaction interval.
     pub(crate) async fn summarise(&self, index: &Index, mut view: View) -> Result<(), Fault> {
-        let (ages, started, mut last) =
-            (self.ages(index.tenant(), &view.snapshot), self.clock.monotonic_nanos(), Ok(()));
+        let ages = self.ages(index.tenant(), &view.snapshot);
+        let started = self.clock.monotonic_nanos();
+        let mut last = Ok(());
         // Older versions would drop these summaries, or write them again in their own format.
         if self.days(&view.snapshot, ages).is_empty() || !(self.parts.is_upgraded)() {
             return Ok(());
@@ -86,7 +87,8 @@ impl Compactor {
         ages: Ages,
         has_time: &(dyn Fn() -> bool + Sync),
     ) -> Result<(), Fault> {
-        let (tenant, now_ms) = (index.tenant(), self.clock.now_millis());
+        let tenant = index.tenant();
+        let now_ms = self.clock.now_millis();
         let mut due = Vec::new();
         for (hour, summary) in day.hours.iter().filter(|(hour, _)| self.settled_ms(Period::Hour, **hour) <= now_ms) {
             let is_current = match summary.as_ref().filter(|summary| ages.is_current(summary)) {
@@ -124,8 +126,10 @@ impl Compactor {
         ages: Ages,
         has_time: &(dyn Fn() -> bool + Sync),
     ) -> Result<(), Fault> {
-        let (tenant, base) = (index.tenant(), &view.snapshot);
-        let (mut update, mut last) = (Update::default(), Ok(()));
+        let tenant = index.tenant();
+        let base = &view.snapshot;
+        let mut update = Update::default();
+        let mut last = Ok(());
         for hour in due.hours.iter().rev().take_while(|_| has_time()) {
             let earlier = day.hours.get(hour).cloned().flatten();
             match Box::pin(self.summarise_hour(tenant, base, *hour, earlier, ages)).await {
@@ -193,7 +197,8 @@ impl Compactor {
         let (written, outcome) = Box::pin(self.parts.reads.summarise(tenant, job)).await?;
         let info = written.upload(&self.bucket, tenant, holes(&outcome)).await?;
         if !info.is_empty {
-            let (summary, took) = (summary_folder(tenant, info.period, info.ulid), self.clock.since(started));
+            let summary = summary_folder(tenant, info.period, info.ulid);
+            let took = self.clock.since(started);
             tracing::info!(target: "compactor", summary, seconds = took.as_secs_f64(), "compactor: summary written");
         }
         Ok((info, outcome))
@@ -203,7 +208,8 @@ impl Compactor {
     async fn commit_summaries(&self, index: &Index, view: &View, update: Update) -> Result<(), Fault> {
         let Update { written, dropped, holes } = update;
         let Some(any) = written.iter().chain(&dropped).next() else { return Ok(()) };
-        let (mut replaced, day) = (Vec::new(), Period::Day.around(any.window().from_nanos));
+        let mut replaced = Vec::new();
+        let day = Period::Day.around(any.window().from_nanos);
         let edit = |snapshot: &mut Snapshot| {
             replaced.clear();
             if written.iter().any(|info| snapshot.all_summaries().any(|listed| listed.ulid == info.ulid)) {

@@ -26,8 +26,8 @@ impl Compactor {
         let tenant = index.tenant();
         let listed = &view.snapshot;
         let ages = self.ages(tenant, listed);
-        let (now_ms, delay_ms) =
-            (self.admin.deletion_clock.now_millis(), self.config.admin.deletion_delay.as_millis() as i64);
+        let now_ms = self.admin.deletion_clock.now_millis();
+        let delay_ms = self.config.admin.deletion_delay.as_millis() as i64;
         // A wrong clock or setting can be corrected within the delay.
         let expired_ms =
             |info: &SummaryInfo| ages.is_expired(info.window()).then(|| info.expired_ms.unwrap_or(now_ms).min(now_ms));

@@ -58,7 +58,8 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let params = IngestParams::from_pairs(pairs);
     let (parts, body) = request.into_parts();
     let body = read_body(body, &limits, &tenant, distributor).await?;
-    let (caps, bytes) = (caps(&limits), body.len());
+    let caps = caps(&limits);
+    let bytes = body.len();
     let key = IdempotencyKey::of(&parts.headers).map(|key| key.with(parts.uri.query().unwrap_or("").as_bytes()));
     // Clients choose a new boundary when they send a form again.
     let is_form = text(&parts.headers, CONTENT_TYPE).to_ascii_lowercase().starts_with("multipart/");

@@ -53,7 +53,8 @@ impl DistributorRole {
 #[async_trait]
 impl Component for DistributorRole {
     fn routes(&self, public: &mut Endpoints, otlp_ports: &mut Endpoints) -> Result<(), Fault> {
-        let (distributor, max_bytes) = (&self.distributor, BodyCaps::default().push);
+        let distributor = &self.distributor;
+        let max_bytes = BodyCaps::default().push;
         public.grpc.add(PusherRpc::new(distributor.clone(), max_bytes), Access::Write);
         public.add_http(http::routes(distributor.clone()));
         debuginfo::add_to(public, &self.context);

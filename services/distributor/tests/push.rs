@@ -78,7 +78,8 @@ struct Fixture {
 
 fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let ingester = Arc::new(LimitedIngester { max: max_profiles, services: Mutex::default() });
-    let (clock, metrics) = (ManualClock::at_nanos(NOW_NANOS), Arc::new(Metrics::default()));
+    let clock = ManualClock::at_nanos(NOW_NANOS);
+    let metrics = Arc::new(Metrics::default());
     let overrides = Arc::new(Overrides::new(limits));
     let rng = Arc::new(SeededRng::new(1));
     let role = Arc::new(IngesterRole(UploadStore {

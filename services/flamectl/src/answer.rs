@@ -42,7 +42,8 @@ impl Functions {
 
     /// Returns the function with this name, or the only one whose name contains the text.
     pub(crate) fn whole_name(&self, text: &str) -> Result<String, Failure> {
-        let (names, lower) = (self.table.rows.iter().map(|row| row.name.as_str()), text.to_lowercase());
+        let names = self.table.rows.iter().map(|row| row.name.as_str());
+        let lower = text.to_lowercase();
         if names.clone().any(|name| name == text || function_of(name) == text) {
             return Ok(text.to_owned());
         }
@@ -58,7 +59,8 @@ impl Functions {
             }
             [] => Err(Failure::nothing(format!("no function contains {text:?}: `flamectl query` lists the functions"))),
             _ => {
-                let (count, first) = (found.len(), plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", ")));
+                let count = found.len();
+                let first = plain(&found[..found.len().min(MAX_SUGGESTIONS)].join(", "));
                 Err(Failure::usage(format!("{count} functions contain {text:?}: use one of them, such as {first}")))
             }
         }
@@ -98,7 +100,8 @@ pub(crate) fn walk(tree: &Tree, totals: &[i64], order: Order) -> Vec<Step> {
         steps.push(step);
         let mut list = children.get_mut(step.node as usize).map(std::mem::take).unwrap_or_default();
         list.sort_by(|a, b| {
-            let (a_name, b_name) = (tree.name_of(*a), tree.name_of(*b));
+            let a_name = tree.name_of(*a);
+            let b_name = tree.name_of(*b);
             let by_total = if order == Order::ByTotal { total(*b).cmp(&total(*a)) } else { std::cmp::Ordering::Equal };
             (a_name == OTHER).cmp(&(b_name == OTHER)).then(by_total).then_with(|| a_name.cmp(b_name))
         });
@@ -123,7 +126,8 @@ pub(crate) mod tests {
         let mut merger = TreeMerger::default();
         for line in lines {
             let (stack, value) = line.rsplit_once(' ').unwrap();
-            let (mut node, mut frames) = (0, stack.split(';').peekable());
+            let mut node = 0;
+            let mut frames = stack.split(';').peekable();
             while let Some(frame) = frames.next() {
                 let own = if frames.peek().is_none() { value.parse().unwrap() } else { 0 };
                 node = merger.add_child(node, frame, own);

@@ -37,8 +37,8 @@ pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     let (wanted, range) = args.subject.read()?;
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let functions = query::functions(client, &selection, args.samples.weights(args.sums))?;
-    let (function, values) =
-        (function_of(&functions.whole_name(&args.subject.function)?).into_owned(), functions.values());
+    let function = function_of(&functions.whole_name(&args.subject.function)?).into_owned();
+    let values = functions.values();
     let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };
     let sandwich = selection.sandwich(client, &function, weights)?;
 

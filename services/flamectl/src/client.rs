@@ -137,7 +137,8 @@ impl Client {
             .max_redirects(0)
             .max_redirects_will_error(false)
             .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")));
-        let (agent, rng) = (transport::agent(config.build(), tls), SeededRng::from_system());
+        let agent = transport::agent(config.build(), tls);
+        let rng = SeededRng::from_system();
         Client { agent, url, headers, login, rng, completeness: RefCell::default() }
     }
 
@@ -207,7 +208,8 @@ impl Client {
         mut body: impl FnMut() -> R,
         mut waits: impl FnMut(&Failure, Duration),
     ) -> Result<Kept, Failure> {
-        let (mut tries, mut left) = (0, max_wait);
+        let mut tries = 0;
+        let mut left = max_wait;
         let key = format!("{:032x}", self.rng.next_u128());
         loop {
             let refused = match self.post(upload, &key, body()) {

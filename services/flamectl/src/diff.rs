@@ -124,7 +124,8 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     // If only one side has a profile type, it applies to both.
     wanted_right.type_word = wanted_right.type_word.or_else(|| wanted_left.type_word.clone());
     let (left, right) = args.ranges(times::now_nanos())?;
-    let (left, right) = (left.back_by(wanted_left.back), right.back_by(wanted_right.back));
+    let left = left.back_by(wanted_left.back);
+    let right = right.back_by(wanted_right.back);
     if (&wanted_left.labels, left) == (&wanted_right.labels, right) {
         return Err(Failure::usage("both sides are the same: name a second selector, or give --offset or --left-from"));
     }
@@ -270,7 +271,8 @@ pub(crate) mod tests {
 
     /// Sample data for the golden files.
     pub(crate) fn compared() -> Compared {
-        let (left, mut right) = (functions(), functions());
+        let left = functions();
+        let mut right = functions();
         right.table = FunctionTable::of(&tree(&[
             "main.main;main.work;encoding/json.(*Decoder).Decode 900000000",
             "main.main;main.work 150000000",

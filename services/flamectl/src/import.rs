@@ -127,7 +127,8 @@ pub(crate) fn run(
             "--dotted-label: {name} cannot be renamed, because the server needs that label"
         )));
     }
-    let (source, selection) = (source::open(args.source.as_deref(), &args.storage)?, Selection::of(args)?);
+    let source = source::open(args.source.as_deref(), &args.storage)?;
+    let selection = Selection::of(args)?;
     let (targets, counts, kept, damage, said) = Default::default();
     let mut importer = Importer { source: &source, connection, args, selection, targets, counts, kept, damage, said };
     let mut seen = HashSet::new();
@@ -185,7 +186,8 @@ fn print(write: impl FnOnce(&mut Output) -> io::Result<()>) -> Result<(), Failur
 impl Importer<'_> {
     /// Plans the objects that are not in `seen`, and says what it leaves out.
     fn plan(&mut self, seen: &mut HashSet<String>) -> Result<Plan, Failure> {
-        let (mut plan, spinner) = (Plan::default(), progress::waiting("listing the objects:"));
+        let mut plan = Plan::default();
+        let spinner = progress::waiting("listing the objects:");
         let Listing { objects, unread } = flamestore_import::find(self.source).map_err(|fault| of_fault(&fault))?;
         plan.unread.folders = unread;
         plan.unread.folders.retain(|folder| match &folder.reason {
@@ -251,7 +253,8 @@ impl Importer<'_> {
                 )));
             }
             if sum.range.from_nanos.max(self.selection.range.from_nanos) < target.kept_from_nanos {
-                let (tenant, time) = (&target.tenant, times::shown(target.kept_from_nanos / 1_000_000));
+                let tenant = &target.tenant;
+                let time = times::shown(target.kept_from_nanos / 1_000_000);
                 eprintln!(
                     "flamectl: warning: the retention of {tenant} deletes profiles from before {time}, so these are left out: \
                      raise retention_period to keep them"

@@ -84,7 +84,8 @@ impl Selection {
     ///
     /// If the server does not support function tables or limits their size, computes the table from the complete stacks.
     pub(crate) fn functions(&self, client: &Client, wanted: Weights) -> Result<Functions, Failure> {
-        let (mut max_nodes, mut quantity) = (None, None);
+        let mut max_nodes = None;
+        let mut quantity = None;
         // The first response says how many functions there are.
         for _ in 0..2 {
             let answer = match self.weighted(client, max_nodes, ProfileFormat::Functions, wanted) {

@@ -75,7 +75,8 @@ pub(crate) fn run(client: &Client, args: &Pgo) -> Result<Exit, Failure> {
 
     let stacks = profile.samples.len();
     let total = (0..stacks).filter_map(|row| profile.values_of(row).first().copied()).fold(0, i64::saturating_add);
-    let (file, total) = (args.file.display(), selection.measure().show(total));
+    let file = args.file.display();
+    let total = selection.measure().show(total);
     let plural = if stacks == 1 { "" } else { "s" };
     eprintln!("{file}: {total} of CPU time in {stacks} stack{plural} of {} from {range}", selection.labels);
     Ok(Exit::Done)

@@ -99,7 +99,8 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
             (Destination::File(Output::open(Some(path))?, path, merged), sink)
         }
         None => {
-            let (client, last_exit) = (Client::new(connection)?, sink::LastExit::default());
+            let client = Client::new(connection)?;
+            let last_exit = sink::LastExit::default();
             let link = link(client.url(), connection, &target);
             (Destination::Server(link, last_exit.clone()), sink::to_server(client, last_exit))
         }
@@ -107,7 +108,8 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let (summary, sink) = sink::with_summary(sink);
     let fetch = scrape::fetcher(connection)?;
     let clock = Arc::new(SystemClock::default());
-    let (from_ms, started) = (clock.now_millis(), clock.monotonic_nanos());
+    let from_ms = clock.now_millis();
+    let started = clock.monotonic_nanos();
     let mut signals = Signals::listen(!args.command.is_empty())?;
     let mut launched = Launched::prepare(&args.command)?;
     if let Some(launched) = &launched {

@@ -112,9 +112,12 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
         return accept(client, args);
     }
     let gate = args.fail.then_some(Gate { version: args.version.as_deref(), min_duration: args.min_duration });
-    let (selector, from_ms) = (selector(args)?, args.range.read(times::now_nanos())?.from_ms);
-    let (clock, wait) = (SystemClock::default(), args.wait.unwrap_or_default());
-    let (started, mut last_reason) = (clock.monotonic_nanos(), String::new());
+    let selector = selector(args)?;
+    let from_ms = args.range.read(times::now_nanos())?.from_ms;
+    let clock = SystemClock::default();
+    let wait = args.wait.unwrap_or_default();
+    let started = clock.monotonic_nanos();
+    let mut last_reason = String::new();
     loop {
         // Only the end of the range moves with the time.
         let range = MillisRange { from_ms, ..args.range.read(times::now_nanos())? };

@@ -66,7 +66,8 @@ impl<'a> Duplicates<'a> {
     }
 
     async fn compare_with_members(&mut self) {
-        let (others, clock) = (self.lookups.ingesters(), &self.context.clock);
+        let others = self.lookups.ingesters();
+        let clock = &self.context.clock;
         // A retry can be stored between the lookup of a takeover and the commit of its block.
         let taken_over = self.engine.take_ids_of_takeovers();
         self.compare_with_own(&taken_over).await;
@@ -97,7 +98,8 @@ impl<'a> Duplicates<'a> {
 
     /// Returns, by the index of each batch that an ingester has answered, its copies and whether the answer is final.
     async fn ask(&self, member: &Arc<Member>) -> BTreeMap<usize, (Vec<ProfileId>, bool)> {
-        let (peer, mut answers) = (self.context.peers.of(member), BTreeMap::new());
+        let peer = self.context.peers.of(member);
+        let mut answers = BTreeMap::new();
         for (at, batch) in self.batches.iter().enumerate().filter(|(_, batch)| batch.waiting.contains(&member.id)) {
             let Ok(found) = peer.lookup(&batch.lookup).await else { break };
             let is_final = !found.contains(&Presence::Pending);

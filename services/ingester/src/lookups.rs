@@ -44,7 +44,8 @@ impl Lookups {
         let max_ids = config::max_recent_ids(&context);
         let absent =
             AbsentIds::new(bucket, context.clock.clone(), max_ids, if context.is_standalone { 0 } else { max_ids });
-        let (me, table_version) = (context.me().id, context.cluster.gossip().changed());
+        let me = context.me().id;
+        let table_version = context.cluster.gossip().changed();
         Arc::new(Lookups {
             state: Mutex::new(LookupState::new(context.clock.clone())),
             context,
@@ -97,7 +98,8 @@ impl Lookups {
 
     /// Locks the state and updates its list of ingesters.
     fn state(&self) -> MutexGuard<'_, LookupState> {
-        let (version, mut state) = (*self.table_version.borrow(), self.state.lock());
+        let version = *self.table_version.borrow();
+        let mut state = self.state.lock();
         if state.table_version.replace(version) != Some(version) {
             let mut others = self.context.cluster.members();
             others.retain(|member| member.has(Role::Ingester) && member.protocol > 0 && member.id != self.me);

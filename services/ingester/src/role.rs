@@ -57,8 +57,11 @@ struct IngesterRole {
 }
 
 async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
-    let (bucket, recorder) = (context.bucket()?, Recorder::new(&context));
-    let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
+    let bucket = context.bucket()?;
+    let recorder = Recorder::new(&context);
+    let overrides = context.overrides.clone();
+    let clock = context.clock.clone();
+    let rng = context.rng.clone();
     let reads = SharedReads::of(&context).await?;
     let engine = Engine::new(EngineParts {
         config: config::engine(&context),
@@ -179,7 +182,8 @@ impl IngesterRole {
 
     async fn start_engine(&self) -> Result<(), Fault> {
         let Replayed { profiles, skipped, torn_bytes, damaged, took } = self.engine.start().await?;
-        let (blocks, seconds) = (self.engine.stats().blocks, took.as_secs_f64());
+        let blocks = self.engine.stats().blocks;
+        let seconds = took.as_secs_f64();
         tracing::info!(blocks, profiles, skipped, torn_bytes, damaged, seconds, "log replayed");
         Ok(())
     }

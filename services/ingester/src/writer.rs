@@ -259,7 +259,9 @@ async fn for_each<F: Future<Output = Result<(), Fault>>>(
 #[async_trait]
 impl Ingester for IndexWriter {
     async fn push(&self, tenant: &TenantId, profiles: Vec<PushedProfile>) -> Vec<Result<Pushed, Fault>> {
-        let (count, this, tenant) = (profiles.len(), self.clone(), tenant.clone());
+        let count = profiles.len();
+        let this = self.clone();
+        let tenant = tenant.clone();
         // A separate task, so that a change of the index completes even if the caller drops this future.
         let pushing = tokio::spawn(in_current(async move { this.store(&tenant, profiles).await }));
         let stored =

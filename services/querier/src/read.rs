@@ -76,7 +76,8 @@ impl ClusterReader {
         clock: Arc<dyn Clock>,
         max_merge_bytes: usize,
     ) -> Self {
-        let (snapshots, ranges) = (Snapshots::new(reads.bucket.clone(), clock), ServiceRanges::new());
+        let snapshots = Snapshots::new(reads.bucket.clone(), clock);
+        let ranges = ServiceRanges::new();
         ClusterReader {
             shared: Arc::new(Shared { cluster, peers, snapshots, ranges, reads, max_merge_bytes }),
             pinned: None,
@@ -157,7 +158,8 @@ impl Reader for ClusterReader {
             let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
-            let (mut can_restart, mut are_writers_checked) = (tries < MAX_TRIES, false);
+            let mut can_restart = tries < MAX_TRIES;
+            let mut are_writers_checked = false;
             while !queries.is_empty() {
                 let mut part = match next_part(&mut parts).await {
                     Err(fault) if fault.id == FaultId::IndexMoved && can_restart => break,

@@ -28,7 +28,8 @@ pub const ROLE: RoleSpec = RoleSpec {
 
 async fn build(context: &Context) -> Result<Arc<dyn Component>, Fault> {
     let Context { cluster, peers, clock, config, .. } = context;
-    let (reads, max_bytes) = (SharedReads::of(context).await?, config.querier.max_query_bytes);
+    let reads = SharedReads::of(context).await?;
+    let max_bytes = config.querier.max_query_bytes;
     let reader =
         Arc::new(ClusterReader::new(cluster.clone(), peers.clone(), reads.context.clone(), clock.clone(), max_bytes));
     // The ingester of a standalone process answers whole reads: see ADR 10.

@@ -97,14 +97,15 @@ impl Snapshots {
     }
 
     fn of(&self, tenant: &TenantId) -> Arc<TenantSnapshots> {
-        let (SingleLogs { bucket, clock, .. }, mut tenants) = (&*self.single_logs, self.tenants.lock());
+        let SingleLogs { bucket, clock, .. } = &*self.single_logs;
+        let mut tenants = self.tenants.lock();
         if tenants.len() >= MAX_TENANTS && !tenants.contains_key(tenant) {
             let oldest = tenants.iter().min_by_key(|(_, (_, used_nanos))| used_nanos).map(|(tenant, _)| tenant.clone());
             oldest.and_then(|oldest| tenants.remove(&oldest));
         }
         let new = || {
-            let (index, single_logs) =
-                (Index::new(bucket.clone(), tenant.clone(), clock.clone()), self.single_logs.clone());
+            let index = Index::new(bucket.clone(), tenant.clone(), clock.clone());
+            let single_logs = self.single_logs.clone();
             let (loaded, next, needs_recheck, cached, lacks_block) = Default::default();
             (Arc::new(TenantSnapshots { index, single_logs, loaded, next, needs_recheck, cached, lacks_block }), 0)
         };
@@ -157,7 +158,8 @@ impl TenantSnapshots {
     /// Snapshots are trimmed from the oldest on. So if one exists and the next one does not, it is the newest. The first
     /// half is checked only from time to time, so that a query needs one request.
     async fn is_newest(&self, known: &mut Loaded) -> Result<bool, Fault> {
-        let (clock, seq) = (self.index.clock(), known.snapshot.seq);
+        let clock = self.index.clock();
+        let seq = known.snapshot.seq;
         if !self.needs_recheck.swap(false, Ordering::Relaxed) && clock.since(known.seen_nanos) < CHECK_INTERVAL {
             return Ok(self.index.stamp(seq + 1).await?.is_none());
         }
@@ -179,7 +181,9 @@ impl TenantSnapshots {
         };
         let mut lost_writers = known.map(|known| known.lost_writers.clone()).unwrap_or_default();
         if let Some(known) = known.filter(|known| snapshot.seq <= known.snapshot.seq) {
-            let (tenant, from, to) = (self.index.tenant(), known.snapshot.seq, snapshot.seq);
+            let tenant = self.index.tenant();
+            let from = known.snapshot.seq;
+            let to = snapshot.seq;
             tracing::warn!(%tenant, from, to, "the index has gone back: the bucket was restored or emptied");
             let now = self.index.clock().monotonic_nanos();
             lost_writers.extend(known.snapshot.writers.iter().map(|writer| (writer.clone(), now)));
@@ -231,7 +235,8 @@ mod tests {
 
     impl Fixture {
         fn new() -> Self {
-            let (bucket, clock) = (Bucket::in_memory(), ManualClock::at_nanos(1));
+            let bucket = Bucket::in_memory();
+            let clock = ManualClock::at_nanos(1);
             let requests = Arc::new(Mutex::new(Vec::new()));
             let log = requests.clone();
             let slow = bucket.clone().through(|store| {

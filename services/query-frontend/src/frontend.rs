@@ -41,7 +41,8 @@ pub struct Frontend {
 impl Frontend {
     pub(crate) fn new(context: Arc<Context>) -> Self {
         let exports = TenantSlots::new(max_exports(&context), context.config.multitenancy_enabled);
-        let (pool, queue) = (Arc::new(QuerierPool::new(context.clone())), context.frontend_queue());
+        let pool = Arc::new(QuerierPool::new(context.clone()));
+        let queue = context.frontend_queue();
         let querier = &context.config.querier;
         let own_queue =
             QueryQueue::new(querier.max_concurrent, querier.max_queued, context.clock.clone(), Arc::new(()));

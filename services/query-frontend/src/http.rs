@@ -229,7 +229,8 @@ async fn render_diff(FromCaller(caller): FromCaller, RawQuery(query): RawQuery) 
             return Err(Fault::invalid(format!("unknown format {other:?}: use json")));
         }
         let now_ms = caller.limits.now_ms;
-        let (left, right) = (parameters.side("left", now_ms)?, parameters.side("right", now_ms)?);
+        let left = parameters.side("left", now_ms)?;
+        let right = parameters.side("right", now_ms)?;
         json(&render::render_diff(&caller, left, right).await?)
     };
     answer.await.unwrap_or_else(refused)

@@ -51,7 +51,8 @@ impl QuerierPool {
 
     /// Returns the querier of this process, and then the others round-robin. Those that have failed lately are last.
     pub(crate) fn queriers(&self) -> Vec<Member> {
-        let (ring, me) = (self.context.cluster.ring(Role::Querier), self.context.me());
+        let ring = self.context.cluster.ring(Role::Querier);
+        let me = self.context.me();
         let mut queriers: Vec<Member> = ring.members().filter(|member| member.id != me.id).cloned().collect();
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % queriers.len().max(1);
         queriers.rotate_left(first);
@@ -110,7 +111,8 @@ impl Reader for QuerierPool {
         }
         let limits = MergeLimits { max_bytes: self.context.config.querier.max_query_bytes, parallel: PARALLEL_PARTS };
         for query in queries {
-            let (parts, mut sources) = (split(query, interval), Vec::new());
+            let parts = split(query, interval);
+            let mut sources = Vec::new();
             for part in &parts {
                 sources.push(produce(|out| async move { self.read_at_one(tenant, slice::from_ref(part), &out).await }));
             }

@@ -76,8 +76,12 @@ impl FrontendRole {
 #[async_trait]
 impl Component for FrontendRole {
     fn routes(&self, public: &mut Endpoints, _: &mut Endpoints) -> Result<(), Fault> {
-        let (context, bucket, config) = (&self.context, self.bucket.clone(), &self.context.config);
-        let (overrides, clock, rng) = (context.overrides.clone(), context.clock.clone(), context.rng.clone());
+        let context = &self.context;
+        let bucket = self.bucket.clone();
+        let config = &self.context.config;
+        let overrides = context.overrides.clone();
+        let clock = context.clock.clone();
+        let rng = context.rng.clone();
         let frontend = self.frontend.clone();
         public.add_http(crate::http::routes(frontend.clone()));
         public.add_http(crate::http::compare::routes(frontend.clone()));

@@ -25,7 +25,9 @@ fn lines_in_the_names_of_folded_text_are_found_by_function_and_by_frame() {
     ] {
         let add = if service == "java" { "com/shop/Cart.add" } else { "add" };
         let frame = |name: &str, line: &str| form.replace("NAME", name).replace("LINE", line);
-        let (first, second, other) = (frame(add, "7"), frame(add, "9"), frame(&format!("{add}All"), "30"));
+        let first = frame(add, "7");
+        let second = frame(add, "9");
+        let other = frame(&format!("{add}All"), "30");
         let stacks = format!("{first} 1\n{second};{first} 2\n{second};{other} 4\n");
         push(&client, &format!("{service}.alloc_objects{{}}"), "folded", stacks.as_bytes());
         for function in [add, &second] {
@@ -62,7 +64,8 @@ fn the_lines_of_a_real_go_profile_equal_those_of_pprof() {
     if !tools::have("go", "go", &["version"]) {
         return;
     }
-    let (server, dir) = (Server::start(&[]), tempfile::tempdir().unwrap());
+    let server = Server::start(&[]);
+    let dir = tempfile::tempdir().unwrap();
     let profile = dir.path().join("cpu.pprof");
     let go = |arguments: &[&str]| {
         let mut command = Command::new("go");
@@ -77,10 +80,12 @@ fn the_lines_of_a_real_go_profile_equal_those_of_pprof() {
     let nanos = |text: &str| if text == "." { Some(0) } else { text.trim_end_matches("ns").parse::<i64>().ok() };
     let row = |text: &str| {
         let mut cells = text.split(':').next()?.split_whitespace();
-        let (own, total) = (nanos(cells.next()?)?, nanos(cells.next()?)?);
+        let own = nanos(cells.next()?)?;
+        let total = nanos(cells.next()?)?;
         Some([cells.next()?.parse().ok()?, own, total]).filter(|_| total > 0)
     };
-    let (mut compared, mut count) = (Vec::new(), 0);
+    let mut compared = Vec::new();
+    let mut count = 0;
     for routine in listing.split("ROUTINE ======================== ").skip(1) {
         let (function, file) = routine.lines().next().and_then(|title| title.split_once(" in ")).unwrap();
         // pprof lists no lines of generated code, and the server drops the shapes from the names of generic functions.

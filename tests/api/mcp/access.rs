@@ -35,7 +35,8 @@ fn readers_see_only_their_tenants() {
     assert_eq!(status(secured.client(secured.frontend(), "reader")), 401);
     assert_eq!(status(secured.ca.client(secured.frontend().http(), None).tenant("a")), 401);
 
-    let (url, ca) = (client("reader", "b").url().to_owned(), secured.ca.path.to_str().unwrap());
+    let url = client("reader", "b").url().to_owned();
+    let ca = secured.ca.path.to_str().unwrap();
     let relay = |role| relayed(&url, &["--tls-ca", ca, "--tenant", "b", "--token", &token(role)], &message);
     has(relay("reader")["1"]["result"]["content"][0]["text"].as_str().unwrap(), &["berries\nLeft out: no"]);
     has(relay("writer")["1"]["error"]["message"].as_str().unwrap(), &["does not have the role reader"]);

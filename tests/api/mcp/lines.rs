@@ -8,7 +8,8 @@ use super::{MINUTE, call, follow, has, now, push};
 #[test]
 fn lines_are_listed_by_cost_for_each_build() {
     let server = Server::start(&[]);
-    let (client, from) = (server.client(), now() - MINUTE);
+    let client = server.client();
+    let from = now() - MINUTE;
     let name = "shop.cpu{version=1,service_git_ref=v1,service_repository=github.com/acme/shop}";
     push(&client, name, from, &[("add (shop/cart.py:7)", 50), ("add (shop/cart.py:9);libz.so+0x1f", 30), ("idle", 20)]);
     push(&client, "shop.cpu{version=2}", from, &[("add (shop/cart.py:8)", 40), ("idle", 60)]);

@@ -9,7 +9,8 @@ use super::{MINUTE, call, follow, has, now, push};
 #[test]
 fn a_thousand_services_fit_and_the_rest_is_counted() {
     let server = Server::start(&[]);
-    let (client, from) = (server.client(), now() - MINUTE);
+    let client = server.client();
+    let from = now() - MINUTE;
     std::thread::scope(|scope| {
         for first in 0..8 {
             let client = server.client();

@@ -333,8 +333,9 @@ fn parts(
 
 fn list(inside: &Inside, faults: StoreFaults, query: &BTreeMap<String, String>) -> Response {
     let text = |name: &str| query.get(name).map_or("", String::as_str);
-    let (prefix, delimiter, after) =
-        (text("prefix"), text("delimiter"), text("continuation-token").max(text("start-after")));
+    let prefix = text("prefix");
+    let delimiter = text("delimiter");
+    let after = text("continuation-token").max(text("start-after"));
     inside.first_pages.fetch_add(text("continuation-token").is_empty().into(), Relaxed);
     let mut entries = BTreeMap::new();
     for (key, object) in inside.objects().iter().filter(|(key, _)| key.starts_with(prefix) && !faults.lists_nothing) {

@@ -83,7 +83,9 @@ fn without_generics(name: &str) -> Cow<'_, str> {
     if !is_go && name.contains("operator") {
         return name.into();
     }
-    let (mut plain, mut depth, mut last) = (String::new(), 0_usize, ' ');
+    let mut plain = String::new();
+    let mut depth = 0_usize;
+    let mut last = ' ';
     for c in name.chars() {
         let follows_name = || last.is_alphanumeric() || (last == ':' && c == '<');
         match c {

@@ -58,7 +58,8 @@ impl Question {
                     }
                     QueryText::parse(text).map_err(|f| f.at(name))
                 };
-                let (mut left, mut right) = (side(left, "left of vs")?, side(right, "right of vs")?);
+                let mut left = side(left, "left of vs")?;
+                let mut right = side(right, "right of vs")?;
                 match (&left.profile_type, &right.profile_type) {
                     (TypeWanted::Unsaid, _) => left.profile_type = right.profile_type.clone(),
                     (_, TypeWanted::Unsaid) => right.profile_type = left.profile_type.clone(),
@@ -95,7 +96,8 @@ impl QueryText {
             ));
         }
         let Some(brace) = text.find('{') else { return Self::bare(text) };
-        let (mut head, rest) = (text[..brace].trim(), &text[brace..]);
+        let mut head = text[..brace].trim();
+        let rest = &text[brace..];
         if head.contains(':') {
             let profile_type = TypeWanted::Exact(ProfileType::parse(head)?);
             let (rest, offset_ms) = offset::taken_from(rest)?;
@@ -213,7 +215,8 @@ fn known_short(word: &str) -> Result<String, Fault> {
 
 /// `{a}{b}` as `{a}` and `{b}`.
 fn split_braces(text: &str) -> Vec<&str> {
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     for (end, _) in outside_quotes(text).filter(|(_, c)| *c == '}') {
         parts.push(text[start..=end].trim());
         start = end + 1;

@@ -71,7 +71,8 @@ impl TryFrom<MatcherText> for Matcher {
 
 impl Matcher {
     pub fn new(name: impl Into<String>, op: MatchOp, value: impl Into<String>) -> Result<Self, Fault> {
-        let (name, value) = (name.into(), value.into());
+        let name = name.into();
+        let value = value.into();
         let regex = match op {
             MatchOp::Equal | MatchOp::NotEqual => None,
             MatchOp::Regex | MatchOp::NotRegex => {

@@ -82,7 +82,8 @@ impl FrameFilter {
         for name in include.iter_mut().chain(exclude.iter_mut()) {
             *name = selecting_name(name).into_owned();
         }
-        let (mut count, mut bytes) = (0, 0);
+        let mut count = 0;
+        let mut bytes = 0;
         for list in [&mut *include, &mut *exclude, &mut *include_regex, &mut *exclude_regex] {
             list.retain(|pattern| !pattern.is_empty());
             list.sort_unstable();
@@ -104,10 +105,8 @@ impl FrameFilter {
             )));
         }
         let names = |whole: &[String], regex: &[String], field: &str| Names::new(whole, regex).map_err(|f| f.at(field));
-        let (include, exclude) = (
-            names(include, include_regex, "frame_filter.include_function_name_regexes")?,
-            names(exclude, exclude_regex, "frame_filter.exclude_function_name_regexes")?,
-        );
+        let include = names(include, include_regex, "frame_filter.include_function_name_regexes")?;
+        let exclude = names(exclude, exclude_regex, "frame_filter.exclude_function_name_regexes")?;
         Ok(FrameFilter { patterns, include, exclude })
     }
 

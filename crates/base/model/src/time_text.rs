@@ -140,9 +140,11 @@ fn offset(mut text: &str) -> Option<i128> {
     let mut sum = 0i128;
     while !text.is_empty() {
         if let Some(rest) = text.strip_prefix('-') {
-            (sign, text) = (-1, rest);
+            sign = -1;
+            text = rest;
         } else if let Some(rest) = text.strip_prefix('+') {
-            (sign, text) = (1, rest);
+            sign = 1;
+            text = rest;
         }
         let digits = text.bytes().take_while(|b| b.is_ascii_digit() || *b == b'.').count();
         let (number, rest) = text.split_at(digits);

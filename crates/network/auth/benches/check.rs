@@ -19,7 +19,8 @@ fn main() {
 
 /// Measures the check of secret, role and tenant. `header` gets the token, and `is_valid` is the expected result.
 fn check(bencher: Bencher, header: fn(&str) -> String, is_valid: bool) {
-    let (token, password) = (new_token().unwrap(), bcrypt::hash("password", 10).unwrap());
+    let token = new_token().unwrap();
+    let password = bcrypt::hash("password", 10).unwrap();
     let mut text = "credentials:\n".to_owned();
     let mut add = |name: &str, secrets: &str| {
         writeln!(text, "- {{name: {name}, roles: [writer], tenants: [{name}], secrets: [{secrets}]}}").unwrap();

@@ -60,7 +60,8 @@ impl Authenticator {
     /// A file is missing or invalid. The previous credentials then stay in force. The empty or absent file of a secret is
     /// an error only for [`REVOKE_AFTER`]; then the secret is left out.
     pub fn reload(&self) -> Result<bool, CredentialsError> {
-        let (mut blank_since, clock) = (self.blank_since.lock(), &self.settings.clock);
+        let mut blank_since = self.blank_since.lock();
+        let clock = &self.settings.clock;
         let previous = self.credentials.load_full();
         let loaded = Credentials::load(&self.settings, &previous)?;
         let since = |path: &String| blank_since.get(path).copied().unwrap_or_else(|| clock.monotonic_nanos());
@@ -136,7 +137,8 @@ impl Authenticator {
         address: Option<IpAddr>,
     ) -> Result<(Principal, String), AuthRefusal> {
         let credentials = self.credentials.load_full();
-        let (check, secret) = (self.check(&credentials, address), secret.as_bytes());
+        let check = self.check(&credentials, address);
+        let secret = secret.as_bytes();
         if secret.len() > MAX_TOKEN_BYTES {
             return Err(RefusalReason::Malformed.because(format!("the secret has more than {MAX_TOKEN_BYTES} bytes")));
         }
@@ -303,7 +305,8 @@ impl<'a> Check<'a> {
             let is_right = match &secret.verifier {
                 Verifier::Token(hash) => sha256(&sent) == *hash,
                 Verifier::Password(hash) => {
-                    let (name, address) = (&*credential.name, self.address);
+                    let name = &*credential.name;
+                    let address = self.address;
                     self.passwords.check(Attempt { name, password: &sent, hash, is_decoy: false, address }).await?
                 }
             };
@@ -325,7 +328,8 @@ mod tests {
     #[tokio::test]
     async fn the_hashes_in_the_file_do_not_suffice_to_make_a_session() {
         let file = tempfile::NamedTempFile::new().unwrap();
-        let (token, password) = (token_sha256("right"), bcrypt::hash("right", 4).unwrap());
+        let token = token_sha256("right");
+        let password = bcrypt::hash("right", 4).unwrap();
         let secrets = format!("[{{sha256: {token}}}, {{bcrypt: {password}}}]");
         std::fs::write(&file, format!("credentials: [{{name: a, roles: [admin], secrets: {secrets}}}]")).unwrap();
         let authenticator = Authenticator::load(AuthSettings {

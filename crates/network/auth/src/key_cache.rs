@@ -119,7 +119,8 @@ impl KeyCache {
         let parse = |body: Vec<u8>| decode_text(&body).and_then(|text| KeySet::parse(&text)).map_err(|e| e.to_string());
         let fetched =
             (self.call)(IssuerRequest::get(&self.url)).await.and_then(IssuerResponse::into_body).and_then(parse);
-        let (mut state, now) = (self.state.lock(), self.clock.monotonic_nanos());
+        let mut state = self.state.lock();
+        let now = self.clock.monotonic_nanos();
         match fetched {
             Ok(keys) => (state.keys, state.failure) = (Some((now, Arc::new(keys))), None),
             // The URL may have a password.

@@ -232,7 +232,8 @@ fn spans_to_wire(series: &[ObservedSeries]) -> wire::SpansResult {
 fn spans_from_wire(result: wire::SpansResult) -> Result<Vec<ObservedSeries>, Fault> {
     let strings = strings::from_wire(result.strings)?;
     let series = result.series.into_iter().map(|one| {
-        let (ids, traces) = (profile_ids(&one.profile_ids)?, one.trace_ids.chunks(16));
+        let ids = profile_ids(&one.profile_ids)?;
+        let traces = one.trace_ids.chunks(16);
         equal_lengths(&[one.times.len(), one.values.len(), ids.len(), one.span_ids.len(), traces.len()])?;
         let rows = one.times.iter().zip(&one.values).zip(ids).zip(&one.span_ids).zip(traces);
         let observed = rows.map(|((((time_nanos, value), profile_id), span_id), trace_id)| {
@@ -368,7 +369,8 @@ mod tests {
     #[test]
     fn answers_round_trip() {
         let labels = Labels::from_pairs([("a", "b"), ("c", ""), ("service_name", "b")]);
-        let (id, range) = (ProfileId([9; 16]), TimeRange { from_nanos: -1, to_nanos: i64::MAX });
+        let id = ProfileId([9; 16]);
+        let range = TimeRange { from_nanos: -1, to_nanos: i64::MAX };
         let points = [0, 15]
             .map(|duration_nanos| Point { time_nanos: -3, duration_nanos, total: i64::MAX, profile_id: id })
             .to_vec();

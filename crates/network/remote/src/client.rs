@@ -219,7 +219,8 @@ impl GrpcPeer {
 
     /// Receives the next message of a stream. The timeout applies to each chunk.
     async fn receive(&self, chunks: &mut Streaming<wire::Chunk>) -> Result<(wire::ReadAnswer, Reservation), Fault> {
-        let (mut whole, mut memory) = (Vec::new(), self.memory.empty());
+        let mut whole = Vec::new();
+        let mut memory = self.memory.empty();
         while let Some(chunk) = self.call(self.timeouts.read, chunks.message()).await? {
             budget::within(whole.len() + chunk.data.len(), self.memory.max_bytes())?;
             memory::grow(&mut memory, chunk.data.len(), &self.memory)?;

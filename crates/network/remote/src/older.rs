@@ -44,8 +44,8 @@ impl Reader for OlderPeer<'_> {
                 }
                 Query::Points(_) | Query::Spans(_) => self.list(tenant, query, out).await?,
                 Query::Series(query) => {
-                    let (points, part_bytes) =
-                        (self.points_in_parts(tenant, &query.points), self.peer.memory.max_bytes());
+                    let points = self.points_in_parts(tenant, &query.points);
+                    let part_bytes = self.peer.memory.max_bytes();
                     AnswerPart::last(query.sum(points, part_bytes, out).await?)
                 }
                 Query::Quantities(query) => {
@@ -64,7 +64,8 @@ impl Reader for OlderPeer<'_> {
 impl OlderPeer<'_> {
     /// Reads halves of the range while the member refuses it as too large. Returns the last part.
     async fn list(&self, tenant: &TenantId, query: &Query, out: &AnswerSender) -> Result<AnswerPart, Fault> {
-        let (mut query, mut later) = (query.clone(), Vec::new());
+        let mut query = query.clone();
+        let mut later = Vec::new();
         loop {
             let part = self.peer.read_one(tenant, self.scope, &query).await;
             let Some(Select { range, .. }) = query.select_mut() else { return part };
@@ -96,11 +97,13 @@ impl OlderPeer<'_> {
         query: &TreeQuery,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let (mut merged, mut parts) = (Answer::whole(()), self.points_in_parts(tenant, query));
+        let mut merged = Answer::whole(());
+        let mut parts = self.points_in_parts(tenant, query);
         while let Some(part) = parts.try_next().await? {
             let Some(listed) = merged.add(part.answer) else { continue };
             let listed = Answer::whole(listed).points()?.value;
-            let (mut names, mut profiles) = (BTreeSet::new(), BTreeSet::new());
+            let mut names = BTreeSet::new();
+            let mut profiles = BTreeSet::new();
             for series in &listed {
                 names.extend(series.labels.iter().map(|label| &*label.name));
                 profiles.extend(series.points.iter().map(|point| (&series.labels, point.time_nanos, point.profile_id)));

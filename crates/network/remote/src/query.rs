@@ -35,7 +35,8 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
     if let Some(select) = query.select() {
         message.profile_type = select.profile_type.as_ref().map(ToString::to_string).unwrap_or_default();
         message.matchers = select.selector.matchers.iter().map(matcher_to_wire).collect();
-        (message.from_nanos, message.to_nanos) = (select.range.from_nanos, select.range.to_nanos);
+        message.from_nanos = select.range.from_nanos;
+        message.to_nanos = select.range.to_nanos;
         message.profile_ids = select.profile_ids.iter().map(|id| id.0.to_vec().into()).collect();
         message.span_ids = select.span_ids.clone();
         message.trace_ids = select.trace_ids.iter().map(|id| id.to_be_bytes().to_vec().into()).collect();
@@ -50,7 +51,8 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
         }
         Query::Quantities(QuantityQuery { points, steps, more }) => {
             add_filter(points, &mut message);
-            (message.steps, message.more_points) = (pack(steps)?.into(), Some(points_to_wire(more)));
+            message.steps = pack(steps)?.into();
+            message.more_points = Some(points_to_wire(more));
         }
         Query::Cost { exact, .. } => message.exact = *exact,
         Query::Labels(query) => match &query.wanted {
@@ -71,9 +73,12 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     let patterns = query.stacks.frames.patterns().clone();
     message.call_site = query.stacks.call_site.clone();
     message.uncached = query.uncached;
-    (message.some_labels, message.label_names) = (query.group_by.is_some(), query.group_by.clone().unwrap_or_default());
-    (message.include, message.exclude) = (patterns.include, patterns.exclude);
-    (message.include_regex, message.exclude_regex) = (patterns.include_regex, patterns.exclude_regex);
+    message.some_labels = query.group_by.is_some();
+    message.label_names = query.group_by.clone().unwrap_or_default();
+    message.include = patterns.include;
+    message.exclude = patterns.exclude;
+    message.include_regex = patterns.include_regex;
+    message.exclude_regex = patterns.exclude_regex;
 }
 
 fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
@@ -81,8 +86,10 @@ fn matcher_to_wire(matcher: &Matcher) -> wire::Matcher {
 }
 
 pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
-    let (steps, more_points) = (std::mem::take(&mut query.steps), query.more_points.take());
-    let (kind, uncached) = (query.kind(), query.uncached);
+    let steps = std::mem::take(&mut query.steps);
+    let more_points = query.more_points.take();
+    let kind = query.kind();
+    let uncached = query.uncached;
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =

@@ -121,7 +121,8 @@ impl Call {
     }
 
     async fn read(self, request: wire::ReadRequest) -> Result<(), Fault> {
-        let (tenant, scope) = (&TenantId::parse(&request.tenant)?, &query::scope_from_wire(request.scope)?);
+        let tenant = &TenantId::parse(&request.tenant)?;
+        let scope = &query::scope_from_wire(request.scope)?;
         let wants_one_message = request.query.is_some();
         let queries = request.query.into_iter().chain(request.queries).map(query::from_wire);
         let queries = &queries.collect::<Result<Vec<_>, _>>()?;
@@ -175,7 +176,8 @@ impl Store for StoreServer {
         let count = uploads.len();
         let stored = async {
             let uploads = uploads.into_iter().map(upload::from_wire).collect::<Result<_, _>>()?;
-            let (tenant, budget) = (TenantId::parse(&tenant)?, self.decode_budget.request_budget());
+            let tenant = TenantId::parse(&tenant)?;
+            let budget = self.decode_budget.request_budget();
             let results = self.local.ingester.get()?.upload(&tenant, uploads, &budget).await;
             Ok::<_, Fault>(results.into_iter().map(upload::result_to_wire).collect())
         };
@@ -188,7 +190,8 @@ impl Store for StoreServer {
     async fn report(&self, request: Request<wire::ReportRequest>) -> Result<Response<wire::ReportResponse>, Status> {
         let wire::ReportRequest { tenant, block, missing } = request.into_inner();
         let checked = async {
-            let (tenant, id) = (TenantId::parse(&tenant)?, u128::from_be_bytes(fixed(&block, "a block id")?));
+            let tenant = TenantId::parse(&tenant)?;
+            let id = u128::from_be_bytes(fixed(&block, "a block id")?);
             self.local.report(&UnreadableBlock { tenant, id, is_missing: missing }).await
         };
         Ok(Response::new(wire::ReportResponse { fault: checked.await.err().as_ref().map(fault::to_wire) }))

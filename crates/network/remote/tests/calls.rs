@@ -45,7 +45,8 @@ impl Reader for Labels {
 }
 
 async fn read_from(peer: &Arc<dyn Peer>, query: Query) -> Result<AnswerPart, Fault> {
-    let (tenant, queries) = (&TenantId::anonymous(), &[query]);
+    let tenant = &TenantId::anonymous();
+    let queries = &[query];
     let parts = produce(|out| async move { peer.read(tenant, &Scope::Everything, queries, &out).await });
     next_part(&mut parts.try_filter(|part| ready(!part.is_keep_alive())).boxed()).await
 }
@@ -121,7 +122,8 @@ async fn a_response_without_free_memory_is_refused() {
 #[tokio::test]
 async fn a_member_whose_address_was_reused_is_unreachable() {
     let address = serve(Arc::new(Labels(Vec::new()))).await;
-    let (peers, tenant) = (peers(Budget::unlimited()), TenantId::anonymous());
+    let peers = peers(Budget::unlimited());
+    let tenant = TenantId::anonymous();
     let replaced = peers.of(&member("replaced", address));
     assert_eq!(read_from(&replaced, QUERY).await.unwrap_err().id, FaultId::PartUnreachable);
     assert_eq!(replaced.flush(None).await.unwrap_err().id, FaultId::PartUnreachable);
@@ -155,7 +157,8 @@ async fn an_upload_without_a_connection_counts_as_not_sent() {
 
 #[tokio::test]
 async fn a_call_without_the_secret_is_refused_and_has_no_effect() {
-    let (tenant, reader) = (TenantId::anonymous(), Arc::new(Labels(Vec::new())));
+    let tenant = TenantId::anonymous();
+    let reader = Arc::new(Labels(Vec::new()));
     let strict = member("querier", serve_in(with_secret("a", SecretMode::Require), reader.clone()).await);
     let lenient = member("querier", serve_in(with_secret("a", SecretMode::Send), reader).await);
     for stranger in [TcpNetwork::plain(), with_secret("a", SecretMode::Accept), with_secret("b", SecretMode::Require)] {
@@ -233,9 +236,11 @@ async fn a_read_of_blocks_counts_until_it_is_dropped() {
         }
     }
 
-    let (local, gateway) = (&LocalRoles::new("gateway", Budget::unlimited()), Arc::new(Hanging));
+    let local = &LocalRoles::new("gateway", Budget::unlimited());
+    let gateway = Arc::new(Hanging);
     local.store_gateway.set(gateway.clone());
-    let (tenant, scope) = (&TenantId::anonymous(), &Scope::Blocks(Default::default()));
+    let tenant = &TenantId::anonymous();
+    let scope = &Scope::Blocks(Default::default());
     let mut parts = flamestore_contract::produce(|out| async move { local.read(tenant, scope, &[], &out).await });
     assert!(futures::poll!(parts.next()).is_pending());
     assert_eq!(local.running_reads(), 1);

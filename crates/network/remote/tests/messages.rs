@@ -69,7 +69,8 @@ fn write_the_definitions_of_this_version() {
 
 #[test]
 fn definitions_of_earlier_versions_are_unchanged() {
-    let (current, mut versions) = (current(), 0);
+    let current = current();
+    let mut versions = 0;
     for version in fs::read_dir(in_repository(GOLDEN)).unwrap() {
         let path = version.unwrap().path();
         let text = fs::read_to_string(&path).unwrap();

@@ -111,7 +111,8 @@ impl Cluster {
         let mut votes: BTreeMap<String, (usize, Reverse<i64>)> = BTreeMap::new();
         for member in self.members().into_iter().filter(|m| !m.bucket.is_empty() && self.is_healthy(m)) {
             let (count, oldest) = votes.entry(member.bucket).or_insert((0, Reverse(i64::MAX)));
-            (*count, *oldest) = (*count + 1, Reverse(member.started_ms).max(*oldest));
+            *count = *count + 1;
+            *oldest = Reverse(member.started_ms).max(*oldest);
         }
         votes.into_iter().max_by_key(|(_, votes)| *votes).map(|(bucket, _)| bucket)
     }
@@ -128,7 +129,8 @@ impl Cluster {
     /// The ring is cached until its members change, so their `heartbeat_ms` and `silence` may be old.
     pub fn ring(&self, role: Role) -> Arc<Ring> {
         let slot = &self.rings[role as usize];
-        let (table_version, now) = (*self.table_version.borrow(), self.clock.monotonic_nanos());
+        let table_version = *self.table_version.borrow();
+        let now = self.clock.monotonic_nanos();
         let cached = slot.load();
         let is_recent = Duration::from_nanos(now.saturating_sub(cached.checked_nanos)) < HEALTH_CHECK;
         if cached.table_version == Some(table_version) && is_recent {
@@ -221,7 +223,8 @@ mod tests {
     #[tokio::test]
     async fn a_wrong_clock_shows_as_the_skew_of_its_member_and_changes_no_health() {
         let [right, wrong] = [(); 2].map(|()| ManualClock::at_nanos(1_800_000_000_000_000_000));
-        let (network, mut clusters) = (SimulatedNetwork::new(right.clone()), Vec::new());
+        let network = SimulatedNetwork::new(right.clone());
+        let mut clusters = Vec::new();
         for (id, clock) in [("a", &right), ("b", &right), ("c", &wrong)] {
             let node = network.node_with_clock(clock.clone());
             node.publish(ingester(id)).await;
@@ -245,7 +248,8 @@ mod tests {
     async fn a_member_can_be_awaited_before_it_joins() {
         let clock = ManualClock::at_nanos(0);
         let network = SimulatedNetwork::new(clock.clone());
-        let (early, late) = (network.node(), network.node());
+        let early = network.node();
+        let late = network.node();
         let cluster = Cluster::new(early.clone(), clock, TIMEOUT);
         let join = async {
             early.publish(ingester("early")).await;
@@ -260,7 +264,8 @@ mod tests {
     async fn a_partitioned_process_uses_the_last_known_members() {
         let clock = ManualClock::at_nanos(0);
         let network = SimulatedNetwork::new(clock.clone());
-        let (ingesting, distributing) = (network.node(), network.node());
+        let ingesting = network.node();
+        let distributing = network.node();
         ingesting.publish(ingester("i")).await;
         distributing.publish(Member { roles: vec![Role::Distributor], ..ingester("d") }).await;
         let cluster = Cluster::new(distributing.clone(), clock.clone(), TIMEOUT);
@@ -275,7 +280,8 @@ mod tests {
     async fn a_ring_is_cached_until_its_members_change() {
         let clock = ManualClock::at_nanos(0);
         let network = SimulatedNetwork::new(clock.clone());
-        let (a, b) = (network.node(), network.node());
+        let a = network.node();
+        let b = network.node();
         a.publish(ingester("a")).await;
         b.publish(ingester("b")).await;
         let cluster = Cluster::new(a, clock.clone(), TIMEOUT);

@@ -168,7 +168,8 @@ async fn as_grpc(inner: &Inner, method: &Method, codec: Codec, request: Request<
                 }
                 Codec::Proto => Body::new(PrefixedMessage::new(bytes.len(), Body::from(bytes), cap)?),
                 Codec::Json => {
-                    let (schema, input) = (inner.methods.schema.clone(), method.input);
+                    let schema = inner.methods.schema.clone();
+                    let input = method.input;
                     let read = move |json: Vec<u8>| {
                         let mut message = Vec::with_capacity(PREFIX_BYTES + json.len());
                         message.resize(PREFIX_BYTES, 0);

@@ -47,7 +47,8 @@ mod tests {
 
     #[test]
     fn headers_have_the_totals_of_all_queries() {
-        let (report, mut headers) = (QueryReport::default(), HeaderMap::new());
+        let report = QueryReport::default();
+        let mut headers = HeaderMap::new();
         let reads = Reads { blocks: 1, requests: 2, bytes: 10, ..Reads::default() };
         add_headers(&report, &mut headers);
         assert!(headers.is_empty());

@@ -112,8 +112,8 @@ impl Admin {
         let index = self.index(tenant);
         let view = self.view(&index).await?;
         let (parsed, range) = selection.unwrap_or_else(|| (Selector::default(), remove::range(&view, asked_ms)));
-        let (selector, Matches { profiles, summaries, untouched }) =
-            (parsed.to_string(), Box::pin(self.matching(tenant, &view, &parsed, range)).await?);
+        let selector = parsed.to_string();
+        let Matches { profiles, summaries, untouched } = Box::pin(self.matching(tenant, &view, &parsed, range)).await?;
         let is_touched = |block: &&Meta| {
             block.range().overlaps(range) && block.shard.admits(&parsed) && !untouched.contains(&block.ulid)
         };
@@ -294,7 +294,8 @@ impl Admin {
 
     /// The deletion requests of a tenant, newest first.
     pub async fn deletions(&self, tenant: &TenantId) -> Result<Vec<DeletionReceipt>, Fault> {
-        let (view, now_ms) = (self.view(&self.index(tenant)).await?, self.parts.clock.now_millis());
+        let view = self.view(&self.index(tenant)).await?;
+        let now_ms = self.parts.clock.now_millis();
         let snapshot = &view.snapshot;
         if snapshot.deletions.is_empty() {
             return Ok(Vec::new());

@@ -179,7 +179,10 @@ async fn delete(State(admin): State<Arc<Admin>>, tenants: Tenants, parameters: A
     };
     match done.await {
         Ok(receipt) => {
-            let (id, selector, from_ms, until_ms) = (&receipt.id, &receipt.selector, receipt.from_ms, receipt.until_ms);
+            let id = &receipt.id;
+            let selector = &receipt.selector;
+            let from_ms = receipt.from_ms;
+            let until_ms = receipt.until_ms;
             let detail = AuditDetail(format!("deletion {id} of {selector} from {from_ms} ms until {until_ms} ms"));
             (StatusCode::ACCEPTED, Extension(detail), Json(receipt)).into_response()
         }
@@ -303,7 +306,8 @@ impl Admin {
         let view = self.view(&self.index(tenant)).await?;
         let limits = self.parts.overrides.of(tenant);
         let rules = self.rules(&limits);
-        let (now_ms, delay) = (self.parts.clock.now_millis(), millis(self.config.deletion_delay));
+        let now_ms = self.parts.clock.now_millis();
+        let delay = millis(self.config.deletion_delay);
         let listed = &view.snapshot.blocks;
         let due = expired(listed, &rules);
         let due_ids: BTreeSet<Ulid> = due.iter().map(|g| g.ulid).collect();

@@ -141,7 +141,8 @@ impl Admin {
 
     /// A request flushes the ingesters of a cluster, but no other single process.
     pub(crate) async fn unflushed_logs(&self) -> Result<Vec<(String, u64)>, Fault> {
-        let (bucket, mut logs) = (&self.parts.bucket, Vec::new());
+        let bucket = &self.parts.bucket;
+        let mut logs = Vec::new();
         for writer in WriterRecord::all(bucket).await?.into_iter().filter(|writer| writer.is_standalone) {
             let (_, last) = LogFolder::new(bucket.clone(), &writer.name, writer.generation).last().await?;
             logs.extend((!last.is_flushed()).then_some((writer.name, last.flushed_below)));

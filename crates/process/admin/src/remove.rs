@@ -92,7 +92,9 @@ pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
         snapshot.kill(block, Why::Deletion, now_ms);
     }
     for lost in std::mem::take(&mut snapshot.lost) {
-        let (ulid, bytes, origins) = (lost.ulid, lost.bytes, lost.origins);
+        let ulid = lost.ulid;
+        let bytes = lost.bytes;
+        let origins = lost.origins;
         snapshot.dead.push(Dead {
             ulid,
             marked_ms: now_ms,

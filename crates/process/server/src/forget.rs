@@ -28,7 +28,9 @@ pub(crate) struct Forgetting {
 
 impl Forgetting {
     pub(crate) fn of(context: &Arc<Context>) -> Self {
-        let (cluster, clock, context) = (context.cluster.clone(), context.clock.clone(), context.clone());
+        let cluster = context.cluster.clone();
+        let clock = context.clock.clone();
+        let context = context.clone();
         Forgetting { cluster, clock, metrics: context.metrics.get(), bucket: Arc::new(move || context.bucket()) }
     }
 
@@ -43,7 +45,8 @@ impl Forgetting {
         match &member {
             Some(member) if !member.has(Role::Ingester) => return Ok(true),
             Some(member) if self.cluster.is_healthy(member) => {
-                let (this, id) = (self.clone(), id.to_owned());
+                let this = self.clone();
+                let id = id.to_owned();
                 tokio::spawn(async move { this.remove_unless_rejoined(&id).await });
                 return Ok(true);
             }

@@ -313,7 +313,9 @@ async fn accept<S>(
         };
         // Each response is written at once, so waiting for more data would only add latency.
         let _ = stream.set_nodelay(true);
-        let (port, stop, abort) = (port.clone(), stop.clone(), abort.clone());
+        let port = port.clone();
+        let stop = stop.clone();
+        let abort = abort.clone();
         let counted = CountedConnection::new(&open);
         connections.spawn(async move {
             tokio::select! {

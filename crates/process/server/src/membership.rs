@@ -47,7 +47,8 @@ impl Membership {
             query_slots: config.target.runs(Role::Querier).then_some(config.querier.max_concurrent),
             ..Member::default()
         };
-        let (clock, ring) = (host.clock.clone(), &config.ring);
+        let clock = host.clock.clone();
+        let ring = &config.ring;
         let cluster = match host.gossip.clone() {
             Some(gossip) => {
                 Cluster::new(gossip, clock, ring.heartbeat_timeout).excluding_zones(ring.excluded_zones.clone())

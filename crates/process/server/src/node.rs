@@ -59,7 +59,8 @@ impl Node {
             component.may_join().await?;
         }
         let readiness = Readiness::default();
-        let (roles_ready, not_stopping) = (readiness.condition("store"), readiness.condition("process"));
+        let roles_ready = readiness.condition("store");
+        let not_stopping = readiness.condition("process");
         roles_ready.fails("replaying the log");
         not_stopping.holds();
         let needed_roles = roles.iter().filter_map(|spec| spec.needs).collect();
@@ -89,13 +90,15 @@ impl Node {
             started?;
         }
         membership.announce(MemberState::Active).await;
-        let (stop_roles, mut running) = (CancellationToken::new(), JoinSet::new());
+        let stop_roles = CancellationToken::new();
+        let mut running = JoinSet::new();
         for component in self.components.clone() {
             let stop = stop_roles.clone();
             running.spawn(async move { component.run(stop).await });
         }
         tracing::info!("ready");
-        let (ring, me) = (metrics.get::<RingMetrics>(), self.context.me().id);
+        let ring = metrics.get::<RingMetrics>();
+        let me = self.context.me().id;
         tokio::select! {
             biased;
             () = stop.cancelled() => {}

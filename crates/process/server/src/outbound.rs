@@ -154,7 +154,8 @@ impl Destination {
 
     /// Once a redirect has left the origin, another server chooses the URLs. So they get no credentials and no headers.
     async fn follow(&self, mut url: Url, headers: &[(&str, &str)]) -> Result<Response, Fault> {
-        let (started, mut has_left) = (Instant::now(), false);
+        let started = Instant::now();
+        let mut has_left = false;
         for _ in 0..=MAX_REDIRECTS {
             has_left |= url.origin() != self.url.origin();
             if !has_left {

@@ -32,7 +32,8 @@ pub(crate) fn build(
     let Context { config, memory, clock, decode_budget, metrics, authenticator, .. } = &**context;
     let refusals = Arc::new(Refusals::new(metrics.get(), clock.clone()));
     let gate = authenticator.clone().map(|authenticator| Gate::new(authenticator, refusals));
-    let (pages, declared) = (Pages::new(context), Arc::new(OnceLock::<Vec<Value>>::new()));
+    let pages = Pages::new(context);
+    let declared = Arc::new(OnceLock::<Vec<Value>>::new());
     let list = declared.clone();
     let ready = HttpRoutes::new().get("/ready", Access::Public, async move || readiness.page());
     let for_operators = pages.clone().operator_routes().merge(ring_pages::routes(&Forgetting::of(context))).get(
@@ -76,7 +77,9 @@ pub(crate) fn build(
             .decode_budget(decode_budget.clone())
             .response_budget(context.responses.clone())
     };
-    let (local, queue, network) = (context.peers.local.clone(), context.queue.clone(), context.peers.network.clone());
+    let local = context.peers.local.clone();
+    let queue = context.queue.clone();
+    let network = context.peers.network.clone();
     let internal = StoreServer { local, queue, decode_budget: decode_budget.clone(), network };
     let internal = (!context.is_standalone).then(|| internal.into_router());
     let http = router(public, &config.server.http_listen_address);

@@ -52,7 +52,8 @@ async fn start(change: impl FnOnce(&mut ListenerConfig)) -> Server {
     let mut config = ListenerConfig { http: any, grpc: Some(any), ..ListenerConfig::default() };
     change(&mut config);
     let (sender, received) = mpsc::unbounded_channel();
-    let (stop, respond) = (CancellationToken::new(), CancellationToken::new());
+    let stop = CancellationToken::new();
+    let respond = CancellationToken::new();
     let pusher = Pusher { received: sender, respond: respond.clone() };
     let readiness = Readiness::default();
     let plain = HttpRoutes::new().get("/ready", Access::Public, async move || readiness.page()).get(
@@ -63,7 +64,9 @@ async fn start(change: impl FnOnce(&mut ListenerConfig)) -> Server {
     let rpc = RpcRoutes::of(served!(PusherServiceServer::new(pusher)), Access::Write);
     let router = Router::new(rpc).plain(plain).build().unwrap();
     let listeners = Listeners::bind(config).await.unwrap();
-    let (http, grpc, open) = (listeners.http_addr(), listeners.grpc_addr().unwrap(), listeners.open());
+    let http = listeners.http_addr();
+    let grpc = listeners.grpc_addr().unwrap();
+    let open = listeners.open();
     let services =
         PortServices { http: router.clone(), grpc: router.for_grpc_port(), extra: router.clone(), admin: router };
     let done = tokio::spawn(listeners.run(services, stop.clone()));
@@ -194,7 +197,8 @@ async fn the_write_timeout_closes_stalled_connections_but_not_slow_ones() {
         stream
     };
     let mut slow = request().await;
-    let (mut read, mut part) = (0, vec![0; LARGE / 20]);
+    let mut read = 0;
+    let mut part = vec![0; LARGE / 20];
     for _ in 0..10 {
         // Each pause is shorter than the write timeout, but together they are longer.
         tokio::time::sleep(Duration::from_millis(300)).await;

@@ -116,9 +116,11 @@ impl Tree {
             false => *ids.entry(function).or_insert_with_key(|function| tree.names.push(function)),
         };
         let names: Vec<u32> = (0..).zip(functions).map(new_id).collect();
-        let (mut nodes, mut index) = (vec![ROOT; self.parent.len()], ChildIndex::default());
+        let mut nodes = vec![ROOT; self.parent.len()];
+        let mut index = ChildIndex::default();
         for node in 1..nodes.len() {
-            let (parent, name) = (nodes[self.parent[node] as usize], names[self.name[node] as usize]);
+            let parent = nodes[self.parent[node] as usize];
+            let name = names[self.name[node] as usize];
             nodes[node] = index.find(&tree.parent, &tree.name, parent, name).unwrap_or_else(|| {
                 let child = tree.push(parent, name, 0);
                 index.insert(&tree.parent, &tree.name, child);

@@ -241,7 +241,8 @@ fn json_names(bytes: &[u8]) -> Vec<u8> {
     let of_formats = [SPEEDSCOPE, CALL_FRAME, SELF_SIZE, SELF_TIME, HEAD, NODES, HIT_COUNT, SHARED, PROFILES];
     let mut names: Vec<&[u8]> = [&of_formats[..], &RESOURCE_PROFILES, &foreign::json_names()].concat();
     let longest = names.iter().map(|name| name.len()).max().unwrap_or_default();
-    let (mut found, mut window) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut window = Vec::new();
     let mut file = inflated(bytes).take(SEARCHED_BYTES);
     loop {
         let read = file.by_ref().take(EXAMINED_BYTES as u64).read_to_end(&mut window);

@@ -36,7 +36,8 @@ const MAX_BROKEN_CHUNKS: u32 = 16;
 /// and counted in the notes.
 pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &mut Ingested) -> Result<(), Fault> {
     let cap = upload.caps.max_inflated_bytes;
-    let (mut recording, mut snapshot) = (None::<Bytes>, LabelsSnapshot::default());
+    let mut recording = None::<Bytes>;
+    let mut snapshot = LabelsSnapshot::default();
     if multipart::is_multipart(content_type) {
         for part in multipart::parts(content_type, body)? {
             match part.name.as_str() {
@@ -62,7 +63,9 @@ pub(crate) fn read(upload: &Upload<'_>, content_type: &str, body: &Bytes, out: &
 
     let mut events = Recording::new(upload.requested_period_nanos, &upload.caps);
     let mut rest = &recording[..];
-    let (mut is_any_read, mut broken, mut first_reason) = (false, 0, None);
+    let mut is_any_read = false;
+    let mut broken = 0;
+    let mut first_reason = None;
     while !rest.is_empty() {
         match chunk::split(rest).and_then(|(chunk, tail)| Ok((events.chunk(chunk, &mut out.notes)?, tail))) {
             Ok(((), tail)) => {

@@ -154,7 +154,8 @@ fn events<W: Fn(Option<i64>) -> i64>(
 /// Returns whether the text ends in the middle of a frame: the frame before it has a binary, and it has none.
 fn ends_in_a_frame(text: &str) -> bool {
     let mut lines = text.rsplit('\n');
-    let (last, before) = (lines.next().unwrap_or_default(), lines.next().unwrap_or_default());
+    let last = lines.next().unwrap_or_default();
+    let before = lines.next().unwrap_or_default();
     let has_binary = |line: &str| line.trim_end().ends_with(')');
     last.starts_with([' ', '\t']) && !has_binary(last) && !is_source_line(last) && has_binary(before)
 }

@@ -64,7 +64,8 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
         || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
     // Beside bytes, as in the files of memray, counts are allocations.
     let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
-    let (mut unfolded, mut longest_nanos) = (0usize, 0);
+    let mut unfolded = 0usize;
+    let mut longest_nanos = 0;
     for index in order {
         let profile = &file.profiles[*index];
         let of_profile = |fault: Fault| fault.at(format_args!("speedscope: profile {index}"));
@@ -210,7 +211,8 @@ fn count_samples(
     stacks: &mut Stacks,
     notes: &mut Notes,
 ) -> Result<(), Fault> {
-    let (samples, weights) = (profile.samples.len(), profile.weights.len());
+    let samples = profile.samples.len();
+    let weights = profile.weights.len();
     if samples != weights {
         return Err(Fault::unprocessable(format!("there are {samples} samples and {weights} weights")));
     }
@@ -250,7 +252,8 @@ fn count_events(
     // Uses the difference of rounded times, so that rounding errors do not accumulate.
     let between = |from: f64, to: f64| ((to * scale).round() - (from * scale).round()) as i64;
     for event in &profile.events {
-        let (at, frame) = (event.at.0, event.frame.0);
+        let at = event.at.0;
+        let frame = event.frame.0;
         if at < last {
             return Err(Fault::unprocessable(format!("the event at {at} comes after one at {last}")));
         }
@@ -358,14 +361,15 @@ mod tests {
 
     #[test]
     fn the_clock_and_the_unit_depend_on_the_program_that_wrote_the_file() {
-        let (wall, cpu) =
-            ("svc wall:wall:nanoseconds:cpu:nanoseconds", "svc process_cpu:cpu:nanoseconds:cpu:nanoseconds");
+        let wall = "svc wall:wall:nanoseconds:cpu:nanoseconds";
+        let cpu = "svc process_cpu:cpu:nanoseconds:cpu:nanoseconds";
         let read = |app: &str, exporter: &str, leaf: &str, profile: &str| {
             let frames = format!(r#"{{"frames": [{{"name": "a"}}, {{"name": "{leaf}"}}]}}"#);
             let file = format!(r#"{{"exporter": "{exporter}", "shared": {frames}, "profiles": [{profile}]}}"#);
             ingest_text(app, "speedscope", &file).map(|ingested| folded(&ingested.profiles[0]))
         };
-        let (times, native) = (sampled("nanoseconds", "[3, 4]"), "UNMANAGED_CODE_TIME");
+        let times = sampled("nanoseconds", "[3, 4]");
+        let native = "UNMANAGED_CODE_TIME";
         assert_eq!(read("svc", "", native, &times).unwrap(), format!("{wall} a 3, a;{native} 4"));
         assert_eq!(read("svc.cpu", "", native, &times).unwrap(), format!("{cpu} a 3, a;{native} 4"));
         assert_eq!(read("svc", "pyinstrument", "b", &times).unwrap(), format!("{wall} a 3, a;b 4"));
@@ -435,7 +439,8 @@ mod tests {
 
     #[test]
     fn equal_profiles_of_a_file_are_merged_and_their_number_does_not_change_the_type() {
-        let (seconds, bytes) = (sampled("seconds", "[1, 2]"), sampled("bytes", "[3, 4]"));
+        let seconds = sampled("seconds", "[1, 2]");
+        let bytes = sampled("bytes", "[3, 4]");
         assert_eq!(
             read("svc", &format!("{seconds}, {bytes}, {seconds}")).unwrap(),
             [

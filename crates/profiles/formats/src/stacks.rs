@@ -176,7 +176,9 @@ impl Stacks {
             return parent;
         }
         let Some(frame) = self.frame(frame.into()) else { return parent };
-        let (hasher, nodes, max_nodes) = (&self.hasher, &mut self.nodes, self.max_bytes);
+        let hasher = &self.hasher;
+        let nodes = &mut self.nodes;
+        let max_nodes = self.max_bytes;
         let hash = hasher.hash_one((parent.0, frame));
         let edge = |nodes: &[Node], id: u32| nodes.get(id as usize).map_or((0, 0), |n| (n.parent, n.frame));
         let found = self.by_edge.entry(

@@ -45,7 +45,8 @@ fn stored(ingested: &Ingested) -> i64 {
 /// Returns the total of the first values, and the number of samples without a stack. They are dropped when a profile is
 /// normalised.
 fn normalized(ingested: &Ingested) -> (i64, u64) {
-    let (mut kept, mut dropped) = (0, 0);
+    let mut kept = 0;
+    let mut dropped = 0;
     for profile in &ingested.profiles {
         let profile = flamestore_pprof::decode(&profile.pprof, 0).unwrap();
         let normalized = flamestore_pprof::normalize(profile, &Default::default());
@@ -139,7 +140,8 @@ proptest! {
 
     #[test]
     fn speedscope_events(sent in sent(), has_end in any::<bool>()) {
-        let (mut events, mut now) = (Vec::new(), 0);
+let mut events = Vec::new();
+let mut now = 0;
         for (stack, count) in &sent {
             let event = |kind: &str, frame: &usize, at: u32| json!({"type": kind, "frame": frame, "at": at});
             events.extend(stack.iter().map(|frame| event("O", frame, now)));

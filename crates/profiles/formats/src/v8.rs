@@ -162,7 +162,8 @@ impl<'a> CpuProfile<'a> {
 
     /// Returns the nanoseconds of each node, and the duration of the profile.
     fn values(&self, at: &ById, period_nanos: i64, notes: &mut Notes) -> (Vec<i64>, Lasted) {
-        let (start, end) = (self.start_time.0, self.end_time.0);
+        let start = self.start_time.0;
+        let end = self.end_time.0;
         let nanos = |micros: f64| (micros * NANOS_PER_MICRO).round() as i64;
         let mut fraction = Fraction::default();
         let samples = self.timed_samples();
@@ -328,7 +329,9 @@ mod tests {
     }
 
     fn nodes() -> String {
-        let (root, work, leaf) = (frame("(root)"), frame("work"), frame(""));
+        let root = frame("(root)");
+        let work = frame("work");
+        let leaf = frame("");
         format!(
             r#""nodes":[{{"id":1,{root},"hitCount":0,"children":[2]}},{{"id":2,{work},"hitCount":2,"children":[7]}},{{"id":7,{leaf},"hitCount":1}}]"#
         )
@@ -479,7 +482,9 @@ mod tests {
 
     #[test]
     fn heap_values_are_bytes() {
-        let (root, work, leaf) = (frame("(root)"), frame("work"), frame("leaf"));
+        let root = frame("(root)");
+        let work = frame("work");
+        let leaf = frame("leaf");
         let text = format!(
             r#"{{"head":{{{root},"selfSize":0,"id":1,"children":[{{{work},"selfSize":2048,"id":2,"children":[{{{leaf},"selfSize":8}}]}}]}},"samples":[]}}"#
         );

@@ -28,7 +28,8 @@ fn gunzip(file: &[u8]) -> Vec<u8> {
 fn upload(content_type: &str, body: impl Into<Bytes>) -> Result<Ingested, Fault> {
     let pairs = [("name", "svc"), ("format", "jfr"), ("from", "1795000205"), ("until", "1795000215")];
     let params = IngestParams::from_pairs(pairs);
-    let (body, caps) = (body.into(), DecodeLimits::default());
+    let body = body.into();
+    let caps = DecodeLimits::default();
     read(&IngestRequest { params: &params, content_type, content_encoding: "", body, now_nanos: 0, caps })
 }
 
@@ -162,7 +163,8 @@ fn a_recording_may_be_plain_gzipped_or_in_a_form() {
 
 #[test]
 fn valid_chunks_of_a_damaged_recording_are_read() {
-    let (jdk, other) = (gunzip(&file("jdk-17")), gunzip(&file("async-profiler-2.9")));
+    let jdk = gunzip(&file("jdk-17"));
+    let other = gunzip(&file("async-profiler-2.9"));
     let cpu = |bytes: Vec<u8>| {
         let ingested = upload("", bytes).unwrap();
         (totals(&ingested).get("cpu").copied().unwrap_or_default() / PERIOD, ingested.notes.bytes_of_chunks_unreadable)

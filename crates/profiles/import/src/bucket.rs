@@ -70,7 +70,8 @@ impl SourceObject {
 impl Dataset {
     /// Reads only the footer of the table.
     pub fn count_profiles(&self, source: &dyn Source) -> Result<u64, Fault> {
-        let (key, range) = (&self.profiles.key, self.profiles.range(source)?);
+        let key = &self.profiles.key;
+        let range = self.profiles.range(source)?;
         let before = |end: u64, bytes: u64| {
             let start = end.checked_sub(bytes).filter(|start| (range.start..end).contains(start));
             source.read(key, start.ok_or_else(|| damaged("the profiles are cut off"))?..end)

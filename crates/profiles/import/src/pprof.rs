@@ -109,7 +109,8 @@ impl Encoder {
         self.strings.count = 0;
         self.strings.add(b"");
 
-        let (mut out, [_, kinds @ ..]) = (Vec::new(), &series.profile_type);
+        let mut out = Vec::new();
+        let [_, kinds @ ..] = &series.profile_type;
         for (field, kind) in [1, 11].into_iter().zip(kinds.chunks(2)) {
             self.message.clear();
             for (field, text) in (1..).zip(kind) {
@@ -197,7 +198,8 @@ impl Encoder {
         for (id, old) in (1..).zip(&mappings.used) {
             let mapping = &partition.mappings[*old as usize];
             let [file, build] = mapping.strings;
-            let (file, stored_build) = (strings.of(partition, file)?, strings.of(partition, build)?);
+            let file = strings.of(partition, file)?;
+            let stored_build = strings.of(partition, build)?;
             let build = plain_build_id(&partition.strings[build as usize])
                 .map_or(stored_build, |id| strings.add(id.as_bytes()));
             message.clear();

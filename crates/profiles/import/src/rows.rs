@@ -71,7 +71,9 @@ impl<'a> ProfileRows<'a> {
             traces: table.optional_column("Samples.TraceID"),
         };
         let (series, symbols, partitions, damage, samples, encoder) = Default::default();
-        let (count, next, kept_bytes) = (table.rows(), 0, 0);
+        let count = table.rows();
+        let next = 0;
+        let kept_bytes = 0;
         Ok(ProfileRows {
             source,
             dataset,
@@ -132,15 +134,16 @@ impl<'a> ProfileRows<'a> {
 
     /// Returns the partition of the row, or `None` if it has no values.
     fn read_samples(&mut self, row: &ProfileRow) -> Result<Option<u64>, Fault> {
-        let (Columns { duration, partition, stacks, values, spans, traces, .. }, samples) =
-            (&mut self.columns, &mut self.samples);
+        let Columns { duration, partition, stacks, values, spans, traces, .. } = &mut self.columns;
+        let samples = &mut self.samples;
         if self.read.is_none_or(|(number, _)| number != row.number) {
             self.read = None;
             stacks.numbers(row.number, &mut samples.stacks)?;
             values.numbers(row.number, &mut samples.values)?;
             spans.as_mut().map(|spans| spans.numbers(row.number, &mut samples.spans)).transpose()?;
             traces.as_mut().map(|traces| traces.texts(row.number, &mut samples.traces)).transpose()?;
-            (samples.time_nanos, samples.duration_nanos) = (row.time_nanos, duration.number(row.number)?);
+            samples.time_nanos = row.time_nanos;
+            samples.duration_nanos = duration.number(row.number)?;
             if samples.stacks.len() != samples.values.len() {
                 return Err(damaged("the columns of a profile differ in length"));
             }

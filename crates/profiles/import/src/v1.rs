@@ -58,7 +58,8 @@ pub(crate) fn dataset(source: &dyn Source, block: &str, tenant: &str) -> Result<
     }
     let read = meta.files.iter().filter(|file| !file.rel_path.ends_with("_sum.parquet"));
     let tables = ["locations", "mappings", "functions", "strings"].map(|name| file(&format!("symbols/{name}.parquet")));
-    let (directory, trees) = (file("symbols/index.symdb"), file("symbols/stacktraces.symdb"));
+    let directory = file("symbols/index.symdb");
+    let trees = file("symbols/stacktraces.symdb");
     Ok(Some(Dataset {
         tenant: tenant.to_owned(),
         service: None,

@@ -190,7 +190,8 @@ pub fn validate(labels: &LabelsBuilder, max_labels: u64, limits: &Limits) -> Res
         ));
     }
     for label in labels.iter() {
-        let (len, max) = (label.name.len() as u64, limits.max_label_name_length);
+        let len = label.name.len() as u64;
+        let max = limits.max_label_name_length;
         if max > 0 && len > max {
             return Err(Fault::over(
                 FaultId::LabelNameTooLong,
@@ -198,7 +199,8 @@ pub fn validate(labels: &LabelsBuilder, max_labels: u64, limits: &Limits) -> Res
                 max,
             ));
         }
-        let (len, max) = (label.value.len() as u64, limits.max_label_value_length);
+        let len = label.value.len() as u64;
+        let max = limits.max_label_value_length;
         if max > 0 && len > max {
             return Err(Fault::over(
                 FaultId::LabelValueTooLong,

@@ -51,7 +51,8 @@ impl Preparer<'_> {
             None => self.decode(upload.pprof.clone()).await?,
         };
         report.received(upload.pprof.len(), &profile, parse_nanos);
-        let (samples, bytes) = (profile.samples.len(), upload.pprof.len());
+        let samples = profile.samples.len();
+        let bytes = upload.pprof.len();
         let is_imported = upload.arrival == Arrival::Import;
         let verdict = if is_imported { Verdict::Kept } else { sampling::verdict(limits, &groups, self.rng) };
         let keeps_stacks = verdict != Verdict::Dropped;
@@ -82,7 +83,8 @@ impl Preparer<'_> {
         };
         let (output, reservation) = input.normalize_within(self.request_budget).await?;
         drop(decoding);
-        let (dropped, repairs) = (output.dropped, output.repairs);
+        let dropped = output.dropped;
+        let repairs = output.repairs;
         report.partly_discarded(Discard::MalformedProfile, dropped.broken());
         let Some((stored, mut split)) = output.stored? else {
             // If all values are zero, the program was idle. If all samples are invalid, the client is faulty.
@@ -134,7 +136,8 @@ impl Preparer<'_> {
         let read = move |cap| {
             let started_nanos = clock.monotonic_nanos();
             let decoded = decode(&raw, cap).map(|profile| {
-                let (nanos, held) = (clock.monotonic_nanos().saturating_sub(started_nanos), profile.held_bytes());
+                let nanos = clock.monotonic_nanos().saturating_sub(started_nanos);
+                let held = profile.held_bytes();
                 ((profile, Some(nanos)), held)
             });
             ReadAttempt::of(decoded, |fault| cap != max_bytes && fault.id == FaultId::ProfileTooLarge)
@@ -249,7 +252,8 @@ struct ProfileToStore {
 
 impl ProfileToStore {
     fn stripped(whole: &Normalized, options: NormalizeOptions) -> Result<Self, Fault> {
-        let (raw, options) = (Bytes::from(stripped::strip(whole)), stripped::options(options));
+        let raw = Bytes::from(stripped::strip(whole));
+        let options = stripped::options(options);
         let normalized = normalize(decode(&raw, options.max_inflated_bytes as usize)?, &options);
         Ok(ProfileToStore { raw, options, normalized })
     }

@@ -108,11 +108,13 @@ impl DerivedLabels {
     /// Returns the final labels of a group for each column.
     fn build(&mut self, profile: &Profile, columns: &[u32], labels: &LabelsBuilder) -> impl Iterator<Item = Labels> {
         let value = |name| labels.value(name).cloned().unwrap_or_default();
-        let (name, service) = (value(names::PROFILE_NAME), value(names::SERVICE_NAME));
+        let name = value(names::PROFILE_NAME);
+        let service = value(names::SERVICE_NAME);
         if self.of_columns.is_empty() || self.name != name || self.service != service {
             let of = |column: &u32| of_column(profile, *column, &name, &service);
             self.of_columns = columns.iter().map(of).collect();
-            (self.name, self.service) = (name, service);
+            self.name = name;
+            self.service = service;
         }
         self.of_columns.iter().map(|over| labels.build_with(over))
     }
@@ -120,8 +122,10 @@ impl DerivedLabels {
 
 fn of_column(profile: &Profile, column: u32, name: &str, service: &Arc<str>) -> [Label; 6] {
     let of_type = profile.sample_types.get(column as usize).copied().unwrap_or_default();
-    let (kind, unit) = (profile.str(of_type.kind), profile.str(of_type.unit));
-    let (period_kind, period_unit) = (profile.str(profile.period_type.kind), profile.str(profile.period_type.unit));
+    let kind = profile.str(of_type.kind);
+    let unit = profile.str(of_type.unit);
+    let period_kind = profile.str(profile.period_type.kind);
+    let period_unit = profile.str(profile.period_type.unit);
     let label = |name: &str, value: &str| Label { name: name.into(), value: value.into() };
     // The id of the type is split at its colons, so its parts cannot have any. Events of perf do: `cycles:u`.
     let id = [name, kind, unit, period_kind, period_unit].map(|part| part.replace(':', "_")).join(":");

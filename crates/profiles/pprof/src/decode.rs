@@ -226,7 +226,8 @@ impl Scan {
 
     fn location(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5]);
-        let (mut id, mut mapping) = (0, 0);
+        let mut id = 0;
+        let mut mapping = 0;
         let first_line = self.profile.lines.len() as u32;
         let mut found =
             Location { mapping: NO_MAPPING, address: 0, is_folded: false, first_line, end_line: first_line };
@@ -255,7 +256,8 @@ impl Scan {
 
     fn line(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2]);
-        let (mut function, mut line) = (0, 0);
+        let mut function = 0;
+        let mut line = 0;
         while !fields.is_done() {
             match fields.key()? {
                 (1, VARINT) => function = fields.varint()?,
@@ -378,7 +380,8 @@ impl Scan {
                 continue;
             }
             let repaired = String::from_utf8_lossy(bytes).into_owned();
-            let (offset, end) = (text.len(), text.len() + repaired.len());
+            let offset = text.len();
+            let end = text.len() + repaired.len();
             let (Ok(offset), Ok(_)) = (u32::try_from(offset), u32::try_from(end)) else {
                 return Err(malformed(format!("string {number} of the string table is not UTF-8")));
             };

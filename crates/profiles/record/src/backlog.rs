@@ -178,13 +178,15 @@ mod tests {
 
     /// Adds profiles of 1 MiB while the server is away, and returns the ids of all attempts.
     fn attempts(count: usize, answer: fn(usize) -> Result<(), bool>) -> (Vec<usize>, u64, u64) {
-        let (backlog, board) = (Backlog::default(), Board::new(|_| {}));
+        let backlog = Backlog::default();
+        let board = Board::new(|_| {});
         for id in 0..count {
             let pprof = vec![0; (1 << 20) - PROFILE_BYTES];
             backlog.add(Recorded { id: id.to_string(), labels: Vec::new(), pprof }, &board);
         }
         backlog.queue.lock().is_closed = true;
-        let ((ids, seen), mut attempt) = (mpsc::channel(), 0);
+        let (ids, seen) = mpsc::channel();
+        let mut attempt = 0;
         let sink = move |profile: &Recorded| {
             ids.send(profile.id.parse().unwrap()).unwrap();
             attempt += 1;

@@ -59,7 +59,8 @@ fn as_text(value: &Value) -> String {
 
 /// Returns the usable targets, and a warning for each part that is ignored. A mistake in a target must not stop a server.
 pub fn read_targets(list: &Value) -> (Vec<Target>, Vec<String>) {
-    let (mut targets, mut warnings) = (Vec::<Target>::new(), Vec::new());
+    let mut targets = Vec::<Target>::new();
+    let mut warnings = Vec::new();
     let entries = match list {
         Value::Array(entries) => entries.as_slice(),
         unset if unset == "" => &[],

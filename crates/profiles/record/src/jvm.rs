@@ -61,7 +61,8 @@ impl FlightRecorder {
     /// Ends a recording and returns its file. A JVM that has exited has written it already, unless it was killed.
     fn end(&self, name: &str) -> Vec<u8> {
         let _ = self.jvm.command(&format!("JFR.stop name={name}"));
-        let (path, mut bytes) = (self.jvm.tmp(&format!("{name}.jfr")), Vec::new());
+        let path = self.jvm.tmp(&format!("{name}.jfr"));
+        let mut bytes = Vec::new();
         let _ = open_regular(&path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
         let _ = fs::remove_file(path);
         bytes

@@ -107,7 +107,8 @@ impl TargetRecorder {
         let stop_scraper = CancellationToken::new();
         let own = recording.clone();
         spawn("record-push", move || own.backlog.send(sink, &own.board, &*own.parts.rng))?;
-        let (own, (attaching, attached)) = (recording.clone(), mpsc::channel());
+        let own = recording.clone();
+        let (attaching, attached) = mpsc::channel();
         let watcher = match recording.target.source.clone() {
             TargetSource::Url(url) => {
                 let runtime = Builder::new_current_thread().enable_time().build()?;

@@ -67,7 +67,9 @@ impl Session {
 
     fn keep_recording(&mut self, mut attaching: Option<Sender<()>>) {
         let clock = self.recording.parts.clock.clone();
-        let (started, mut wait, mut was_ignored) = (clock.monotonic_nanos(), TICK, false);
+        let started = clock.monotonic_nanos();
+        let mut wait = TICK;
+        let mut was_ignored = false;
         loop {
             let attempt = clock.monotonic_nanos();
             let age = self.process.age().filter(|age| self.is_new && *age < MAX_START_UP);
@@ -109,10 +111,14 @@ impl Session {
     /// Submits profiles until the profiler, the process or the session ends. `age` is that of a new process at the `attempt`.
     fn record(&mut self, profiler: &mut dyn Profiler, attempt: u64, age: Option<Duration>) -> Result<(), Problem> {
         let recording = self.recording.clone();
-        let (clock, target) = (&recording.parts.clock, &recording.target);
-        let (host, mut version) = (process::host_name(), Version::default());
+        let clock = &recording.parts.clock;
+        let target = &recording.target;
+        let host = process::host_name();
+        let mut version = Version::default();
         let instance = format!("{host}:{}", self.process.pid);
-        let (mut start_nanos, mut started, mut has_reported) = (clock.now_nanos(), clock.monotonic_nanos(), false);
+        let mut start_nanos = clock.now_nanos();
+        let mut started = clock.monotonic_nanos();
+        let mut has_reported = false;
         // The first profile also has the time before the profiler had attached.
         let earlier = match age {
             None if self.runtime.uses_perf() => Duration::ZERO,
@@ -132,7 +138,8 @@ impl Session {
                     has_reported = true;
                 }
             };
-            let (end_nanos, ended) = (clock.now_nanos(), clock.monotonic_nanos());
+            let end_nanos = clock.now_nanos();
+            let ended = clock.monotonic_nanos();
             let Taken { profiles, problems } = profiler.take(is_last)?;
             self.is_new = false;
             let labels = [
@@ -152,7 +159,9 @@ impl Session {
             if is_last || (!profiler.is_running() && self.is_alive()) {
                 return Ok(());
             }
-            (start_nanos, started, has_reported) = (end_nanos, ended, true);
+            start_nanos = end_nanos;
+            started = ended;
+            has_reported = true;
         }
     }
 

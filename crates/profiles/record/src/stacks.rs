@@ -274,7 +274,8 @@ fn write(location: &Location, out: &mut PprofWriter) -> u64 {
     match location {
         Location::Named(frames) => {
             let line = |frame: &Frame| {
-                let (name, file) = (out.string(&frame.function), out.string(&frame.file));
+                let name = out.string(&frame.function);
+                let file = out.string(&frame.file);
                 (out.function(name, name, file, frame.start_line), frame.line)
             };
             let lines: Vec<_> = frames.iter().map(line).collect();
@@ -282,9 +283,12 @@ fn write(location: &Location, out: &mut PprofWriter) -> u64 {
         }
         Location::Address { address, start, limit, offset, file, build_id } => {
             let none = StrRef::default();
-            let (memory_start, memory_limit, file_offset) = (*start, *limit, *offset);
+            let memory_start = *start;
+            let memory_limit = *limit;
+            let file_offset = *offset;
             let mapping = Mapping { memory_start, memory_limit, file_offset, filename: none, build_id: none, flags: 0 };
-            let (file, build_id) = (out.string(file), out.string(build_id));
+            let file = out.string(file);
+            let build_id = out.string(build_id);
             let mapping = out.mapping(&mapping, file, build_id);
             out.location(mapping, *address, &[], false)
         }

@@ -54,7 +54,8 @@ impl Tool {
             _ => Problem::io(&format!("start {name}"), &error),
         })?;
         let mut tool = Tool { child, messages: Arc::default(), listener: None };
-        let (stderr, messages) = (tool.child.stderr.take(), tool.messages.clone());
+        let stderr = tool.child.stderr.take();
+        let messages = tool.messages.clone();
         let listen = move || {
             let (Some(mut stderr), mut buffer) = (stderr, [0; 1024]) else { return };
             while let Ok(count @ 1..) = stderr.read(&mut buffer) {

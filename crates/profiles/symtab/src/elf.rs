@@ -93,7 +93,8 @@ impl<'a> Elf<'a> {
         let (class @ (1 | 2), encoding @ (1 | 2)) = (start[4], start[5]) else {
             return Err(damaged("its header has an unknown class or byte order"));
         };
-        let (is_64, is_big_endian) = (class == elf::ELFCLASS64.0, encoding == elf::ELFDATA2MSB.0);
+        let is_64 = class == elf::ELFCLASS64.0;
+        let is_big_endian = encoding == elf::ELFDATA2MSB.0;
         let endian = if is_big_endian { RunTimeEndian::Big } else { RunTimeEndian::Little };
         let pages = Pages::new(file, endian, cache_bytes, budget);
         let mut elf = Elf {
@@ -130,7 +131,8 @@ impl<'a> Elf<'a> {
 
     fn read_sections<H: FileHeader<Endian = Endianness>>(&self, header: &H) -> Result<Vec<Section>, Fault> {
         let endian = self.endian();
-        let (offset, count) = (header.e_shoff(endian).into(), header.e_shnum(endian));
+        let offset = header.e_shoff(endian).into();
+        let count = header.e_shnum(endian);
         // A count of 0 with an offset means 65,280 or more.
         if count > MAX_SECTIONS || (count == 0 && offset != 0) {
             return Err(Fault::invalid(format!("the ELF file has more than {MAX_SECTIONS} sections")));
@@ -166,7 +168,8 @@ impl<'a> Elf<'a> {
 
     fn read_segments<H: FileHeader<Endian = Endianness>>(&self, header: &H) -> Result<Vec<Segment>, Fault> {
         let endian = self.endian();
-        let (offset, count) = (header.e_phoff(endian).into(), header.e_phnum(endian));
+        let offset = header.e_phoff(endian).into();
+        let count = header.e_phnum(endian);
         if count > MAX_SEGMENTS {
             return Err(Fault::invalid(format!("the ELF file has more than {MAX_SEGMENTS} segments")));
         }
@@ -191,13 +194,15 @@ impl<'a> Elf<'a> {
         if usize::from(entry_bytes) != size_of::<T>() {
             return Err(damaged(&format!("{part} have the wrong size")));
         }
-        let (count, entry_bytes) = (u64::from(count), u64::from(entry_bytes));
+        let count = u64::from(count);
+        let entry_bytes = u64::from(entry_bytes);
         let table = self.range(part, offset, count * entry_bytes)?;
         (0..count).map(|index| read_pod(table, index * entry_bytes)).collect()
     }
 
     fn range(&self, part: &str, offset: u64, size: u64) -> Result<Data<'_>, Fault> {
-        let (file, end) = (self.pages.all(), offset.saturating_add(size));
+        let file = self.pages.all();
+        let end = offset.saturating_add(size);
         if end > file.size() { Err(truncated(part, end, file.size())) } else { file.slice(offset..end) }
     }
 

@@ -65,9 +65,12 @@ impl Session {
         parts.sort_by_key(|(turn, ..)| *turn);
         let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(part.query.clone())).collect();
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
-        let (mut trees, mut sums) = (self.read_all(&queries), [0.0; 2]);
+        let mut trees = self.read_all(&queries);
+        let mut sums = [0.0; 2];
         for (_, side, part) in parts {
-            let (tree, cost, is_slice) = (trees.next().await?.tree()?.value, part.cost, part.is_slice);
+            let tree = trees.next().await?.tree()?.value;
+            let cost = part.cost;
+            let is_slice = part.is_slice;
             let add = move || {
                 let sum = tree.total() as f64;
                 if is_slice {

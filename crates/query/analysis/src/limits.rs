@@ -180,7 +180,8 @@ impl QueryLimits {
 
     /// Returns the maximum number of nodes for a flame graph. 0 means unlimited.
     pub fn max_nodes(&self, asked: Option<i64>) -> Result<usize, Fault> {
-        let (default, max) = (self.default_nodes, self.max_nodes);
+        let default = self.default_nodes;
+        let max = self.max_nodes;
         let asked = match asked {
             None | Some(0) => i64::try_from(default).unwrap_or(i64::MAX),
             Some(n) => n,

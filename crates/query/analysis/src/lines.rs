@@ -119,13 +119,15 @@ impl Session {
         let mut report = LineReport { function: function.clone(), unit, ..LineReport::default() };
         let Some(range) = range else { return Ok(report) };
         let plan = builds::plan(self, wanted.over(range), &function).await?;
-        (report.total, report.omitted_builds) = (plan.unread_total, plan.omitted);
+        report.total = plan.unread_total;
+        report.omitted_builds = plan.omitted;
         report.version_label = plan.version_label;
         let mut found = Vec::new();
         let (labels, queries): (Vec<_>, Vec<_>) = plan.reads.into_iter().unzip();
         let mut profiles = self.read_all(&queries);
         for labels in labels {
-            let (profile, name) = (profiles.next().await?.profile()?.value, function.clone());
+            let profile = profiles.next().await?.profile()?.value;
+            let name = function.clone();
             let (total, functions_only, binaries) =
                 blocking(move || (profile.total(), profile.has_functions_only(), profile.lines(&name))).await?;
             report.total = report.total.saturating_add(total);
@@ -153,7 +155,8 @@ impl Build {
             binary.files.iter_mut().for_each(|file| file.lines.clear());
         }
         let omitted_lines = binary.truncate(MAX_FILES, MAX_LINES);
-        let (function, root_path) = (report.function.as_str(), label(ROOT_PATH));
+        let function = report.function.as_str();
+        let root_path = label(ROOT_PATH);
         let origin = FileOrigin { function, binary: &binary.binary, root_path };
         let source_file = |FileLines { file, start_line, cost, lines }: &FileLines| {
             let external = origin.is_external(file);
@@ -166,7 +169,8 @@ impl Build {
             let start_line = Some(*start_line).filter(|line| *line > 0);
             let first_line = start_line.or(lines.iter().map(|(line, _)| *line).find(|line| *line > 0));
             let line = |&(line, cost): &(i64, CodeCost)| SourceLine { line, sums: cost.into(), url: url(line) };
-            let (url, lines) = (url(first_line.unwrap_or(1)), lines.iter().map(line).collect());
+            let url = url(first_line.unwrap_or(1));
+            let lines = lines.iter().map(line).collect();
             SourceFile { file: clipped(file), path, external, start_line, url, sums: (*cost).into(), lines }
         };
         Build {

@@ -75,7 +75,8 @@ pub(crate) fn quantity_query(
     readable: Option<TimeRange>,
     options: QuantityOptions,
 ) -> QuantityQuery {
-    let (range, window) = (without_end(asked), without_end(readable.unwrap_or(asked)));
+    let range = without_end(asked);
+    let window = without_end(readable.unwrap_or(asked));
     let mut query =
         QuantityQuery::new(wanted.over(window), QuantitySteps { range, window, options, has_weights: false });
     if readable.is_none() {
@@ -104,7 +105,8 @@ impl Session {
     }
 
     pub(crate) async fn weighted_tree(&self, request: WeightedTreeRequest) -> Result<WeightedTree, Fault> {
-        let (wanted, kind) = (&request.wanted, QuantityKind::of(&request.wanted.profile_type));
+        let wanted = &request.wanted;
+        let kind = QuantityKind::of(&request.wanted.profile_type);
         let Some(range) = request.range else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
@@ -123,7 +125,8 @@ impl Session {
             query.select.selector.matchers.extend(part.matcher.clone());
             queries.push(Query::Tree(query));
         }
-        let (mut trees, mut merger) = (self.read_all(&queries), Merger::new(self.max_bytes));
+        let mut trees = self.read_all(&queries);
+        let mut merger = Merger::new(self.max_bytes);
         for part in &plan.parts {
             let mut tree = trees.next().await?.tree()?.value;
             plan.weigh(part, &mut tree);
@@ -140,7 +143,8 @@ impl WeightedTree {
     fn new(tree: Tree, kind: QuantityKind, summary: Summary, weight_error: f64) -> Self {
         let total = tree.total();
         let scale_to = |value: f64| if total > 0 { value / total as f64 } else { 0.0 };
-        let (scale, scale_per_instance) = (scale_to(summary.mean), scale_to(summary.per_instance));
+        let scale = scale_to(summary.mean);
+        let scale_per_instance = scale_to(summary.per_instance);
         WeightedTree { tree, quantity: TreeQuantity { kind, summary, scale, scale_per_instance, weight_error } }
     }
 }

@@ -62,7 +62,8 @@ impl Session {
 
     pub(crate) async fn examine(&self, examined: ExamineRequest) -> Result<RegressionReport, Fault> {
         let ExamineRequest { request, subject, lists_deploys } = examined;
-        let (from_ms, until_ms) = (request.from_ms, request.until_ms);
+        let from_ms = request.from_ms;
+        let until_ms = request.until_ms;
         let history = self.history(&subject, &request, BASELINE_MS).await?;
         let detection = history.detect(from_ms, until_ms).await?;
         let deploys = if lists_deploys { history.deploys(from_ms, until_ms).await? } else { Vec::new() };

@@ -129,7 +129,8 @@ mod tests {
     #[test]
     fn errors_name_the_field_with_an_invalid_id() {
         let base = SelectFields { profile_type_id: "a:b:c:d:e", label_selector: "{}", ..SelectFields::default() };
-        let (short, sixteen) = (["abc".to_string()], ["00000000000000ff".to_string()]);
+        let short = ["abc".to_string()];
+        let sixteen = ["00000000000000ff".to_string()];
         let with = |f: SelectFields<'_>| f.read().map(|w| w.span_ids);
         assert_eq!(with(SelectFields { span_ids: &sixteen, ..base.clone() }).unwrap(), [255]);
         let e = with(SelectFields { span_ids: &short, ..base.clone() }).unwrap_err();

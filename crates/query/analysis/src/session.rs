@@ -69,7 +69,9 @@ impl Session {
 
     /// Returns a session for a part of the request, so that [`Session::lacks_data`] concerns only that part.
     pub(crate) fn fork(&self) -> Session {
-        let (reader, limits, report) = (self.reader.clone(), self.limits.clone(), self.report.clone());
+        let reader = self.reader.clone();
+        let limits = self.limits.clone();
+        let report = self.report.clone();
         Session {
             reader,
             limits,

@@ -138,8 +138,10 @@ impl Table {
 
     fn add(&mut self, labels: &Labels, observed: impl Iterator<Item = Observation>) {
         let [profile_type, service] = [PROFILE_TYPE, SERVICE_NAME].map(|name| labels.get(name).unwrap_or_default());
-        let (profile_type, service) = (Arc::<str>::from(profile_type), Arc::<str>::from(service));
-        let (matched_before, mut total) = (self.matched, 0_i64);
+        let profile_type = Arc::<str>::from(profile_type);
+        let service = Arc::<str>::from(service);
+        let matched_before = self.matched;
+        let mut total = 0_i64;
         for one in observed {
             let key = Key { profile_type: profile_type.clone(), service: service.clone(), span_id: one.span_id };
             let span = self.spans.entry(key).or_insert_with(|| {
@@ -155,8 +157,8 @@ impl Table {
         let has_room = |key: &NameKey| self.names.len() < MAX_NAMES || self.names.contains_key(key);
         if let Some(key) = NameKey::of(labels).filter(|key| self.id.is_none() && has_room(key)) {
             let usual = self.names.entry(key).or_default();
-            (usual.spans, usual.total) =
-                (usual.spans + self.matched - matched_before, usual.total.saturating_add(total));
+            usual.spans = usual.spans + self.matched - matched_before;
+            usual.total = usual.total.saturating_add(total);
         }
     }
 
@@ -255,9 +257,11 @@ fn period(profile_type: &str, values: &[i64]) -> Option<f64> {
 
 impl Span {
     fn add(&mut self, labels: &Labels, one: Observation) {
-        let (value, trace_id) = (self.first.value.saturating_add(one.value), self.first.trace_id.max(one.trace_id));
+        let value = self.first.value.saturating_add(one.value);
+        let trace_id = self.first.trace_id.max(one.trace_id);
         let first = if one.time_nanos < self.first.time_nanos { one } else { self.first };
-        (self.first, self.last_nanos) = (Observation { value, trace_id, ..first }, self.last_nanos.max(one.time_nanos));
+        self.first = Observation { value, trace_id, ..first };
+        self.last_nanos = self.last_nanos.max(one.time_nanos);
         if self.labels != *labels {
             let mut common = self.labels.to_builder();
             common.retain(|label| labels.get(&label.name) == Some(&label.value));

@@ -53,7 +53,8 @@ impl Reader for Store {
 }
 
 fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
-    let (version, time_nanos) = (1 + i64::from(time_ms >= DEPLOY_MS), time_ms * 1_000_000);
+    let version = 1 + i64::from(time_ms >= DEPLOY_MS);
+    let time_nanos = time_ms * 1_000_000;
     let mut writer = PprofWriter::new();
     writer.sample_type("cpu", "nanoseconds");
     writer.time_nanos(time_nanos);
@@ -64,7 +65,8 @@ fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
         let frames = [writer.frame(function), writer.frame("main")];
         writer.sample(&frames, &[cores * INTERVAL_MS * 1_000_000 + noise * 10_000_000], &[]);
     }
-    let (pod, version) = (format!("{version}-{pod}"), version.to_string());
+    let pod = format!("{version}-{pod}");
+    let version = version.to_string();
     let labels = [("__profile_type__", CPU), ("service_name", "shop"), ("pod", &pod), ("version", &version)];
     PushedProfile {
         is_imported: false,
@@ -82,9 +84,12 @@ fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
 impl Store {
     /// The last hour is in a head, and the rest in a block.
     async fn start() -> Arc<Store> {
-        let (dir, bucket, rng) = (tempfile::tempdir().unwrap(), Bucket::in_memory(), Arc::new(SeededRng::new(1)));
-        let (clock, memory, cache) =
-            (ManualClock::at_nanos(END_MS * 1_000_000), Budget::unlimited(), BlockCache::new(16 << 20));
+        let dir = tempfile::tempdir().unwrap();
+        let bucket = Bucket::in_memory();
+        let rng = Arc::new(SeededRng::new(1));
+        let clock = ManualClock::at_nanos(END_MS * 1_000_000);
+        let memory = Budget::unlimited();
+        let cache = BlockCache::new(16 << 20);
         let engine = Engine::new(EngineParts {
             reads: ReadContext::new(
                 &ReadConfig::in_dir(dir.path()),
@@ -136,7 +141,8 @@ fn everything() -> CheckedSelect {
 #[tokio::test]
 async fn a_comparison_makes_three_reads() {
     let side = |start_ms| MergeRequest::new(everything(), start_ms, start_ms + 2 * HOUR_MS);
-    let (left, right) = (side(DEPLOY_MS - 2 * HOUR_MS), side(DEPLOY_MS));
+    let left = side(DEPLOY_MS - 2 * HOUR_MS);
+    let right = side(DEPLOY_MS);
     let request = CompareRequest { left, right, limit: 10, search: Search::new("", Vec::new()) };
     let (report, reads) = Store::start().await.run(request).await;
     assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 3));

@@ -189,7 +189,9 @@ impl Search<'_> {
 
     /// Returns a key if its change is beyond sampling noise.
     fn candidate(&self, key: usize) -> Option<Candidate> {
-        let (set, whole, noise) = (self.sums[key], self.whole(), self.noise);
+        let set = self.sums[key];
+        let whole = self.whole();
+        let noise = self.noise;
         let rest = without(whole, set);
         // The factors allow for rounding errors.
         let has_rest = rest[0] > whole[0] * 1e-9 && rest[1] > whole[1] * 1e-9;
@@ -257,10 +259,12 @@ impl Search<'_> {
         let members = self.layout.members(self.keys, self.stacks, first.key);
         let mut node = (0..members.len()).find(|node| members[*node] && self.own[*node] != [0.0; 3]).unwrap_or(0);
         // The distance of each function from the end of the stack. Its outermost call counts.
-        let (mut heights, mut height) = (BTreeMap::new(), 0_i64);
+        let mut heights = BTreeMap::new();
+        let mut height = 0_i64;
         while node != ROOT as usize {
             heights.insert(self.stacks.function[node], height);
-            (node, height) = (self.stacks.parent[node] as usize, height + 1);
+            node = self.stacks.parent[node] as usize;
+            height = height + 1;
         }
         chain.iter().copied().max_by_key(|c| {
             let height = heights.get(&self.keys.all[c.key].function());
@@ -346,7 +350,8 @@ impl Search<'_> {
     }
 
     fn finish(mut self) -> Causes {
-        let (rest, noise) = (self.whole(), self.noise);
+        let rest = self.whole();
+        let noise = self.noise;
         let scale = rest[1] / rest[0];
         // Each finding was tested against stacks that still had the later ones.
         let stands = |finding: &Finding| Candidate { rest, ..finding.best }.is_significant(noise);
@@ -365,14 +370,16 @@ impl Search<'_> {
         self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
 
         let mut found: Vec<Cause> = Vec::new();
-        let (mut by_function, mut cause_of) = (BTreeMap::new(), vec![None; self.findings.len()]);
+        let mut by_function = BTreeMap::new();
+        let mut cause_of = vec![None; self.findings.len()];
         // A function that also has a real change is listed with that alone.
         let (moves, changes): (Vec<usize>, Vec<usize>) = standing.iter().partition(|i| moved.contains_key(*i));
         for i in changes.into_iter().chain(moves) {
             let Finding { best, function, rivals, replaced, .. } = &self.findings[i];
             let moved = moved.get(&i).copied();
             let index = *by_function.entry(*function).or_insert_with(|| {
-                let (keys, rivals) = (Vec::new(), Vec::new());
+                let keys = Vec::new();
+                let rivals = Vec::new();
                 found.push(Cause {
                     function: *function,
                     values: [0.0; 2],
@@ -400,7 +407,8 @@ impl Search<'_> {
                 cause.moved.get_or_insert(ROOT);
             }
         }
-        let (mut explained, mut tests) = (Vec::new(), Vec::new());
+        let mut explained = Vec::new();
+        let mut tests = Vec::new();
         for (function, total) in self.functions().zip(&self.totals) {
             let key = self.keys.total(function);
             let [left, right, _] = without(*total, self.sums[key]);
@@ -437,7 +445,8 @@ impl Search<'_> {
         all.dedup_by_key(|(evidence, _)| *evidence);
         let cause = |(_, function): (f64, u32)| {
             let [left, right, _] = self.totals[function as usize];
-            let (keys, dispersion) = (vec![(Key::Total(function), [left, right])], self.noise.weight);
+            let keys = vec![(Key::Total(function), [left, right])];
+            let dispersion = self.noise.weight;
             Cause { function, values: [left, right], keys, dispersion, replaced: 0.0, moved: None, rivals: Vec::new() }
         };
         all.into_iter().take(MAX_GROWN).map(cause).collect()
@@ -452,7 +461,8 @@ impl Search<'_> {
                 (change * other < 0.0).then(|| change.abs().min(other.abs()))
             };
             let size = |i: usize| self.findings[i].leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
-            let (smaller, larger) = (change(a).abs().min(change(b).abs()), change(a).abs().max(change(b).abs()));
+            let smaller = change(a).abs().min(change(b).abs());
+            let larger = change(a).abs().max(change(b).abs());
             smaller >= MIN_CANCELLED * larger
                 && self.findings[a].leaves.iter().filter_map(opposite).sum::<f64>()
                     >= MIN_CANCELLED * size(a).max(size(b))

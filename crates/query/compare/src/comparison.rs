@@ -222,8 +222,10 @@ impl Comparison {
             (noise.threshold * dispersion * (values[0] + values[1]) / self.scale).sqrt() / whole[0]
         };
         let classify = |function: u32| {
-            let (total, (dispersion, evidence)) = (self.total(function), causes.tests[function as usize]);
-            let (change, limit) = (self.change_of(total), noise_of(total, dispersion));
+            let total = self.total(function);
+            let (dispersion, evidence) = causes.tests[function as usize];
+            let change = self.change_of(total);
+            let limit = noise_of(total, dispersion);
             let row = Ranked { change, noise: limit, rank: change.abs(), ..Ranked::unchanged(function) };
             let has_changed =
                 || noise.dispersion_if_changed(self.keys.total(function), total, noise.threshold).is_some();
@@ -234,7 +236,8 @@ impl Comparison {
             if let (explained, Some(cause)) = causes.explained[function as usize]
                 && self.stands(&causes.found[cause], causes.scale)
             {
-                let (explained, cause) = (self.change_of(explained), &causes.found[cause]);
+                let explained = self.change_of(explained);
+                let cause = &causes.found[cause];
                 let part = explained / self.change_of(cause.values);
                 let is_alike = (part - 1.0).abs() <= ALIKE;
                 let rivals = cause.rivals.iter().filter(|rival| **rival != cause.function);
@@ -257,7 +260,8 @@ impl Comparison {
         };
         let mut ranked: Vec<Ranked> = (0..self.keys.functions() as u32).map(classify).collect();
         for cause in causes.found.iter().filter(|cause| self.stands(cause, causes.scale)) {
-            let (function, change) = (shown(cause.function), self.change_of(cause.values));
+            let function = shown(cause.function);
+            let change = self.change_of(cause.values);
             let (kind, related) = match cause.moved {
                 Some(other) => (RowKind::Moved, shown(other)),
                 None => (if change > 0.0 { RowKind::Slower } else { RowKind::Faster }, cause.function),

@@ -94,7 +94,9 @@ impl Split {
         let scaled =
             |side: usize, dispersion: f64| (dispersion - weight) * (part / self.sides[side].mean_total()).max(1.0);
         let typical = scaled(self.usual, self.typical.of(share)).max(0.0);
-        let (mut sum, mut freedom, mut limit) = (typical * TYPICAL_FREEDOM, TYPICAL_FREEDOM, f64::INFINITY);
+        let mut sum = typical * TYPICAL_FREEDOM;
+        let mut freedom = TYPICAL_FREEDOM;
+        let mut limit = f64::INFINITY;
         let mut most = f64::INFINITY;
         for side in self.usual..2 {
             let measured = self.sides[side].dispersion(key).map(|dispersion| scaled(side, dispersion).min(limit));
@@ -219,7 +221,8 @@ fn scatter(stacks: &Stacks, weight: f64) -> f64 {
     // Each pair gives the scatter at which its difference would be the median. Twice the sampling variance is
     // subtracted, so that the error of this estimate does not look like scatter.
     let implied = |pair: &[(usize, Pair)]| {
-        let (a, b) = (pair[0].1, pair[1].1);
+        let a = pair[0].1;
+        let b = pair[1].1;
         let sampling: f64 = a.iter().chain(&b).map(|value| weight / value).sum();
         ((a[1] / a[0] * b[0] / b[1]).ln().powi(2) / MEDIAN_CHI_SQUARED - 2.0 * sampling) / 2.0
     };

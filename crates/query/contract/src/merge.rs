@@ -115,7 +115,8 @@ pub async fn whole(
     parts: &mut AnswerStream<'_>,
     max_bytes: usize,
 ) -> Result<Answer<QueryResult>, Fault> {
-    let (mut merger, mut merged) = (Merger::new(max_bytes), Answer::whole(()));
+    let mut merger = Merger::new(max_bytes);
+    let mut merged = Answer::whole(());
     loop {
         let AnswerPart { answer, is_last, memory: _memory } = next_part(parts).await?;
         if let Some(result) = merged.add(answer) {
@@ -152,11 +153,13 @@ pub async fn combine(
     for query in queries {
         // The client of samples sets the pace. Meanwhile, no other source may stand in the middle of a read.
         let parallel = if matches!(query, Query::Samples(_)) { 1 } else { limits.parallel };
-        let (mut waiting, mut running) = (sources.iter_mut(), FuturesUnordered::new());
+        let mut waiting = sources.iter_mut();
+        let mut running = FuturesUnordered::new();
         for source in waiting.by_ref().take(parallel) {
             running.push(next_of(source));
         }
-        let (mut merger, mut merged) = (Merger::new(limits.max_bytes), Answer::whole(()));
+        let mut merger = Merger::new(limits.max_bytes);
+        let mut merged = Answer::whole(());
         while let Some((part, source)) = running.next().await {
             let part = part?;
             if let Some(next) = if part.is_last { waiting.next() } else { Some(source) } {

@@ -59,7 +59,8 @@ where
     F: Future<Output = Result<(), Fault>> + Send + 'a,
 {
     let (sender, mut parts) = mpsc::unbounded();
-    let (mut work, mut taken) = (Some(work(AnswerSender(sender)).boxed()), None);
+    let mut work = Some(work(AnswerSender(sender)).boxed());
+    let mut taken = None;
     Box::pin(stream::poll_fn(move |context| {
         drop(taken.take());
         let Some(running) = &mut work else { return Poll::Ready(None) };

@@ -69,7 +69,8 @@ impl SeriesQuery {
         part_bytes: usize,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let (mut sum, mut merged) = (self.empty_sum(), Answer::whole(()));
+        let mut sum = self.empty_sum();
+        let mut merged = Answer::whole(());
         while let Some(part) = points.try_next().await? {
             let Some(result) = merged.add(part.answer) else { continue };
             let mut groups = sum.by_group(Answer::whole(result).points()?.value);

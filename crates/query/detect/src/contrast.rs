@@ -115,7 +115,8 @@ pub(crate) struct Contrast {
 
 /// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
 pub(crate) fn explain(trees: [&Tree; 2], profiled: [f64; 2], measure: ValueMeaning, max_bytes: usize) -> Explanation {
-    let (mut comparer, unit_seconds) = (Comparer::new(measure.quantity, max_bytes), measure.unit_seconds);
+    let mut comparer = Comparer::new(measure.quantity, max_bytes);
+    let unit_seconds = measure.unit_seconds;
     comparer.add_slice(Side::Left, trees[0], profiled[0]);
     comparer.add_slice(Side::Right, trees[1], profiled[1]);
     let setting = Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds };
@@ -228,7 +229,8 @@ impl Contrast {
             return Ok(this);
         }
         let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
-        let (jump, instances) = (largest_jump(&before), this.windows[1].load.instances());
+        let jump = largest_jump(&before);
+        let instances = this.windows[1].load.instances();
         let [before, after] = [(0, &before), (1, &after)].map(|(side, cells)| {
             cells.iter().map(|cell| (&**cell, usual_part(&this.cells[side], cell))).collect::<Vec<_>>()
         });
@@ -361,7 +363,8 @@ impl Contrast {
         let part_in = |keys: &[Key]| {
             (self.cells[1].share(keys).value * right / scale / left - self.cells[0].share(keys).value) / change
         };
-        let (function, keys) = (function_of(cause), keys_of(cause));
+        let function = function_of(cause);
+        let keys = keys_of(cause);
         if change < MIN_CHANGE || part_in(&function) < 0.5 {
             return None;
         }
@@ -371,7 +374,8 @@ impl Contrast {
         let before = Share { value: cause.values[0] / left, samples: self.cells[0].samples };
         let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
         let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
-        let (part, place) = (change * scale * left / right, Place { work: called_work(cause), ..Place::default() });
+        let part = change * scale * left / right;
+        let place = Place { work: called_work(cause), ..Place::default() };
         let suspect = Suspect {
             function: cause.names[1].clone(),
             keys,
@@ -416,7 +420,8 @@ impl Contrast {
 
     /// Returns the sum of the squared parts that the leaf functions have of some stacks: 1 for a single leaf.
     fn concentration(&self, tree: &Tree, keys: &[Key]) -> f64 {
-        let (all, rest) = (&self.cells[0], Cell::without(tree, keys, 1.0));
+        let all = &self.cells[0];
+        let rest = Cell::without(tree, keys, 1.0);
         let leaves = all.shares().filter(|(key, _)| key.is_own());
         let values = leaves.map(|(key, share)| share * all.total - rest.share(&[key]).value * rest.total);
         (values.map(|value| value * value).sum::<f64>() / (all.total - rest.total).max(1.0).powi(2)).min(1.0)
@@ -503,8 +508,8 @@ fn largest_jump(instances: &[Arc<Cell>]) -> Option<f64> {
         |(key, _)| {
             let shares = instances.iter().map(|cell| cell.share(&[key]));
             let by_value = |a: &Share, b: &Share| a.value.total_cmp(&b.value);
-            let (low, high) =
-                (shares.clone().min_by(by_value).unwrap_or_default(), shares.max_by(by_value).unwrap_or_default());
+            let low = shares.clone().min_by(by_value).unwrap_or_default();
+            let high = shares.max_by(by_value).unwrap_or_default();
             let is_jump = high.value >= GROSS_RATIO * low.value && low.score(high, 0.0) >= MIN_SCORE;
             if is_jump { high.value - low.value } else { 0.0 }
         },

@@ -89,7 +89,8 @@ async fn cover<H: History>(history: &H, scope: HistoryScope, min_life: i64) -> R
         return Ok(vec![scope]);
     }
     spans.retain(|span| span.last_ms - span.first_ms >= min_life);
-    let (mut chosen, mut until_ms) = (Vec::new(), scope.until_ms);
+    let mut chosen = Vec::new();
+    let mut until_ms = scope.until_ms;
     while chosen.len() < MAX_LIVES {
         spans.retain(|span| span.first_ms + min_life <= until_ms);
         let Some(latest_ms) = spans.iter().map(|span| span.last_ms.min(until_ms)).max() else { break };

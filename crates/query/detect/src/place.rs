@@ -48,10 +48,11 @@ pub(crate) struct Place {
 impl Place {
     pub(crate) fn of(trees: [&Tree; 2], names: &[Arc<str>; 2], ownership: &Ownership<'_>) -> Place {
         let itself = ownership.is_own(&names[1]);
-        let (mut callers, mut works) =
-            (BTreeMap::<Option<&str>, f64>::new(), BTreeMap::<Option<RuntimeWork>, f64>::new());
+        let mut callers = BTreeMap::<Option<&str>, f64>::new();
+        let mut works = BTreeMap::<Option<RuntimeWork>, f64>::new();
         for ((tree, name), sign) in trees.into_iter().zip(names).zip([-1.0, 1.0]) {
-            let (totals, mut facts) = (tree.totals(), vec![None; tree.name_count()]);
+            let totals = tree.totals();
+            let mut facts = vec![None; tree.name_count()];
             // For each node: the nearest own code, the work, and whether it is within the function.
             let mut above = vec![(None, None, false); totals.len()];
             for node in 1..totals.len() as u32 {
@@ -109,7 +110,9 @@ fn functions(tree: &Tree) -> HashSet<&str> {
 
 /// Returns the functions of both sides that call new code, each with the share of the second side that this code has.
 pub(crate) fn callers_of_new_code([old, new]: [&Tree; 2]) -> BTreeMap<&str, f64> {
-    let (known, totals, mut callers) = (functions(old), new.totals(), BTreeMap::new());
+    let known = functions(old);
+    let totals = new.totals();
+    let mut callers = BTreeMap::new();
     let mut is_new = vec![false; totals.len()];
     for node in 1..totals.len() {
         let parent = new.parents()[node];
@@ -131,9 +134,11 @@ pub(crate) fn lost_share([old, new]: [&Tree; 2], function: &str, moved: &[(Arc<s
 /// Returns the share of a tree that is within a function, and there within one that is not known.
 fn unknown_share(tree: &Tree, function: &str, known: &HashSet<&str>) -> f64 {
     // For each node: whether it is within the function, and whether also within unknown code.
-    let (mut above, mut sum) = (vec![(false, false); tree.len() + 1], 0.0);
+    let mut above = vec![(false, false); tree.len() + 1];
+    let mut sum = 0.0;
     for (node, value) in tree.self_values().iter().enumerate().skip(1) {
-        let ((is_inside, is_unknown), name) = (above[tree.parents()[node] as usize], tree.name_of(node as u32));
+        let (is_inside, is_unknown) = above[tree.parents()[node] as usize];
+        let name = tree.name_of(node as u32);
         let is_inside = is_inside || name == function;
         above[node] = (is_inside, is_unknown || (is_inside && !known.contains(name)));
         sum += if above[node].1 { *value as f64 } else { 0.0 };
@@ -147,7 +152,8 @@ fn largest<T>(growths: impl IntoIterator<Item = (Option<T>, f64)>) -> Option<T> 
 
 /// Returns the share of a tree that a runtime spends on compiling.
 pub(crate) fn compiling(tree: &Tree) -> f64 {
-    let (mut is_compiler, mut is_inside) = (vec![None; tree.name_count()], vec![false; tree.parents().len()]);
+    let mut is_compiler = vec![None; tree.name_count()];
+    let mut is_inside = vec![false; tree.parents().len()];
     let mut sum = 0.0;
     for (node, value) in tree.self_values().iter().enumerate().skip(1) {
         let name = tree.name_of(node as u32);

@@ -26,7 +26,8 @@ const FALL_POINTS: usize = 3;
 /// `step` is the time between the points.
 pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
     let levels: Vec<f64> = points.iter().map(|point| (point.value / point.instances).max(1.0).ln()).collect();
-    let (width, lag) = (MIN_POINTS.max((SIDE / step) as usize), ((PROFILE_INTERVAL + step - 1) / step) as usize);
+    let width = MIN_POINTS.max((SIDE / step) as usize);
+    let lag = ((PROFILE_INTERVAL + step - 1) / step) as usize;
     let differences = levels.iter().zip(levels.iter().skip(lag)).map(|(a, b)| (a - b).abs());
     let noise = median(differences).unwrap_or(0.0) / MEDIAN_DIFFERENCE;
     // Returns the fall at a point in the standard deviations of one profile, if it is large enough.

@@ -119,7 +119,8 @@ impl Screen {
         };
         let is_due = is_due || until_ms - next.analysed_ms >= DAY;
         if is_due {
-            (next.analysed_ms, next.level) = (until_ms, 0);
+            next.analysed_ms = until_ms;
+            next.level = 0;
         }
         *self = Screen { seen_ms: until_ms, ..next };
         Ok(is_due)
@@ -216,7 +217,8 @@ impl Screen {
             let unknown = Usual(hash, floor.unwrap_or(stored(share)), 0, 0);
             let known = self.functions.iter().find(|usual| usual.0 == hash).copied();
             let Usual(_, usual, deviation, above) = known.unwrap_or(unknown);
-            let (usual, deviation) = (f64::from(usual) * UNIT, f64::from(deviation) * UNIT);
+            let usual = f64::from(usual) * UNIT;
+            let deviation = f64::from(deviation) * UNIT;
             let old = Share { value: usual, samples: cell.samples / WEIGHT };
             let is_above = share - usual >= (MIN_SCORE * deviation).max(MIN_CHANGE)
                 && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE;
@@ -235,7 +237,8 @@ impl Screen {
     }
 
     fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
-        let (until_ms, [early, _, late]) = (fleet.whole.until_ms, growth::last_levels(fleet));
+        let until_ms = fleet.whole.until_ms;
+        let [early, _, late] = growth::last_levels(fleet);
         let from = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
         self.fast_from = growth::may_be_fast(fleet, measure).then_some(from);
         let is_due = |(from_ms, level): &mut (i64, u64)| {

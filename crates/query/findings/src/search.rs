@@ -29,7 +29,8 @@ pub async fn regressions(
     request: &RegressionRequest,
 ) -> Result<RegressionReport, Fault> {
     let deadline = deadline(context);
-    let (subjects, mut calls) = (caller.subjects(request).await?, Vec::new());
+    let subjects = caller.subjects(request).await?;
+    let mut calls = Vec::new();
     for (index, subject) in subjects.iter().enumerate() {
         // One profile type of a service is enough to find its deploys.
         let before = subjects[..index].last();
@@ -83,7 +84,8 @@ pub async fn deploys(
     let list = |subject| within(deadline, caller.run(DeploysRequest { request: request.clone(), subject }));
     let calls: Vec<_> = caller.subjects_with_versions(request).await?.into_iter().map(list).collect();
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
-    let (mut report, mut is_late) = (RegressionReport::default(), false);
+    let mut report = RegressionReport::default();
+    let mut is_late = false;
     while let Some(listed) = results.next().await {
         is_late |= listed.is_none();
         report.deploys.extend(listed.transpose()?.unwrap_or_default());

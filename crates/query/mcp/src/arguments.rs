@@ -19,11 +19,14 @@ pub(crate) struct Arguments(BTreeMap<&'static str, String>);
 impl Arguments {
     /// Models often quote numbers, and send null or an empty text for an unused parameter. All that is accepted.
     pub(crate) fn read(tool: Tool, given: JsonObject) -> Result<Arguments, Fault> {
-        let (parameters, mut arguments) = (tool.parameters(), Arguments::default());
+        let parameters = tool.parameters();
+        let mut arguments = Arguments::default();
         for (name, value) in given {
             let Some(parameter) = parameters.iter().find(|parameter| parameter.name == name) else {
                 let known: Vec<_> = parameters.iter().map(|parameter| parameter.name).collect();
-                let (tool, name, known) = (tool.name(), names::quoted(&name), known.join(", "));
+                let tool = tool.name();
+                let name = names::quoted(&name);
+                let known = known.join(", ");
                 return Err(Fault::invalid(format!("{tool} has no parameter {name}: use {known}")));
             };
             let text = match value {

@@ -22,7 +22,8 @@ impl Toolbox {
     pub(crate) async fn callers_callees(&self, arguments: &Arguments) -> Result<Page, Fault> {
         let scope = self.scope(arguments, self.period(arguments, HOUR_MS)?).await?;
         let WeightedTree { tree, quantity } = self.stacks(&scope).await?;
-        let (arguments, links) = (arguments.clone(), self.links.clone());
+        let arguments = arguments.clone();
+        let links = self.links.clone();
         blocking(move || {
             let functions = FunctionTable::of(&tree);
             let function = names::function(arguments.get("function").unwrap_or_default(), &all_names(&functions))?;

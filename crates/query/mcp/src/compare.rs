@@ -34,7 +34,8 @@ impl Toolbox {
         let report = self.caller.run(request).await?;
         if report.verdict == Conclusion::NoData {
             let (name, empty) = if report.left.sum == 0 { ("the baseline", &left) } else { ("the selection", &right) };
-            let (query, period) = (empty.query(), empty.period);
+            let query = empty.query();
+            let period = empty.period;
             let advice = "series with group_by shows when each version ran";
             return Err(Fault::invalid(format!("{name} has no samples from {period}; {advice}; it is {query}")));
         }
@@ -61,7 +62,8 @@ impl Toolbox {
             format!("{} {} to {}, {difference}.", line.words, column.show(before), column.show(after))
         };
         let describe = |name: &str, scope: &Scope, side: SideSummary| {
-            let (cost, count) = (scope.gauge().show(side.cost), instances(side.instances));
+            let cost = scope.gauge().show(side.cost);
+            let count = instances(side.instances);
             let estimated = if side.estimated { " (estimated)" } else { "" };
             format!(
                 "{name}: {count} with {cost} each{estimated}{}, {}, {}",
@@ -98,7 +100,8 @@ impl Toolbox {
     /// have the same time, the other side gets all other versions.
     async fn baseline(&self, arguments: &Arguments, right: &mut Scope) -> Result<Scope, Fault> {
         let mut own = right.arguments.clone().with("profile_type", right.type_name());
-        let (version, labels) = (arguments.get("baseline_version"), arguments.get("baseline_labels"));
+        let version = arguments.get("baseline_version");
+        let labels = arguments.get("baseline_labels");
         for (name, value) in [("version", version), ("labels", labels)] {
             if let Some(value) = value {
                 own.set(name, value);
@@ -152,7 +155,8 @@ fn verdict(report: &Report) -> String {
         Conclusion::ShrankAlike => "all functions shrank alike, as with less load",
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
     };
-    let (change, noise) = (report.change.unwrap_or_default() * 100.0, percentage(report.noise));
+    let change = report.change.unwrap_or_default() * 100.0;
+    let noise = percentage(report.noise);
     format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
 }
 

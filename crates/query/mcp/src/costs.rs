@@ -15,7 +15,8 @@ use crate::{Toolbox, names};
 
 impl Toolbox {
     pub(crate) async fn costs(&self, arguments: &Arguments) -> Result<Page, Fault> {
-        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        let selector = scope::selector(arguments)?;
+        let period = self.period(arguments, HOUR_MS)?;
         // A mistyped service must not look like one without costs.
         self.stored(&selector, period, Vec::new()).await?;
         let by = arguments.get("by").unwrap_or("library");

@@ -25,7 +25,8 @@ impl Toolbox {
         let WeightedTree { tree, quantity } = self.stacks(&scope).await?;
         let mut parameters = scope.link_parameters();
         parameters.extend(arguments.get("name_filter").map(|filter| pair("search", filter)));
-        let (arguments, link) = (arguments.clone(), self.links.to("explore", parameters));
+        let arguments = arguments.clone();
+        let link = self.links.to("explore", parameters);
         blocking(move || {
             let functions = FunctionTable::of(&tree);
             let filter = arguments.get("name_filter").unwrap_or_default();
@@ -52,7 +53,8 @@ impl Toolbox {
             };
             let mut notes = scope.notes(&quantity.summary);
             if found.len() < functions.rows.len() {
-                let (count, rest) = (functions.rows.len() - found.len(), percentage(1.0 - table.all.1));
+                let count = functions.rows.len() - found.len();
+                let rest = percentage(1.0 - table.all.1);
                 notes.push(format!(
                     "name_filter hides {count} functions, with {rest} of the total as their self value."
                 ));

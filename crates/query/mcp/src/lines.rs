@@ -26,7 +26,8 @@ impl Toolbox {
         let asked = arguments.get("function").unwrap_or_default().to_owned();
         let (frame, function) = blocking(move || resolve(&asked, &all_names(&FunctionTable::of(&tree)))).await??;
         let range = self.caller.limits.checked(scope.period.from_ms, scope.period.until_ms)?;
-        let (wanted, range) = (scope.wanted.clone(), range.map(without_end));
+        let wanted = scope.wanted.clone();
+        let range = range.map(without_end);
         let report = self.caller.run(LinesRequest { wanted, range, function: function.clone() }).await?;
 
         let share = |value: i64| fraction(value, report.total);

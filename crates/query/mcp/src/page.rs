@@ -92,7 +92,8 @@ impl Table {
             let cells: Vec<String> = cells.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}")).collect();
             escaped(&cells.join("  ")) + "\n"
         };
-        let (mut out, mut left_out) = (format!("\n{}", line(&self.header)), count);
+        let mut out = format!("\n{}", line(&self.header));
+        let mut left_out = count;
         let mut limit = "max_rows";
         for (row_share, cells) in &self.rows {
             let line = line(cells);
@@ -101,7 +102,8 @@ impl Table {
                 break;
             }
             out += &line;
-            (left_out, share) = (left_out.saturating_sub(1), share - row_share);
+            left_out = left_out.saturating_sub(1);
+            share = share - row_share;
         }
         let _ = match left_out {
             0 => writeln!(out, "Left out: no {noun}."),

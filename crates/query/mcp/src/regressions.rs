@@ -20,7 +20,8 @@ const MAX_LISTED_SERVICES: usize = 3;
 
 impl Toolbox {
     pub(crate) async fn regressions(&self, arguments: &Arguments) -> Result<Page, Fault> {
-        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        let selector = scope::selector(arguments)?;
+        let period = self.period(arguments, HOUR_MS)?;
         // A mistyped service must not look like one without regressions.
         self.stored(&selector, period, Vec::new()).await?;
         let request = RegressionRequest { selector, from_ms: period.from_ms, until_ms: period.until_ms };
@@ -133,7 +134,8 @@ fn comparison(regression: &Regression) -> Result<Arguments, Fault> {
         selector.matchers.retain(|matcher| matcher.name != SERVICE_NAME);
         Ok::<_, Fault>(selector.to_string())
     };
-    let (before, after) = (&regression.baseline, &regression.comparison);
+    let before = &regression.baseline;
+    let after = &regression.comparison;
     let arguments = Arguments::default()
         .with("service", regression.service.as_str())
         .with("profile_type", regression.profile_type.as_str())

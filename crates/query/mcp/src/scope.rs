@@ -77,8 +77,10 @@ impl Scope {
 
     /// Returns sentences about the selection, its cost, and the types that it lacks.
     pub(crate) fn notes(&self, summary: &Summary) -> Vec<String> {
-        let (whole, each) = (self.show(summary, 1.0), self.gauge().show(summary.per_instance));
-        let (count, gaps) = (instances(summary.instances), gaps(summary.coverage));
+        let whole = self.show(summary, 1.0);
+        let each = self.gauge().show(summary.per_instance);
+        let count = instances(summary.instances);
+        let gaps = gaps(summary.coverage);
         let estimate = estimate(summary.measured_share(), || self.show(summary, summary.measured_share()));
         let stacks = if self.wanted.stacks.wants_all() { "" } else { " of the selected stacks" };
         let total = match self.id {
@@ -146,13 +148,15 @@ impl Toolbox {
         for matcher in &selector.matchers {
             let select = self.select(&met, period)?;
             let values = self.caller.label_values(select.clone(), &matcher.name).await?;
-            let (name, values) = (names::word(&matcher.name), values.iter().map(String::as_str).collect::<Vec<_>>());
+            let name = names::word(&matcher.name);
+            let values = values.iter().map(String::as_str).collect::<Vec<_>>();
             if values.iter().any(|value| matcher.matches_value(value))
                 || (values.is_empty() && matcher.matches_value(""))
             {
                 met.matchers.push(matcher.clone());
             } else if !values.is_empty() {
-                let (near, value) = (names::suggestions(&matcher.value, &values), names::quoted(&matcher.value));
+                let near = names::suggestions(&matcher.value, &values);
+                let value = names::quoted(&matcher.value);
                 return Ok(format!(
                     "no profile has {name}{}{value} from {period} (set from for an earlier time); {near}",
                     matcher.op.as_str()
@@ -169,7 +173,8 @@ impl Toolbox {
     }
 
     pub(crate) async fn scope(&self, arguments: &Arguments, period: MillisRange) -> Result<Scope, Fault> {
-        let (mut selector, labels) = (selector(arguments)?, self.version_labels());
+        let mut selector = selector(arguments)?;
+        let labels = self.version_labels();
         let version = arguments.get("version");
         let mut read = version.map(|_| labels.clone()).unwrap_or_default();
         read.push(SERVICE_NAME.to_owned());

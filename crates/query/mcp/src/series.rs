@@ -23,7 +23,8 @@ const MAX_LISTED_LABELS: usize = 30;
 
 impl Toolbox {
     pub(crate) async fn quantities(&self, scope: &Scope, options: QuantityOptions) -> Result<Quantities, Fault> {
-        let (start_ms, end_ms) = (scope.period.from_ms, scope.period.until_ms);
+        let start_ms = scope.period.from_ms;
+        let end_ms = scope.period.until_ms;
         let request = QuantitiesRequest { wanted: scope.wanted.clone(), start_ms, end_ms, options };
         self.caller.run(request).await
     }
@@ -73,7 +74,8 @@ impl Toolbox {
         let Some(asked) = arguments.get("function").map(str::to_owned) else { return Ok(None) };
         let tree = self.stacks(scope).await?.tree;
         let name = blocking(move || names::function(&asked, &all_names(&FunctionTable::of(&tree))).map(str::to_owned));
-        let (name, frames) = (name.await??, &mut scope.wanted.stacks.frames);
+        let name = name.await??;
+        let frames = &mut scope.wanted.stacks.frames;
         *frames = FrameFilter::new(FramePatterns { include: vec![name.clone()], ..frames.patterns().clone() })?;
         Ok(Some(name))
     }
@@ -109,7 +111,8 @@ fn groups(scope: &Scope, found: &Quantities, label: &str, arguments: &Arguments)
 }
 
 fn steps(scope: &Scope, found: &Quantities) -> Table {
-    let (points, groups) = (&found.total.points, &found.groups[..found.groups.len().min(MAX_COLUMNS)]);
+    let points = &found.total.points;
+    let groups = &found.groups[..found.groups.len().min(MAX_COLUMNS)];
     let sum: f64 = points.iter().map(|point| point.value).sum();
     let row = |point: &QuantityPoint| {
         let mut cells =

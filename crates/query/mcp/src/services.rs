@@ -32,7 +32,8 @@ impl Service {
 
 impl Toolbox {
     pub(crate) async fn services(&self, arguments: &Arguments) -> Result<Page, Fault> {
-        let (selector, period) = (scope::selector(arguments)?, self.period(arguments, HOUR_MS)?);
+        let selector = scope::selector(arguments)?;
+        let period = self.period(arguments, HOUR_MS)?;
         let version_labels = self.version_labels();
         let sets = self.stored(&selector, period, [&version_labels[..], &[SERVICE_NAME.to_owned()]].concat()).await?;
         let (wanted, left_out) = self.select_types(arguments, &sets, selector, period).await?;

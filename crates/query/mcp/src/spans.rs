@@ -14,7 +14,8 @@ use crate::tools::Tool;
 
 impl Toolbox {
     pub(crate) async fn spans(&self, arguments: &Arguments) -> Result<Page, Fault> {
-        let (scope, id) = (self.scope(arguments, self.period(arguments, HOUR_MS)?).await?, arguments.get("id"));
+        let scope = self.scope(arguments, self.period(arguments, HOUR_MS)?).await?;
+        let id = arguments.get("id");
         let has_all_types = id.is_some() && arguments.get("profile_type").is_none();
         let mut select = self.select(&scope.wanted.selector, scope.period)?;
         if !has_all_types {

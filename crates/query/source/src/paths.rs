@@ -124,7 +124,8 @@ impl Layout<'_> {
 
     fn of_go_package(&self, package: &str, path: &[&str]) -> Option<String> {
         let package = segments(package)?;
-        let (folders, (name, in_build)) = (self.below_module(&package)?, path.split_last()?);
+        let folders = self.below_module(&package)?;
+        let (name, in_build) = path.split_last()?;
         in_build.ends_with(folders).then(|| joined(&[folders, &[*name]]))?
     }
 

@@ -135,7 +135,8 @@ pub(crate) fn share_lists(datasets: impl IntoIterator<Item = DatasetMeta>) -> Ar
             list
         })
     }
-    let (mut types, mut labels) = (HashSet::new(), HashSet::new());
+    let mut types = HashSet::new();
+    let mut labels = HashSet::new();
     let share = |dataset: DatasetMeta| DatasetMeta {
         profile_types: shared(&mut types, dataset.profile_types),
         labels: shared(&mut labels, dataset.labels),

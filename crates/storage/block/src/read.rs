@@ -247,7 +247,8 @@ impl Block {
             for series in &picked.series {
                 let mut observed = Vec::new();
                 for (profile, sums) in profiles.by_ref().take(series.profiles).zip(sums.by_ref()) {
-                    let (time_nanos, profile_id) = (profile.time_nanos, profile.profile_id);
+                    let time_nanos = profile.time_nanos;
+                    let profile_id = profile.profile_id;
                     for ((span_id, trace_id), value) in sums {
                         observed.push(Observation { time_nanos, value, profile_id, span_id, trace_id });
                     }
@@ -277,14 +278,17 @@ impl Block {
         into: &mut TreeMerger,
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
-        let (filter, block) = (&Filter::new(&query.select), Block { by_function: true, ..self.clone() });
+        let filter = &Filter::new(&query.select);
+        let block = Block { by_function: true, ..self.clone() };
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let load: Load<StackNames> = match query.uncached {
                 true => |block, batch| block.uncached_names_of(batch).boxed(),
                 false => |block, batch| block.names_of(batch).boxed(),
             };
             let batch = block.sums_with(&batch, filter, place, load).await?;
-            let (mut merger, mut sums, stacks) = (std::mem::take(into), std::mem::take(shared), query.stacks.clone());
+            let mut merger = std::mem::take(into);
+            let mut sums = std::mem::take(shared);
+            let stacks = query.stacks.clone();
             (*into, *shared) = try_blocking(move || {
                 for (_, values, names) in batch {
                     match names {
@@ -309,7 +313,9 @@ impl Block {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let batch = self.sums_with(&batch, filter, None, |block, batch| block.symbols_of(batch).boxed()).await?;
-            let (mut sums, stacks, meta) = (std::mem::take(into), query.stacks.clone(), self.meta.clone());
+            let mut sums = std::mem::take(into);
+            let stacks = query.stacks.clone();
+            let meta = self.meta.clone();
             *into = try_blocking(move || {
                 for (dataset, values, all) in batch {
                     let sum = of_service(&mut sums, &meta.datasets[dataset].service_name);

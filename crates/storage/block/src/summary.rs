@@ -148,7 +148,8 @@ impl SummaryInfo {
     pub fn mark_changed(&mut self, service: &str) {
         self.changed.extend((!self.is_outdated).then(|| service.to_owned()));
         if self.changed.len() > Self::MAX_CHANGED {
-            (self.is_outdated, self.changed) = (true, BTreeSet::new());
+            self.is_outdated = true;
+            self.changed = BTreeSet::new();
         }
     }
 

@@ -66,7 +66,9 @@ impl Job {
 /// quarantined blocks. Blocks in `rewrite` have deleted profiles; they are rewritten alone if no other job includes
 /// them. The jobs are final only if none of their sources is [brief](Meta::is_brief).
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
-    let (mut jobs, mut taken, mut cuts) = (Vec::new(), BTreeSet::new(), Cuts::latest(blocks));
+    let mut jobs = Vec::new();
+    let mut taken = BTreeSet::new();
+    let mut cuts = Cuts::latest(blocks);
     let last_level = u32::try_from(config.ranges.len()).unwrap_or(u32::MAX);
     let limits = config.limits;
     for block in blocks.iter().filter(|block| limits.spans_days(block)) {
@@ -154,11 +156,15 @@ impl Window {
 
 /// Divides the blocks of one shard and window into batches that fit the limits.
 fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
-    let (budget, limits) = (config.max_memory_bytes / 2, config.limits);
+    let budget = config.max_memory_bytes / 2;
+    let limits = config.limits;
     // The merge could only divide a single service by time again.
     let is_one_service = sizes(group.iter().copied()).len() == 1;
     let mut batches: Vec<Vec<&Meta>> = Vec::new();
-    let (mut open, mut used, mut bytes, mut size) = (Vec::new(), 0u64, 0u64, Size::default());
+    let mut open = Vec::new();
+    let mut used = 0u64;
+    let mut bytes = 0u64;
+    let mut size = Size::default();
     for &block in group {
         // A merge is slower if it cannot keep pages, but that is better than merging very few blocks.
         let needs = memory(block);
@@ -168,10 +174,14 @@ fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
         let is_long = (open.len() > 1 || block.level > 0) && (bytes + block.stats.bytes) / 2 > limits.max_bytes;
         if !open.is_empty() && (is_full || is_long || (is_one_service && !size.plus(own).fits(limits))) {
             batches.push(std::mem::take(&mut open));
-            (used, bytes, size) = (0, 0, Size::default());
+            used = 0;
+            bytes = 0;
+            size = Size::default();
         }
         open.push(block);
-        (used, bytes, size) = (used.saturating_add(needs), bytes + block.stats.bytes, size.plus(own));
+        used = used.saturating_add(needs);
+        bytes = bytes + block.stats.bytes;
+        size = size.plus(own);
     }
     batches.push(open);
     batches
@@ -283,7 +293,9 @@ mod tests {
     fn a_month_becomes_one_block_per_day_with_one_rewrite_per_range() {
         const DAYS: i64 = 30;
         let config = PlanConfig { ranges: [1, 6, 24].map(|h| Duration::from_secs(3600 * h)).to_vec(), ..config() };
-        let (mut blocks, mut next, mut written) = (Vec::new(), 0, BTreeMap::new());
+        let mut blocks = Vec::new();
+        let mut next = 0;
+        let mut written = BTreeMap::new();
         for quarter in 0..DAYS * 96 + 4 {
             for job in plan(&blocks, quarter * 900_000 + 600_000, &config) {
                 let of = |block: &Meta| job.sources.iter().any(|s| s.ulid == block.ulid);

@@ -81,7 +81,9 @@ pub(crate) fn sizes<'a>(blocks: impl IntoIterator<Item = &'a Meta>) -> BTreeMap<
 pub(crate) fn even_cuts(services: &[(&str, u64)], max_bytes: u64) -> Vec<String> {
     let total: u128 = services.iter().map(|(_, bytes)| u128::from(*bytes)).sum();
     let ranges = total.div_ceil(u128::from(max_bytes.max(1)));
-    let (mut cuts, mut before, mut last) = (Vec::new(), 0, None);
+    let mut cuts = Vec::new();
+    let mut before = 0;
+    let mut last = None;
     for (service, bytes) in services.iter().filter(|_| ranges > 1) {
         let range = ((before + u128::from(*bytes / 2)) * ranges / total).min(ranges - 1);
         if last.replace(range).is_some_and(|last| last < range) {
@@ -127,7 +129,8 @@ pub(crate) fn parts(
 ) -> Vec<Part> {
     let is_common = |shard: &Shard| sources.iter().all(|source| source.shard == *shard);
     let whole = sources.first().map(|first| first.shard.clone()).filter(is_common).unwrap_or_default();
-    let (sizes, mut parts) = (sizes(sources.iter().copied()), Vec::new());
+    let sizes = sizes(sources.iter().copied());
+    let mut parts = Vec::new();
     // A single source is divided only for its bytes. Its nodes cannot be reduced by a split.
     let limits = if sources.len() > 1 {
         limits
@@ -144,7 +147,8 @@ pub(crate) fn parts(
         }
         for shard in shard.cut(&even_cuts(&others, limits.max_bytes)) {
             let services = others.iter().filter(|(name, _)| shard.has(name)).map(|(name, _)| (*name).to_owned());
-            let (services, sources) = (services.collect(), (0..sources.len()).collect());
+            let services = services.collect();
+            let sources = (0..sources.len()).collect();
             parts.push(Part { ulid: id, sources, services, shard, range: None });
         }
     }

@@ -34,7 +34,8 @@ fn main() {
 }
 
 async fn queries(dir: &std::path::Path, profiles: u64, services: u64, pods: u64, calls: usize) {
-    let (engine, tenant) = (start_with(dir, |_| {}).await, TenantId::anonymous());
+    let engine = start_with(dir, |_| {}).await;
+    let tenant = TenantId::anonymous();
     let body = body();
     for first in (0..profiles).step_by(BATCH as usize) {
         let batch = (first..first + BATCH).map(|n| profile(n, services, pods, body.clone())).collect();

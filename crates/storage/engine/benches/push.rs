@@ -39,7 +39,8 @@ async fn pushes(dir: &std::path::Path, pushers: u64, seconds: u64) {
     let started = Instant::now();
     let tasks: Vec<_> = (0..pushers)
         .map(|p| {
-            let (engine, bodies) = (engine.clone(), bodies.clone());
+            let engine = engine.clone();
+            let bodies = bodies.clone();
             tokio::spawn(async move {
                 let mut nanos = Vec::new();
                 while started.elapsed() < Duration::from_secs(seconds) {

@@ -41,7 +41,8 @@ async fn trees(dir: &std::path::Path, rounds: u64, blocks: u64, calls: usize) {
         config.max_parallel_blocks = 1;
         config.result_cache_bytes = 0;
     });
-    let (engine, tenant) = (store.await, TenantId::anonymous());
+    let engine = store.await;
+    let tenant = TenantId::anonymous();
     let services: Vec<Service> = (0..SERVICES).map(Service::new).collect();
     for round in 0..rounds {
         for service in &services {
@@ -54,7 +55,8 @@ async fn trees(dir: &std::path::Path, rounds: u64, blocks: u64, calls: usize) {
     }
     let range = TimeRange { from_nanos: START_NANOS, to_nanos: START_NANOS + rounds as i64 * STEP_NANOS };
     let query = TreeQuery::whole(Select::everything(range));
-    let (mut millis, mut nodes) = (Vec::with_capacity(calls), 0);
+    let mut millis = Vec::with_capacity(calls);
+    let mut nodes = 0;
     for _ in 0..=calls {
         let at = Instant::now();
         nodes = engine.tree(&tenant, &query).await.expect("an answer").value.len();

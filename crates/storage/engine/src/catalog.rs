@@ -181,11 +181,14 @@ mod tests {
         for tenant in 0..100 {
             bucket.put(&format!("tenant-{tenant}/blocks/readme"), "x".into()).await.unwrap();
         }
-        let (calls, max_calls) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicUsize::new(0)));
+        let calls = Arc::new(AtomicUsize::new(0));
+        let max_calls = Arc::new(AtomicUsize::new(0));
         let delay = {
-            let (calls, max_calls) = (calls.clone(), max_calls.clone());
+            let calls = calls.clone();
+            let max_calls = max_calls.clone();
             move |_: BucketOperation| {
-                let (calls, max_calls) = (calls.clone(), max_calls.clone());
+                let calls = calls.clone();
+                let max_calls = max_calls.clone();
                 async move {
                     max_calls.fetch_max(calls.fetch_add(1, SeqCst) + 1, SeqCst);
                     for _ in 0..100 {

@@ -179,7 +179,8 @@ impl Store {
 
     /// Returns the state of each profile in this store, and claims those that are new.
     pub(crate) fn claim(&self, profiles: &[PushedProfile]) -> (Vec<Presence>, Claim<'_>) {
-        let (mut known, mut ids) = (self.ids.lock(), Vec::with_capacity(profiles.len()));
+        let mut known = self.ids.lock();
+        let mut ids = Vec::with_capacity(profiles.len());
         let claim = |&PushedProfile { profile_id: id, .. }: &PushedProfile| {
             let found = known.presence(id, true);
             if found < Presence::Pending {

@@ -172,7 +172,8 @@ impl Store {
         };
         let flushes: Vec<_> = epoch.tenants().into_iter().map(flush).collect();
         let mut flushing = futures::stream::iter(flushes).buffer_unordered(PARALLEL_TENANTS);
-        let (mut written, mut result) = (WrittenBlocks::default(), Ok(()));
+        let mut written = WrittenBlocks::default();
+        let mut result = Ok(());
         while let Some(flushed) = flushing.next().await {
             match flushed {
                 Ok(block) => written.add(block),
@@ -205,7 +206,8 @@ impl Store {
         let head_bytes = heads.bytes();
         let _admitted = limits.admit(head_bytes).await?;
         let encoding = limits.encoding.lock().await;
-        let (mut memory, pacing) = (self.flush_budget.empty(), self.config.pacing.clone());
+        let mut memory = self.flush_budget.empty();
+        let pacing = self.config.pacing.clone();
         let (written, _memory) = blocking(move || (write(&heads, &block, &mut memory, &pacing), memory)).await?;
         drop(encoding);
         let written = written?;

@@ -31,7 +31,8 @@ pub(crate) struct OpenedLog {
 
 impl Engine {
     pub(crate) async fn open_log(&self) -> Result<OpenedLog, Fault> {
-        let (dir, bucket) = (&self.parts.config.data_dir, &self.parts.bucket);
+        let dir = &self.parts.config.data_dir;
+        let bucket = &self.parts.bucket;
         // The log's lock protects the whole data folder from a second process.
         let (mut wal, mut records) = self.open_wal().await?;
         let name = identity::load_or_make(dir, &*self.parts.rng, "")?;
@@ -84,7 +85,8 @@ impl Engine {
     }
 
     async fn open_wal(&self) -> Result<(Wal, Recovered), Fault> {
-        let (parts, disk) = (self.parts.clone(), self.recovery.disk.clone());
+        let parts = self.parts.clone();
+        let disk = self.recovery.disk.clone();
         let dir = parts.config.data_dir.join(LOG_FOLDER);
         blocking(move || Wal::open_on(disk, &dir, parts.config.wal, parts.clock, parts.rng, parts.wal_observer)).await?
     }

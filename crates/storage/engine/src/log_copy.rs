@@ -300,7 +300,8 @@ impl LogCopier {
     /// Uploads until the copy has all records that are in the log now.
     async fn catch_up(&self) -> Result<(), Fault> {
         let mut uploader = self.uploader.lock().await;
-        let (started, lsn) = (self.clock.monotonic_nanos(), self.log.synced_lsn());
+        let started = self.clock.monotonic_nanos();
+        let lsn = self.log.synced_lsn();
         loop {
             self.is_owner()?;
             let was_unconfirmed = uploader.unconfirmed.is_some();
@@ -323,7 +324,9 @@ impl LogCopier {
 
     /// Returns `None` if neither records nor flushes are new.
     async fn next_object(&self, uploader: &Uploader) -> Result<Option<(Bytes, Tail)>, Fault> {
-        let (mut tail, max_bytes, last) = (uploader.tail.clone(), self.max_object_bytes, uploader.header);
+        let mut tail = uploader.tail.clone();
+        let max_bytes = self.max_object_bytes;
+        let last = uploader.header;
         let read = move || {
             let mut object = vec![0; CopyHeader::BYTES];
             tail.read(&mut object, max_bytes).map(|excerpt| (excerpt, object, tail))

@@ -50,7 +50,8 @@ impl Store {
         profiles: Vec<PushedProfile>,
         live: Option<&LivePush<'_>>,
     ) -> (Results, Duration) {
-        let (mut results, mut syncing) = (Vec::with_capacity(profiles.len()), Duration::ZERO);
+        let mut results = Vec::with_capacity(profiles.len());
+        let mut syncing = Duration::ZERO;
         for batch in batches(profiles, self.config.max_push_memory_bytes) {
             results.append(&mut self.push_batch(tenant, batch, live, &mut syncing).await);
         }
@@ -122,7 +123,8 @@ impl Store {
         if inline {
             return self.apply(tenant, decoded, &elsewhere, &guard, log_bytes);
         }
-        let (store, tenant) = (self.clone(), tenant.clone());
+        let store = self.clone();
+        let tenant = tenant.clone();
         let applied = blocking(move || store.apply(&tenant, decoded, &elsewhere, &guard, log_bytes)).await;
         applied.unwrap_or_else(|fault| refuse_all(count, &fault))
     }
@@ -130,7 +132,8 @@ impl Store {
     /// Waits for memory and decodes the profiles. Returns them with the maximum memory that they can take in heads.
     async fn admit_batch(&self, batch: PushBatch) -> Result<(Vec<Decoded>, usize, Reservation), Fault> {
         self.accepts()?;
-        let (PushBatch { mut profiles, mut needs }, max) = (batch, self.config.max_push_memory_bytes);
+        let PushBatch { mut profiles, mut needs } = batch;
+        let max = self.config.max_push_memory_bytes;
         if needs > max / LARGE_PUSH_SHARE {
             let measure = move || {
                 let needs = profiles.iter().map(|profile| needed_bytes(profile, max_growth_of_shared)).sum();

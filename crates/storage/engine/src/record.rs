@@ -170,7 +170,9 @@ impl Logged {
             let profile_id = ProfileId(from.take()?);
             let time_nanos = i64::from_le_bytes(from.take()?);
             let mut number = || from.take().map(u32::from_le_bytes);
-            let (max_depth, max_symbol_bytes, max_inflated_bytes) = (number()?, number()?, number()?);
+            let max_depth = number()?;
+            let max_symbol_bytes = number()?;
+            let max_inflated_bytes = number()?;
             let [go, spy] = from.take()?;
             let spy = spy_of(spy)?;
             let options = NormalizeOptions { max_depth, max_symbol_bytes, max_inflated_bytes, go: go != 0, spy };
@@ -212,7 +214,8 @@ impl Logged {
         let Logged { profile_id, time_nanos, options, annotations, retained, rest, .. } = self;
         let mut from = Reader { bytes: &rest };
         let series = read_series(&mut from).ok_or(RecordError::Malformed)?;
-        let (series, raw) = (retained.unwrap_or(series), rest.slice_ref(from.bytes));
+        let series = retained.unwrap_or(series);
+        let raw = rest.slice_ref(from.bytes);
         Ok(PushedProfile {
             profile_id,
             time_nanos,

@@ -72,7 +72,8 @@ impl LogSummary {
     /// Ignores errors, which the replay reports. Blocks the thread.
     pub(crate) fn of(segments: &[Segment], flushed_below: u64) -> Self {
         let records = segments.iter().flat_map(Segment::records).flatten().flatten();
-        let (mut epochs, mut ids) = (BTreeSet::new(), VecDeque::new());
+        let mut epochs = BTreeSet::new();
+        let mut ids = VecDeque::new();
         for logged in
             records.flat_map(|record| Logged::decode(record.payload)).filter(|logged| logged.epoch >= flushed_below)
         {
@@ -212,7 +213,8 @@ impl Replay {
 
     /// Returns the next profiles that are not in blocks, with about `max_bytes` of pprofs. Blocks the thread.
     pub(crate) fn profiles(&mut self, max_bytes: usize) -> Result<Vec<(TenantId, PushedProfile)>, Fault> {
-        let (mut profiles, mut bytes) = (Vec::new(), 0);
+        let mut profiles = Vec::new();
+        let mut bytes = 0;
         while bytes < max_bytes
             && let Some((lsn, logged)) = self.next_record()?
         {
@@ -382,7 +384,8 @@ mod tests {
     async fn an_unreadable_segment_fails_the_replay_instead_of_counting_as_damaged() {
         let dir = tempfile::tempdir().unwrap();
         let open = || {
-            let (clock, rng) = (Arc::new(SystemClock::default()), Arc::new(SeededRng::new(1)));
+            let clock = Arc::new(SystemClock::default());
+            let rng = Arc::new(SeededRng::new(1));
             let options = WalOptions { segment_bytes: 1, ..WalOptions::default() };
             Wal::open(dir.path(), options, clock, rng, Arc::new(SilentWalObserver)).unwrap()
         };
@@ -393,7 +396,8 @@ mod tests {
         drop(wal);
         let (_wal, log) = open();
         let replay = || {
-            let (flushed, cuts) = (Flushed::default(), Cuts::default());
+            let flushed = Flushed::default();
+            let cuts = Cuts::default();
             let mut replay = Replay::new(log.clone(), flushed, cuts, Budget::unlimited(), 1 << 20, 1);
             replay.round().map(|_| replay.found())
         };

@@ -48,7 +48,8 @@ impl Covered {
 
 /// Renames the folder of the log.
 pub(crate) fn set_aside(dir: &Path, covered: Covered, rng: &dyn Rng) -> Result<(), Fault> {
-    let (log, aside) = (dir.join(LOG_FOLDER), dir.join(format!("{PREFIX}{:016x}", rng.next_u64())));
+    let log = dir.join(LOG_FOLDER);
+    let aside = dir.join(format!("{PREFIX}{:016x}", rng.next_u64()));
     let json = serde_json::to_vec(&Covered { flushed_below: flushed::load(dir)?, ..covered })
         .map_err(|e| Fault::internal("the state of a log cannot be encoded").caused_by(e))?;
     small_file::replace(&log, FILE, &sealed::seal(json))?;
@@ -80,7 +81,8 @@ impl Store {
         if let Some(json) = small_file::existing(&folder.join(FILE), json)? {
             let Covered { flushed_below, copied_epoch, copied_lsn } = sealed::open(&json)?;
             let committed = blocks.committed.iter().filter(|(epoch, ..)| *epoch > copied_epoch).cloned().collect();
-            let (copied, deleted) = ((copied_epoch, copied_lsn), blocks.deleted.clone());
+            let copied = (copied_epoch, copied_lsn);
+            let deleted = blocks.deleted.clone();
             let flushed = Flushed { committed, below: flushed_below, copied, deleted, ..Flushed::default() };
             let mut replay = Replay::new(Recovered::read(folder)?, flushed, cuts.clone(), self.budget.clone(), 0, 1);
             let mut stored = 0;
@@ -105,7 +107,8 @@ impl Store {
         let ids: Vec<_> = batch.iter().map(|(_, profile)| profile.profile_id).collect();
         let elsewhere = self.others.find_logged(&self.ingester, &ids).await;
         batch.retain(|(_, profile)| !elsewhere.contains(&profile.profile_id));
-        let (mut stored, mut batch) = (0, batch.into_iter().peekable());
+        let mut stored = 0;
+        let mut batch = batch.into_iter().peekable();
         while let Some((tenant, first)) = batch.next() {
             let more = std::iter::from_fn(|| batch.next_if(|(next, _)| *next == tenant).map(|(_, profile)| profile));
             let profiles: Vec<PushedProfile> = std::iter::once(first).chain(more).collect();

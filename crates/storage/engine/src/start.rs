@@ -34,10 +34,12 @@ impl Engine {
             return Err(Fault::internal("the store was started twice"));
         }
         let EngineParts { config, bucket, reads, memory, clock, observer, .. } = self.parts.clone();
-        let (started, dir) = (clock.monotonic_nanos(), config.data_dir.clone());
+        let started = clock.monotonic_nanos();
+        let dir = config.data_dir.clone();
         let OpenedLog { name, wal, records, copier } = Box::pin(self.open_log()).await?;
-        let (flushed_below, recent_blocks, cuts) =
-            (flushed::load(&dir)?, recent_blocks::load(&dir)?, Cuts::load(&dir)?);
+        let flushed_below = flushed::load(&dir)?;
+        let recent_blocks = recent_blocks::load(&dir)?;
+        let cuts = Cuts::load(&dir)?;
         // The first epoch precedes the deletions that the catalog does not show yet.
         let opened_ms = clock.now_millis();
         let has_written = !recent_blocks.is_empty();
@@ -123,7 +125,9 @@ impl Engine {
 
     pub(crate) fn catalog_source<'a>(&'a self, ingester: &'a str) -> catalog::Source<'a> {
         let EngineParts { config, bucket, reads, clock, .. } = &self.parts;
-        let (cache, observer, parallel_metas) = (&reads.cache, &*reads.observer, config.max_parallel_metas);
+        let cache = &reads.cache;
+        let observer = &*reads.observer;
+        let parallel_metas = config.max_parallel_metas;
         catalog::Source { bucket, cache, clock, ingester, observer, parallel_metas }
     }
 }
@@ -178,7 +182,8 @@ impl Store {
         drop(ids);
         let current = self.open_epoch(next_number(replay.last_epoch.max(last_epoch), opened_ms));
         let mut state = self.state.write();
-        (state.current, state.flushing) = (current, rest);
+        state.current = current;
+        state.flushing = rest;
         Ok(replay.found())
     }
 }

@@ -230,7 +230,8 @@ impl Store {
     /// and may have been compacted since.
     pub(crate) fn follow(&self, tenant: &TenantId, now: &flamestore_index::Snapshot) -> Result<(), Fault> {
         self.continue_from(now.first_epoch_after_deletions());
-        let (hidden, summaries) = (hidden(now), IndexSummaries::of(now));
+        let hidden = hidden(now);
+        let summaries = IndexSummaries::of(now);
         let open = |meta: &Meta| {
             Block::open(self.bucket.clone(), tenant.clone(), meta.clone().into(), self.reads.cache.clone())
         };
@@ -239,7 +240,9 @@ impl Store {
             let flushed_since = meta.level == 0 && !now.is_dead(meta.ulid) && !origins.contains(&meta.origin);
             flushed_since || now.block(meta.ulid).is_some()
         };
-        let (mut removed, mut known, mut blocks) = (Vec::new(), HashSet::new(), Vec::with_capacity(now.blocks.len()));
+        let mut removed = Vec::new();
+        let mut known = HashSet::new();
+        let mut blocks = Vec::with_capacity(now.blocks.len());
         let heads: Vec<_> = {
             let mut state = self.state.write();
             let before = state.blocks.get(tenant).cloned().unwrap_or_default();

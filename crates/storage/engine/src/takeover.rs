@@ -169,8 +169,10 @@ impl Engine {
         parts: Option<&Parts>,
     ) -> Result<(), Fault> {
         let Some(heads) = epoch.remove(&tenant) else { return Ok(()) };
-        let (_admitted, encoding) = (limits.admit(heads.bytes()).await?, limits.encoding.lock().await);
-        let (block, pacing) = (self.new_block(origin, &tenant), self.parts.config.pacing.clone());
+        let _admitted = limits.admit(heads.bytes()).await?;
+        let encoding = limits.encoding.lock().await;
+        let block = self.new_block(origin, &tenant);
+        let pacing = self.parts.config.pacing.clone();
         let mut memory = self.parts.memory.empty();
         let (written, _memory) = blocking(move || (flush::write(&heads, &block, &mut memory, &pacing), memory)).await?;
         drop(encoding);

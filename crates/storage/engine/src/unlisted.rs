@@ -52,7 +52,8 @@ impl Engine {
     /// written them from parts of epochs, which queries cannot refer to.
     pub fn answer_unlisted_only(&self) -> Result<Vec<(TenantId, Vec<Meta>)>, Fault> {
         let store = self.started()?;
-        let (mut state, mut parts) = (store.state.write(), Vec::new());
+        let mut state = store.state.write();
+        let mut parts = Vec::new();
         for (tenant, of_tenant) in &mut state.blocks {
             let is_part = |block: &&Arc<Block>| {
                 let meta = block.meta();

@@ -179,7 +179,8 @@ fn sums(head: &DatasetHead, select: &Select) -> Stacks {
     let s = head.symbols();
     let mut out = Stacks::new();
     for (stack, value) in head.sums(select).unwrap_or_default().into_iter().enumerate() {
-        let (mut node, mut names) = (s.stacks.fn_node[stack], Vec::new());
+        let mut node = s.stacks.fn_node[stack];
+        let mut names = Vec::new();
         while node != 0 {
             names.push(s.strings.get(s.fn_tree.name[node as usize]).to_string());
             node = s.fn_tree.parent[node as usize];
@@ -348,7 +349,8 @@ proptest! {
 
     #[test]
     fn results_do_not_depend_on_the_order_of_pushes(pushes in prop::collection::vec(any_push(), 0..12), query in any_query()) {
-        let (ahead, behind) = (head_of(&pushes), head_of(pushes.iter().rev()));
+let ahead = head_of(&pushes);
+let behind = head_of(pushes.iter().rev());
         prop_assert_eq!(points(&ahead, &query), points(&behind, &query));
         prop_assert_eq!(sums(&ahead, &query.select), sums(&behind, &query.select));
         prop_assert_eq!(series(&ahead, &query.select), series(&behind, &query.select));
@@ -416,7 +418,8 @@ fn zeros_and_series_of_zeros_are_dropped() {
 #[test]
 fn a_span_keeps_only_its_samples() {
     let mut rows = vec![row(&[1], [1, 1]), row(&[1], [10, 1]), row(&[2], [100, 1])];
-    (rows[0].span, rows[2].span) = (7, 8);
+    rows[0].span = 7;
+    rows[2].span = 8;
     let head = head_of([&one(rows), &one(vec![row(&[1], [1000, 1])])]);
     let select = |span_ids: &[u64]| Select { span_ids: span_ids.to_vec(), ..of_type(0) };
     let total = |span_ids: &[u64]| tree(&head, &TreeQuery::whole(select(span_ids))).total();
@@ -486,7 +489,8 @@ fn with_distinct_stacks(stacks: u32, depth: u32, span: u64) -> Push {
 }
 
 fn check_growth(push: &Push) {
-    let (normalized, stored) = (push.normalized(), push.stored());
+    let normalized = push.normalized();
+    let stored = push.stored();
     let said = max_growth(&normalized, &stored);
     // The patterns of generated names build their caches at first use. These belong to no head.
     DatasetHead::new("first").append(&normalized, push.time_nanos, id(push.id), &stored).unwrap();
@@ -510,8 +514,10 @@ fn frames_that_stacks_share_are_measured_once() {
     };
     let rows: Vec<Row> = (100..=u8::MAX).cycle().take(3000).map(row).collect();
     let push = Push { time_nanos: 1, id: 1, pod: 1, groups: vec![rows] };
-    let (normalized, stored) = (push.normalized(), push.stored());
-    let (exact, said) = (max_growth_of_shared(&normalized, &stored), max_growth(&normalized, &stored));
+    let normalized = push.normalized();
+    let stored = push.stored();
+    let exact = max_growth_of_shared(&normalized, &stored);
+    let said = max_growth(&normalized, &stored);
     assert!(exact * 5 < said, "{exact} measured, {said} said");
     check_growth(&push);
 }
@@ -554,7 +560,8 @@ fn the_reported_size_matches_the_allocator() {
             .collect();
         head.append(profile, i as i64, ProfileId::default(), &own).unwrap();
         if i % 50 == 49 {
-            let (said, held) = (head.bytes() as f64, (allocated() - before) as f64);
+            let said = head.bytes() as f64;
+            let held = (allocated() - before) as f64;
             // The engine adds an eighth for the size classes of the allocator.
             assert!((8.0 / 9.0..1.01).contains(&(said / held)), "said {said}, held {held} after {i} profiles");
         }
@@ -568,7 +575,8 @@ fn annotations_are_returned_with_points_and_sorted_series() {
     for n in 0..6u8 {
         let push = Push { time_nanos: i64::from(n), id: n, ..one(vec![row(&[1], [3, 0])]) };
         let annotations = if n % 3 == 0 { noted(n % 2) } else { Vec::new() };
-        let (time, profile_id) = (push.time_nanos, id(push.id));
+        let time = push.time_nanos;
+        let profile_id = id(push.id);
         head.append_annotated(&push.normalized(), time, profile_id, &push.stored(), &annotations).unwrap();
     }
     let found = head.points(&TreeQuery::whole(of_type(0)));
@@ -619,10 +627,14 @@ fn the_same_code_is_the_same_frame_in_every_process() {
             p.text.extend_from_slice(text.as_bytes());
             StrRef { offset: (p.text.len() - text.len()) as u32, len: text.len() as u32 }
         };
-        let (name, filename) = (text(&format!("Cart$$Lambda${process}/0x7f{process:02x}.run")), text("/app/shop"));
-        (p.functions[1].name, p.functions[1].system_name) = (name, name);
+        let name = text(&format!("Cart$$Lambda${process}/0x7f{process:02x}.run"));
+        let filename = text("/app/shop");
+        p.functions[1].name = name;
+        p.functions[1].system_name = name;
         let memory_start = 0x5500_0000_0000 + (u64::from(process) << 20);
-        let (memory_limit, file_offset, build_id) = (memory_start + 0x8000, 0x1000, StrRef::default());
+        let memory_limit = memory_start + 0x8000;
+        let file_offset = 0x1000;
+        let build_id = StrRef::default();
         p.mappings.push(flamestore_pprof::Mapping {
             memory_start,
             memory_limit,

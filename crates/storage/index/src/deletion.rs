@@ -171,7 +171,8 @@ mod tests {
     fn the_first_stored_epochs_can_still_be_read() {
         let snapshot =
             Snapshot::from_bytes(include_bytes!("../../../../tests/golden/index/2-epochs.json.zst")).unwrap();
-        let (deletion, retired) = (&snapshot.deletions[0], &snapshot.retired[0]);
+        let deletion = &snapshot.deletions[0];
+        let retired = &snapshot.retired[0];
         assert_eq!(
             (deletion.before_epoch, deletion.done_ms, retired.from_epoch),
             (1_798_325_274_645, Some(1_798_325_277_679), 1_798_325_274_679)
@@ -184,7 +185,8 @@ mod tests {
     fn a_request_of_an_old_version_applies_only_to_retired_ingesters() {
         assert_eq!(deleted(|snapshot| snapshot.deletions[0].before_epoch = 0), [0; 0]);
         let retire = |snapshot: &mut Snapshot| {
-            (snapshot.deletions[0].before_epoch, snapshot.retired) = (0, vec![retired(6)]);
+            snapshot.deletions[0].before_epoch = 0;
+            snapshot.retired = vec![retired(6)];
         };
         assert_eq!(deleted(retire).len(), 5);
     }

@@ -15,7 +15,8 @@ const MAX_BLOCK_HOURS: i64 = 32 * 24;
 /// Returns the hours of a block that need a summary.
 pub fn hours_of(block: TimeRange) -> impl Iterator<Item = TimeRange> {
     let hour_nanos = Period::Hour.nanos();
-    let (first, last) = (block.from_nanos / hour_nanos, block.to_nanos / hour_nanos);
+    let first = block.from_nanos / hour_nanos;
+    let last = block.to_nanos / hour_nanos;
     (first.max(last - MAX_BLOCK_HOURS)..=last).map(move |hour| Period::Hour.around(hour * hour_nanos))
 }
 

@@ -119,7 +119,8 @@ impl Index {
     pub async fn keep(&self, request: &Request) -> Result<(), Fault> {
         let json = serde_json::to_vec(request)
             .map_err(|e| Fault::internal("a deletion request cannot be encoded").caused_by(e))?;
-        let (key, json) = (self.request_key(request.listed_in), Bytes::from(sealed::seal(json)));
+        let key = self.request_key(request.listed_in);
+        let json = Bytes::from(sealed::seal(json));
         let is_there = self.bucket().put_create(&key, json.clone()).await? == Put::AlreadyExists;
         if is_there && self.request(request.listed_in).await?.is_none_or(|found| found.id != request.id) {
             self.bucket().put(&key, json).await?;
@@ -189,7 +190,9 @@ mod tests {
 
     #[test]
     fn a_request_applies_to_compacted_blocks_unless_they_were_written_without_its_profiles() {
-        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
+        let c = meta(3, 0);
         let (asked, listed) = deletion(&[&a, &b]);
         let request = Request::of(&asked, &listed);
         assert_eq!(request.clone().over(&[a.clone(), b.clone(), c.clone()]), asked);
@@ -202,7 +205,9 @@ mod tests {
 
     #[test]
     fn a_request_applies_to_dead_blocks_but_not_to_the_block_that_has_replaced_them() {
-        let (merged, expired, later) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let merged = meta(1, 0);
+        let expired = meta(2, 0);
+        let later = meta(3, 0);
         let (asked, mut listed) = deletion(&[&merged, &expired]);
         listed.kill(merged.ulid, Why::Compaction, 0);
         listed.kill(expired.ulid, Why::Retention, 0);

@@ -151,7 +151,8 @@ impl Index {
             let Listed { snapshots, removed } = self.listed().await?;
             let newest = snapshots.last().copied();
             let listed = newest.map_or(0, |(n, _)| n);
-            let (mut seq, mut found) = (listed, None);
+            let mut seq = listed;
+            let mut found = None;
             if seq > 0 {
                 found = self.read(seq).await?;
             }
@@ -184,7 +185,8 @@ impl Index {
 
     /// Returns `None` if there is no snapshot with this number.
     async fn read(&self, seq: u64) -> Result<Option<Found>, Fault> {
-        let (key, mut bytes) = (self.key(seq), 0);
+        let key = self.key(seq);
+        let mut bytes = 0;
         let read = |zipped: &[u8]| {
             bytes = zipped.len() as u64;
             Snapshot::from_bytes(zipped).map_err(|fault| fault.at(&key)).and_then(|s| self.checked(s, seq))
@@ -383,10 +385,12 @@ pub(crate) mod tests {
     #[tokio::test]
     async fn concurrent_edits_are_serialized() {
         let bucket = Bucket::in_memory();
-        let (a, b) = (index(&bucket), index(&bucket));
+        let a = index(&bucket);
+        let b = index(&bucket);
         let empty = Snapshot::empty("t");
         let edits = (0..16u128).map(|i| {
-            let (index, empty) = (if i % 2 == 0 { &a } else { &b }, &empty);
+            let index = if i % 2 == 0 { &a } else { &b };
+            let empty = &empty;
             async move { index.edit(empty, adding(meta(i + 1, 0))).await.unwrap().seq }
         });
         let mut seqs = futures::future::join_all(edits).await;

@@ -85,7 +85,8 @@ impl Index {
                     rebuilt.writers = older.writers;
                     rebuilt.retired = older.retired;
                     rebuilt.holes = older.holes;
-                    (rebuilt.version, rebuilt.evicted_until_nanos) = (older.version, older.evicted_until_nanos);
+                    rebuilt.version = older.version;
+                    rebuilt.evicted_until_nanos = older.evicted_until_nanos;
                 }
                 // Requests since the last readable snapshot are read by name, because a listing may be outdated.
                 let first = last_readable.as_ref().map_or(seq.saturating_sub(KEEP_SNAPSHOTS as u64), |older| older.seq);
@@ -373,7 +374,9 @@ pub(crate) mod tests {
     #[tokio::test]
     async fn flushed_blocks_are_live_at_once_and_compacted_ones_when_listed() {
         let w = Fixture::new();
-        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
+        let c = meta(3, 0);
         for m in [&a, &b] {
             w.commit(m).await;
         }
@@ -412,7 +415,9 @@ pub(crate) mod tests {
     #[tokio::test]
     async fn a_lost_index_is_rebuilt_from_the_blocks() {
         let w = Fixture::new();
-        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
+        let c = meta(3, 0);
         let ab = compacted(10, 1, &[&a, &b]);
         for m in [&a, &b, &c, &ab] {
             w.commit(m).await;
@@ -427,7 +432,9 @@ pub(crate) mod tests {
     async fn a_rebuilt_index_is_stored_by_the_next_edit() {
         for lost in [true, false] {
             let w = Fixture::new();
-            let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+            let a = meta(1, 0);
+            let b = meta(2, 0);
+            let c = meta(3, 0);
             let ab = compacted(10, 1, &[&a, &b]);
             for m in [&a, &b, &c, &ab] {
                 w.commit(m).await;
@@ -457,7 +464,9 @@ pub(crate) mod tests {
         let w = Fixture::new();
         let (bucket, stale) = stale(&w.bucket);
         let index = Index::new(bucket, w.index.tenant().clone(), ManualClock::at_nanos(1));
-        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
+        let c = meta(3, 0);
         let ab = compacted(10, 1, &[&a, &b]);
         w.commit(&a).await;
         index.view(4).await.unwrap();
@@ -483,7 +492,8 @@ pub(crate) mod tests {
     #[tokio::test]
     async fn deleted_blocks_stay_deleted_after_the_index_is_rebuilt() {
         let w = Fixture::new();
-        let (a, b) = (meta(1, 0), meta(2, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
         w.commit(&a).await;
         w.commit(&b).await;
         let base = w.index.view(4).await.unwrap().snapshot;

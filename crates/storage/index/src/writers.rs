@@ -116,7 +116,9 @@ mod tests {
     fn flushed_blocks_are_listed_only_once() {
         let mut listed = Snapshot::empty("t");
         listed.enter_writer("i", 1, None);
-        let (a, b, c) = (meta(1, 0), meta(2, 0), meta(3, 0));
+        let a = meta(1, 0);
+        let b = meta(2, 0);
+        let c = meta(3, 0);
         // A compactor has already merged two of the blocks.
         listed.add(compacted(10, 1, &[&a, &b]));
         listed.list_new(&[a, b, c.clone(), Meta { ulid: Ulid(4), ..c }]);

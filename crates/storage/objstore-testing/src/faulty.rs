@@ -185,8 +185,10 @@ impl ObjectStore for Faulty {
         if op == BucketOperation::Head || !matches!(lie, Verdict::PartialRead | Verdict::FlipBit) {
             return Ok(answer);
         }
-        let (meta, range) = (answer.meta.clone(), answer.range.clone());
-        let (attributes, extensions) = (answer.attributes.clone(), answer.extensions.clone());
+        let meta = answer.meta.clone();
+        let range = answer.range.clone();
+        let attributes = answer.attributes.clone();
+        let extensions = answer.extensions.clone();
         let content = mangled(lie, &answer.bytes().await?);
         let payload = GetResultPayload::Stream(futures::stream::once(async { Ok(content) }).boxed());
         Ok(GetResult { payload, meta, range, attributes, extensions })
@@ -213,7 +215,8 @@ impl ObjectStore for Faulty {
     }
 
     fn list(&self, prefix: Option<&Path>) -> BoxStream<'static, Result<ObjectMeta>> {
-        let (this, prefix) = (self.clone(), prefix.cloned());
+        let this = self.clone();
+        let prefix = prefix.cloned();
         async move {
             let path = prefix.clone().unwrap_or_default();
             let listed = match this.judged(BucketOperation::List, &path, async { Ok(()) }).await {

@@ -118,7 +118,8 @@ impl Bucket {
         deleted: DeletedObjects,
     ) -> Result<Self, Fault> {
         let request_slots = Some(Arc::new(RequestSlots::new(remote::MAX_REQUESTS)));
-        let (remote, paginated) = (Some(Arc::new(remote)), Some(store.clone() as _));
+        let remote = Some(Arc::new(remote));
+        let paginated = Some(store.clone() as _);
         Ok(Bucket { remote, paginated, request_slots, deleted, ..Self::new(store, prefix)? })
     }
 
@@ -145,7 +146,8 @@ impl Bucket {
     /// Wraps the store of the bucket, for tests that inject faults.
     #[must_use]
     pub fn through(mut self, around: impl FnOnce(Arc<dyn ObjectStore>) -> Arc<dyn ObjectStore>) -> Self {
-        (self.store, self.paginated) = (around(self.store), None);
+        self.store = around(self.store);
+        self.paginated = None;
         self
     }
 
@@ -293,7 +295,8 @@ impl Bucket {
     /// Renames an object. In a local directory this needs no free space and is durable when it returns. Remote stores copy
     /// the object and delete the old one.
     pub async fn rename(&self, from: &str, to: &str) -> Result<(), Fault> {
-        let (old, new) = (self.path(from)?, self.path(to)?);
+        let old = self.path(from)?;
+        let new = self.path(to)?;
         let watch = self.watch(BucketOperation::Rename, 0);
         let _slot = self.slot().await;
         let renamed = self.store.rename(&old, &new).await.map_err(|e| refusal::of(e, "rename", from));

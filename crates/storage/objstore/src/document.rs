@@ -202,7 +202,8 @@ impl Document<'_> {
             let json = serde_json::to_vec(&Stored { version: VERSION, value: &value });
             let json =
                 json.map_err(|e| Fault::internal(format!("cannot encode {} as JSON", self.what)).caused_by(e))?;
-            let (key, json) = (self.key(next), Bytes::from(sealed::seal(json)));
+            let key = self.key(next);
+            let json = Bytes::from(sealed::seal(json));
             let created = match self.bucket.put_create(&key, json.clone()).await? {
                 Put::Created => true,
                 // If the PUT was retried, the object can be that of the first attempt.
@@ -317,7 +318,9 @@ mod tests {
 
     #[tokio::test]
     async fn damage_is_reported_or_changes_nothing() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let document = document(&bucket, &locks, &tenant);
         assert_eq!(document.read::<Map>().await.unwrap(), Map::new());
         set(&document, "version", "x").await.unwrap();
@@ -342,7 +345,9 @@ mod tests {
 
     #[tokio::test]
     async fn documents_without_number_or_checksum_are_read_and_changed() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let document = document(&bucket, &locks, &tenant);
         bucket.put("t/settings/notes.json", br#"{"a":"b"}"#.as_slice().into()).await.unwrap();
         bucket.put("t/settings/notes-of-others.json", b"?".as_slice().into()).await.unwrap();
@@ -353,9 +358,12 @@ mod tests {
 
     #[tokio::test]
     async fn concurrent_changes_of_several_processes_are_all_kept() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let writes = (0..20).map(|i| {
-            let (bucket, tenant) = (&bucket, &tenant);
+            let bucket = &bucket;
+            let tenant = &tenant;
             async move { set(&document(bucket, &EditLocks::default(), tenant), &format!("k{i}"), "v").await }
         });
         for written in futures::future::join_all(writes).await {
@@ -373,7 +381,8 @@ mod tests {
             Verdict::Pass
         };
         let bucket = Bucket::in_memory().through(|store| Arc::new(Faulty::by_rule(store, rule)));
-        let (locks, tenant) = (EditLocks::default(), tenant());
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let document = document(&bucket, &locks, &tenant);
         let names: Vec<String> = (0..20).map(|i| format!("k{i}")).collect();
         futures::future::try_join_all(names.iter().map(|name| set(&document, name, "v"))).await.unwrap();
@@ -382,7 +391,9 @@ mod tests {
 
     #[tokio::test]
     async fn failed_and_empty_changes_write_nothing() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let reads_only = |op: BucketOperation, _: &_| match op {
             BucketOperation::Put | BucketOperation::PutCreate => Verdict::FailBefore,
             _ => Verdict::Pass,
@@ -397,7 +408,9 @@ mod tests {
 
     #[tokio::test]
     async fn the_bytes_written_in_an_hour_are_limited() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let document = document(&bucket, &locks, &tenant);
         set(&document, "large", &"x".repeat(100 << 10)).await.unwrap();
         let written_ms = document.versions().await.unwrap()[0].modified_ms;
@@ -414,7 +427,9 @@ mod tests {
 
     #[tokio::test]
     async fn only_old_versions_are_deleted() {
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), tenant());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = tenant();
         let document = document(&bucket, &locks, &tenant);
         for i in 0..20 {
             set(&document, "k", &i.to_string()).await.unwrap();

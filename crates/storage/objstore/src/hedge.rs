@@ -26,7 +26,8 @@ where
     F: Future<Output = Result<T, Error>>,
 {
     let mut under_way = FuturesUnordered::from_iter([request()]);
-    let (mut waited, mut wait) = (Duration::ZERO, FIRST_WAIT);
+    let mut waited = Duration::ZERO;
+    let mut wait = FIRST_WAIT;
     loop {
         let answer = tokio::time::timeout(wait, under_way.next()).await;
         if let Ok(Some(answer)) = answer {

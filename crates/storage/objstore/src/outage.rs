@@ -41,9 +41,11 @@ impl Outage {
 
     /// Returns the time of the next attempt of a failed request, or `None` if it is given up.
     fn next_attempt(&self, started: Instant, backoff: Duration) -> Option<Instant> {
-        let (mut state, now) = (self.0.lock(), Instant::now());
+        let mut state = self.0.lock();
+        let now = Instant::now();
         if now - started >= MAX_OUTAGE {
-            (state.is_up, state.given_up_at) = (false, Some(now));
+            state.is_up = false;
+            state.given_up_at = Some(now);
         }
         let is_retried = state.is_up && state.given_up_at.is_none_or(|at| now - at >= GIVEN_UP_FOR);
         let next = is_retried.then(|| now + backoff);
@@ -73,7 +75,8 @@ impl<T: HttpConnector> HttpConnector for Retrying<T> {
 impl HttpService for Retrying<HttpClient> {
     /// Every request may be retried: the writer of a create-only put recognises its own object.
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
-        let (started, mut backoff) = (Instant::now(), FIRST_BACKOFF);
+        let started = Instant::now();
+        let mut backoff = FIRST_BACKOFF;
         loop {
             let response = self.inner.execute(request.clone()).await;
             if response.as_ref().is_ok_and(|response| !is_temporary(response.status().as_u16())) {

@@ -72,7 +72,8 @@ pub struct S3Settings {
 
 /// Opens a bucket without sending a request.
 pub fn open(settings: &S3Settings, prefix: &str, env: Environment<'_>) -> Result<Bucket, Fault> {
-    let (responses, outage) = (WatchedResponses::new(Dialect::S3), Arc::<Outage>::default());
+    let responses = WatchedResponses::new(Dialect::S3);
+    let outage = Arc::<Outage>::default();
     let builder = builder(settings, env)?.with_http_connector(outage.around(responses.clone()));
     let store = Arc::new(builder.clone().build().map_err(|e| refusal::unusable("storage.s3", e))?);
     let remote = Remote {
@@ -177,7 +178,8 @@ fn set(builder: AmazonS3Builder, name: &str, value: &str) -> Result<AmazonS3Buil
 
 fn endpoint(settings: &S3Settings) -> Result<Endpoint, Fault> {
     const KEY: &str = "storage.s3.endpoint";
-    let (text, insecure) = (&settings.endpoint, settings.insecure);
+    let text = &settings.endpoint;
+    let insecure = settings.insecure;
     let mut at = Endpoint::parse(KEY, text)?.without_bucket(KEY, &settings.bucket)?;
     if let Some(host) = host_without_bucket(&at.host, &settings.bucket) {
         at.host = host.to_owned();

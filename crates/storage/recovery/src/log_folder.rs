@@ -161,7 +161,8 @@ impl LogFolder {
             // Objects may have been created since the listing.
             let mut number = listed.unwrap_or(1);
             while let Some(header) = self.header(number).await? {
-                (last, number) = ((number, header), number + 1);
+                last = (number, header);
+                number = number + 1;
             }
             if listed.is_none() || last.0 > 0 {
                 return Ok(last);

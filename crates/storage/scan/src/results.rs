@@ -196,7 +196,8 @@ impl ComputePermit<'_> {
 impl Key {
     /// `blocks` must either be completely in the range of the query or be a single block.
     pub(crate) fn new(tenant: &TenantId, query: Arc<str>, range: TimeRange, blocks: &[impl Borrow<Block>]) -> Self {
-        let (blocks, mut hidden) = (blocks.iter().map(Borrow::borrow), String::new());
+        let blocks = blocks.iter().map(Borrow::borrow);
+        let mut hidden = String::new();
         for block in blocks.clone() {
             for part in block.hidden() {
                 // Writing to a string does not fail.
@@ -229,12 +230,15 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
     let mut matchers: Vec<String> = selector.matchers.iter().map(ToString::to_string).collect();
     matchers.sort_unstable();
     matchers.dedup();
-    let (mut profiles, mut spans, mut traces) = (profile_ids.clone(), span_ids.clone(), trace_ids.clone());
+    let mut profiles = profile_ids.clone();
+    let mut spans = span_ids.clone();
+    let mut traces = trace_ids.clone();
     profiles.sort_unstable();
     spans.sort_unstable();
     traces.sort_unstable();
     let profile_type = profile_type.as_ref().map(ToString::to_string);
-    let (call_site, frames) = (&query.stacks.call_site, query.stacks.frames.patterns());
+    let call_site = &query.stacks.call_site;
+    let frames = query.stacks.frames.patterns();
     Some(format!("{kind} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"))
 }
 

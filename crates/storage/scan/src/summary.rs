@@ -52,9 +52,11 @@ impl ReadContext {
         unlisted: &dyn Reader,
         select: Option<&Select>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
-        let (mut late, mut rest) = (Vec::new(), Answer::whole(()));
+        let mut late = Vec::new();
+        let mut rest = Answer::whole(());
         if let Some((select, range)) = select.zip(listed.iter().map(|it| it.info.inputs()).reduce(TimeRange::span)) {
-            let (select, group_by) = (Select { range, ..select.clone() }, Some(vec![SERVICE_NAME.to_owned()]));
+            let select = Select { range, ..select.clone() };
+            let group_by = Some(vec![SERVICE_NAME.to_owned()]);
             late = rest.add(
                 unlisted.points(tenant, &TreeQuery { group_by, uncached: true, ..TreeQuery::whole(select) }).await?,
             );
@@ -85,8 +87,12 @@ impl ReadContext {
     }
 
     fn stored_summary(&self, tenant: &TenantId, info: SummaryInfo, tables: &Arc<QueryTables>) -> StoredSummary {
-        let (tenant, tables, account) = (tenant.clone(), tables.clone(), self.bucket.open_account());
-        let (bucket, cache, observer) = (self.bucket.on(account.clone()), self.cache.clone(), self.observer.clone());
+        let tenant = tenant.clone();
+        let tables = tables.clone();
+        let account = self.bucket.open_account();
+        let bucket = self.bucket.on(account.clone());
+        let cache = self.cache.clone();
+        let observer = self.observer.clone();
         StoredSummary { tenant, info, bucket, account, cache, tables, observer }
     }
 }
@@ -108,7 +114,8 @@ impl StoredSummary {
 
     /// Returns a function that logs and counts damage.
     fn reporter(&self) -> impl FnOnce(&Fault) + Send + use<> {
-        let (tenant, observer) = (self.tenant.clone(), self.observer.clone());
+        let tenant = self.tenant.clone();
+        let observer = self.observer.clone();
         move |fault: &Fault| {
             if fault.is_data_loss() {
                 tracing::warn!(%tenant, %fault, "a summary cannot be read: the samples are read instead");

@@ -15,7 +15,9 @@ pub(super) fn line(outcome: &Outcome) -> String {
 
 /// Returns the output of the failed tests, the tests that did not pass with their reasons, and the totals.
 pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
-    let (mut text, mut skipped, mut failed) = (String::from("\n"), Vec::new(), Vec::new());
+    let mut text = String::from("\n");
+    let mut skipped = Vec::new();
+    let mut failed = Vec::new();
     for Outcome { test, status, output, .. } in outcomes {
         match status {
             Status::Passed => {}
@@ -38,9 +40,10 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
         }
     }
     text += &(skipped.concat() + &failed.concat());
-    let (skipped, failed) = (skipped.len(), failed.len());
-    let (passed, result) =
-        (outcomes.len() - skipped - failed, if failed == 0 && !outcomes.is_empty() { "ok" } else { "FAILED" });
+    let skipped = skipped.len();
+    let failed = failed.len();
+    let passed = outcomes.len() - skipped - failed;
+    let result = if failed == 0 && !outcomes.is_empty() { "ok" } else { "FAILED" };
     text + &format!("test result: {result}. {passed} passed; {failed} failed; {skipped} skipped\n")
 }
 

@@ -73,9 +73,10 @@ impl Day {
 
 impl Compactor {
     pub(crate) fn ages(&self, tenant: &TenantId, snapshot: &Snapshot) -> Ages {
-        let (limits, now_nanos) = (self.admin.parts.overrides.of(tenant), self.admin.deletion_clock.now_nanos());
-        let (after_evicted, now_ms) =
-            (snapshot.evicted_until_nanos.map_or(0, |nanos| nanos.saturating_add(1)), self.clock.now_millis());
+        let limits = self.admin.parts.overrides.of(tenant);
+        let now_nanos = self.admin.deletion_clock.now_nanos();
+        let after_evicted = snapshot.evicted_until_nanos.map_or(0, |nanos| nanos.saturating_add(1));
+        let now_ms = self.clock.now_millis();
         Ages {
             profiles_from_nanos: limits.kept_from_nanos(now_nanos).max(after_evicted).max(0),
             summaries_from_nanos: limits.summaries_from_nanos(now_nanos),
@@ -145,7 +146,8 @@ impl Compactor {
 
     /// Returns the time at which the next summary is due, unless the index changes.
     pub(crate) fn next_summary_ms(&self, tenant: &TenantId, snapshot: &Snapshot) -> Option<i64> {
-        let (ages, mut due) = (self.ages(tenant, snapshot), Vec::new());
+        let ages = self.ages(tenant, snapshot);
+        let mut due = Vec::new();
         for (from_nanos, day) in self.days(snapshot, ages) {
             let hours = day.hours.iter().filter(|(_, summary)| !summary.as_ref().is_some_and(|it| ages.is_current(it)));
             due.extend(hours.map(|(hour, _)| self.settled_ms(Period::Hour, *hour)));

@@ -202,7 +202,8 @@ impl Senders<'_> {
 /// Returns the true amount and its measured part.
 fn expected(work: &[Work], profile_type: &str, selector: &str, [from_ms, until_ms]: [i64; 2]) -> (f64, f64) {
     let selector = Selector::parse(selector).unwrap();
-    let (mut amount, mut measured) = (0.0, 0.0);
+    let mut amount = 0.0;
+    let mut measured = 0.0;
     for one in work.iter().filter(|one| one.labels.get("__profile_type__") == Some(profile_type)) {
         let overlap_ms = (one.until_ms.min(until_ms) - one.from_ms.max(from_ms)).max(0);
         let share =

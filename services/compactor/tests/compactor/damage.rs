@@ -119,7 +119,8 @@ const PLACES: [usize; 4] = [3, 33, 66, 97];
 async fn sums(world: &World) -> [(i64, bool); 3] {
     let mut select = Select::everything(TimeRange { from_nanos: 0, to_nanos: i64::MAX });
     select.profile_type = Some(ProfileType::parse(TYPE).unwrap());
-    let (query, tenant) = (TreeQuery::whole(select), tenant_of(0));
+    let query = TreeQuery::whole(select);
+    let tenant = tenant_of(0);
     let tree = world.engine().tree(&tenant, &query).await.unwrap();
     let profile = world.engine().profile(&tenant, &query).await.unwrap();
     let points = world.engine().points(&tenant, &query).await.unwrap();
@@ -129,7 +130,8 @@ async fn sums(world: &World) -> [(i64, bool); 3] {
 
 /// Returns the error that a merge reports for a block.
 async fn found_in(world: &World, meta: &Meta) -> Option<String> {
-    let (bucket, cache) = (world.bucket.clone(), BlockCache::new(1 << 20));
+    let bucket = world.bucket.clone();
+    let cache = BlockCache::new(1 << 20);
     let block = Block::open(bucket, tenant_of(0), meta.clone().into(), cache).unwrap();
     let spill = Scratch::new(world.dir.path().join("spill"), "compactor.data_dir");
     let resources = MergeResources {

@@ -63,7 +63,8 @@ fn the_newest_blocks_are_kept_if_other_writers_use_all_freed_space() {
             world.clock.advance(Duration::from_secs(600));
         }
         let left = blocks(&world).await;
-        let (kept, largest) = (bytes(&left), before.iter().map(|b| b.stats.bytes).max().unwrap());
+        let kept = bytes(&left);
+        let largest = before.iter().map(|b| b.stats.bytes).max().unwrap();
         assert!((20_000 - largest..=20_000).contains(&kept), "{kept}");
         assert!(before.ends_with(&left), "the newest are left");
     });
@@ -188,7 +189,8 @@ async fn simulate(seed: u64, seen: &Seen) {
         config.disk = Some(free(REQUIRED));
     })
     .await;
-    let (mut snapshots, mut forgotten) = (false, Vec::new());
+    let mut snapshots = false;
+    let mut forgotten = Vec::new();
     for step in 0..40 {
         let when = format!("seed {seed}, step {step}");
         match world.below(12) {

@@ -105,7 +105,8 @@ fn late_profiles_are_seen_after_a_longer_retention() {
         tenant.pass(40).await;
         tenant.assert_whole().await;
         let wanted = quantities(TYPE, "{service_name=~\"svc-1|svc-70\"}", [0; 2], QuantityOptions::default()).wanted;
-        let (start_ms, end_ms) = (START_MS, START_MS + DAY_MS);
+        let start_ms = START_MS;
+        let end_ms = START_MS + DAY_MS;
         let graph = MergeRequest {
             wanted,
             start_ms,

@@ -114,7 +114,9 @@ fn ends_that_would_take_long_are_estimated_and_marked_if_the_client_allows_it() 
         let request = CostsRequest { may_estimate: true, limit: 2, ..costs("{}", at(30), at(90)) };
         let report = run(&world, request, true).await.value["Costs"].take();
         let amount = |cores: &Value| (cores.as_f64().unwrap() * report["seconds"].as_f64().unwrap()).round() as i64;
-        let (work, read, skipped) = (101 * 1800, 32 * 1200, 69 * 600);
+        let work = 101 * 1800;
+        let read = 32 * 1200;
+        let skipped = 69 * 600;
         assert_eq!(amount(&report["total"]), work + read + skipped);
         let rows =
             report["rows"].as_array().unwrap().iter().map(|row| (row["name"].as_str().unwrap(), amount(&row["self"])));

@@ -39,7 +39,8 @@ pub(crate) async fn live(world: &World, tenant: u8) -> Vec<Meta> {
 #[test]
 fn compaction_is_deterministic() {
     runtime().block_on(async {
-        let (a, b) = (filled(|_| {}).await, filled(|_| {}).await);
+        let a = filled(|_| {}).await;
+        let b = filled(|_| {}).await;
         // Block ids depend on the name of the store, so the second store gets a copy of the blocks of the first.
         for key in a.bucket.list("").map_ok(|o| o.key).try_collect::<Vec<_>>().await.unwrap() {
             b.bucket.put(&key, a.bucket.get(&key).await.unwrap()).await.unwrap();
@@ -57,12 +58,14 @@ fn compaction_is_deterministic() {
         a.compactor().compact_all().await.unwrap();
         b.compactor().compact_all().await.unwrap();
         for t in 0..2 {
-            let (one, other) = (live(&a, t).await, live(&b, t).await);
+            let one = live(&a, t).await;
+            let other = live(&b, t).await;
             assert_eq!(one.len(), 1);
             assert_eq!(one, other, "the files\' checksums are part of it");
             assert_eq!((one[0].sources.len(), one[0].origins.len()), (6, 6));
             assert!(one[0].files.iter().any(|f| f.path.starts_with("rollup_")));
-            let (mut damages, cache) = (Vec::new(), BlockCache::new(1 << 20));
+            let mut damages = Vec::new();
+            let cache = BlockCache::new(1 << 20);
             let block = Block::open(a.bucket.clone(), tenant_of(t), one[0].clone().into(), cache).unwrap();
             block.verify(&mut damages, &|_| {}).await.unwrap();
             assert_eq!(damages, [], "the compacted block is consistent");
@@ -76,7 +79,8 @@ fn concurrent_compactors_do_not_duplicate_profiles() {
         let mut world = filled(|_| {}).await;
         let before = world.answers().await;
         let engine = world.process.as_ref().unwrap().0.clone();
-        let (dir, name) = (&world.dir, Some("elsewhere"));
+        let dir = &world.dir;
+        let name = Some("elsewhere");
         let second = compactor(dir, &world.bucket, &world.clock, &world.events, &world.setup, engine, name);
         // Either compactor may fail with a conflict.
         let _ = futures::join!(world.compactor().compact_all(), second.compact_all());
@@ -117,7 +121,8 @@ fn copies_of_a_retry_are_merged_on_request_whatever_their_times_days_and_sizes()
     runtime().block_on(async {
         let mut world = World::new(1, Arc::default()).await;
         world.setup.tune = |config| config.plan.limits.max_service_profiles = 1;
-        let (id, minute) = (ProfileId::of_content(7, 77), 60_000_000_000);
+        let id = ProfileId::of_content(7, 77);
+        let minute = 60_000_000_000;
         // The third copy has come too late to be a retry. The fourth block has no copy.
         for (id, minutes) in [(id, -1), (id, 1), (id, 32), (ProfileId::of_content(7, 78), 1)] {
             world.push_one(0, 1, 1, 1, START_NANOS + minutes * minute, id, 40).await;
@@ -179,7 +184,8 @@ fn a_store_learns_of_an_unconfirmed_compaction_before_its_sources_are_deleted() 
             world.calls_left.store(calls, SeqCst);
             let _ = world.compactor().compact_all().await;
             world.calls_left.store(-1, SeqCst);
-            let (listed, read) = (live(&world, 1).await, world.engine().block_ids(&tenant_of(1)));
+            let listed = live(&world, 1).await;
+            let read = world.engine().block_ids(&tenant_of(1));
             if listed.iter().map(|b| b.ulid).eq(read) {
                 continue;
             }
@@ -224,7 +230,8 @@ fn an_idle_tenant_costs_few_requests() {
             world.compactor().clean_all().await.unwrap();
             world.clock.advance(Duration::from_secs(3 * 3600));
         }
-        let (lists, others) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
+        let lists = Arc::new(AtomicU64::new(0));
+        let others = Arc::new(AtomicU64::new(0));
         let counts = [lists.clone(), others.clone()];
         let rule = move |op: BucketOperation, _: &_| {
             counts[usize::from(op != BucketOperation::List)].fetch_add(1, SeqCst);

@@ -24,7 +24,8 @@ const STEPS: usize = 30;
 impl World {
     /// Deletes the profiles of one service since a random time. If the request fails, it is repeated until it succeeds.
     async fn delete(&mut self) {
-        let (tenant, service) = (self.below(2) as u8, self.below(3));
+        let tenant = self.below(2) as u8;
+        let service = self.below(3);
         let now_ms = self.clock.now_millis();
         let from_ms = now_ms - self.below(60 * 60) as i64 * 1000;
         let selector = format!("{{service_name=\"svc-{service}\"}}");
@@ -154,7 +155,8 @@ impl World {
             16 => self.run_other_process().await,
             17 => self.delete_objects_by_hand(when).await,
             15 => {
-                let (tenant, many) = (self.below(2) as u8, [1, 2, usize::MAX][self.below(3) as usize]);
+                let tenant = self.below(2) as u8;
+                let many = [1, 2, usize::MAX][self.below(3) as usize];
                 self.damage_index(tenant, many).await;
                 if self.below(2) == 0 {
                     self.crash().await;
@@ -231,7 +233,8 @@ async fn simulate(seed: u64, events: Arc<EventCounts>) -> Vec<String> {
 fn simulations_are_deterministic() {
     for seed in [1, 2, 3] {
         let run = || runtime().block_on(simulate(seed, Arc::default()));
-        let (one, other) = (run(), run());
+        let one = run();
+        let other = run();
         assert!(one.len() > 200, "{} calls", one.len());
         let differs = one.iter().zip(&other).position(|(a, b)| a != b);
         assert_eq!(differs.map(|at| (at, &one[at], &other[at])), None, "seed {seed}");

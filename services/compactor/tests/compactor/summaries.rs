@@ -67,7 +67,8 @@ pub(crate) fn set_retentions(world: &World, retention: &str, summary_retention: 
 
 /// Service 0 has one team for each pod. Service 1 has one zone for each, and a new version every five hours.
 pub(crate) fn profile(world: &World, service: u64, pod: u64, time_ms: i64, profile_type: &str) -> PushedProfile {
-    let (mut writer, time_nanos) = (PprofWriter::new(), time_ms * 1_000_000);
+    let mut writer = PprofWriter::new();
+    let time_nanos = time_ms * 1_000_000;
     writer.sample_type("cpu", "nanoseconds");
     writer.time_nanos(time_nanos);
     writer.duration_nanos(INTERVAL_MS * 1_000_000);
@@ -115,7 +116,8 @@ pub(crate) async fn maintain(world: &World) {
 
 pub(crate) async fn filled(seed: u64) -> World {
     let world = World::tuned(seed, Arc::default(), |config| {
-        (config.plan.limits.max_bytes, config.compaction_interval) = (100_000, Duration::from_secs(1800));
+        config.plan.limits.max_bytes = 100_000;
+        config.compaction_interval = Duration::from_secs(1800);
     })
     .await;
     set_limits(&world, "10d");
@@ -141,7 +143,8 @@ pub(crate) async fn filled(seed: u64) -> World {
 }
 
 pub(crate) async fn run(world: &World, request: impl Into<AnyRequest>, uses_summaries: bool) -> Answer<Value> {
-    let (engine, tenant) = (world.process.as_ref().unwrap().0.clone(), tenant_of(0));
+    let engine = world.process.as_ref().unwrap().0.clone();
+    let tenant = tenant_of(0);
     let reader: Arc<dyn Reader> = if uses_summaries { engine } else { Arc::new(Samples(engine)) };
     let limits = world.compactor().admin.parts.overrides.of(&tenant);
     let limits = Arc::new(QueryLimits::new([(&tenant, &*limits)], world.clock.now_nanos()));
@@ -177,7 +180,8 @@ fn random_request(world: &World) -> AnyRequest {
     let pick = |items: &[&'static str]| items[world.below(items.len() as u64) as usize];
     let grid = [HOUR_MS, HOUR_MS, MINUTE_MS, 1][world.below(4) as usize];
     let ends = [0; 2].map(|_| START_MS + (world.below(34 * HOUR_MS as u64) as i64 - 4 * HOUR_MS) / grid * grid);
-    let (from_ms, until_ms) = (ends[0].min(ends[1]), ends[0].max(ends[1]) + grid);
+    let from_ms = ends[0].min(ends[1]);
+    let until_ms = ends[0].max(ends[1]) + grid;
     let selector = pick(&[
         "{}",
         "{}",
@@ -201,7 +205,8 @@ fn random_request(world: &World) -> AnyRequest {
             WeightedTreeRequest { wanted: cpu_of(selector), range }.into()
         }
         0 => {
-            let (range, selector) = (TimeRange::from_millis(from_ms, until_ms), Selector::parse(selector).unwrap());
+            let range = TimeRange::from_millis(from_ms, until_ms);
+            let selector = Selector::parse(selector).unwrap();
             let wanted = LabelsWanted::Of(
                 ["service_name", pick(&["__profile_type__", "team", "pod", "zone"])].map(String::from).into(),
             );
@@ -228,7 +233,8 @@ fn random_request(world: &World) -> AnyRequest {
 pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
     match (a, b) {
         (Value::Number(a), Value::Number(b)) if a.is_f64() => {
-            let (a, b) = (a.as_f64().unwrap(), b.as_f64().unwrap());
+            let a = a.as_f64().unwrap();
+            let b = b.as_f64().unwrap();
             // The profiles at the ends of a range may be divided among functions only roughly.
             let tolerance = if context.contains(" of rows of ") { 5e-3 } else { 1e-6 };
             assert!((a - b).abs() <= tolerance * a.abs().max(b.abs()).max(1e-3), "{a} and {b}: {context}");
@@ -251,7 +257,8 @@ pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
 async fn compare(world: &World, when: &str) {
     let whole = costs("{}", START_MS, START_MS + HOURS * HOUR_MS).into();
     for request in [whole].into_iter().chain((0..16).map(|_| random_request(world))) {
-        let (fast, slow) = (run(world, request.clone(), true).await, run(world, request.clone(), false).await);
+        let fast = run(world, request.clone(), true).await;
+        let slow = run(world, request.clone(), false).await;
         assert!(!fast.is_partial() && !slow.is_partial(), "{when}: {request:?}");
         assert_same(&fast.value, &slow.value, &format!("{when}: {request:?}"));
     }
@@ -287,8 +294,8 @@ fn summaries_give_the_answers_of_samples_after_late_profiles_and_deletions() {
             maintain(&world).await;
             assert_eq!(blocks_read(&world).await, 0);
 
-            let (admin, from_ms) =
-                (world.compactor().admin.clone(), START_MS + world.below(20 * HOUR_MS as u64) as i64);
+            let admin = world.compactor().admin.clone();
+            let from_ms = START_MS + world.below(20 * HOUR_MS as u64) as i64;
             admin
                 .delete(&tenant_of(0), "{service_name=\"svc-2\",pod=\"p0\"}", from_ms, from_ms + 2 * HOUR_MS)
                 .await
@@ -341,7 +348,8 @@ fn a_damaged_or_missing_summary_changes_no_answer() {
 fn summaries_outlast_their_profiles_but_not_a_deletion() {
     runtime().block_on(async {
         let mut world = filled(4).await;
-        let (day, by_service) = ([START_MS, START_MS + 24 * HOUR_MS], vec!["service_name".to_owned()]);
+        let day = [START_MS, START_MS + 24 * HOUR_MS];
+        let by_service = vec!["service_name".to_owned()];
         let options = QuantityOptions { step_ms: Some(HOUR_MS), group_by: by_service, ..QuantityOptions::default() };
         let minutes = [START_MS + 70 * MINUTE_MS, START_MS + 80 * MINUTE_MS];
         let requests: [AnyRequest; 4] = [

@@ -190,7 +190,8 @@ impl World {
             trace: Mutex::default(),
             events: events.clone(),
         });
-        let (left, counts) = (calls_left.clone(), events.clone());
+        let left = calls_left.clone();
+        let counts = events.clone();
         let verdict = {
             let injector = injector.clone();
             move |op: BucketOperation| {
@@ -205,7 +206,9 @@ impl World {
                 verdict
             }
         };
-        let (fault_injector, disk, counts) = (injector.clone(), setup.disk.clone(), events.clone());
+        let fault_injector = injector.clone();
+        let disk = setup.disk.clone();
+        let counts = events.clone();
         let rule = move |op: BucketOperation, path: &object_store::path::Path| {
             let verdict = match verdict(op) {
                 Verdict::Pass => disk.verdict(op, path),
@@ -244,9 +247,13 @@ impl World {
     pub(crate) async fn beside(world: &World) -> Self {
         let dir = tempfile::tempdir().unwrap();
         let setup = world.setup.clone();
-        let (bucket, clock, events) = (world.bucket.clone(), world.clock.clone(), world.events.clone());
+        let bucket = world.bucket.clone();
+        let clock = world.clock.clone();
+        let events = world.events.clone();
         let process = Some(start_as(4, &dir, &bucket, &clock, &events, &setup).await.unwrap());
-        let (calls_left, injector, rng) = (world.calls_left.clone(), world.injector.clone(), SeededRng::new(4));
+        let calls_left = world.calls_left.clone();
+        let injector = world.injector.clone();
+        let rng = SeededRng::new(4);
         World { dir, bucket, calls_left, injector, clock, rng, events, setup, process, pushed: vec![] }
     }
 
@@ -312,7 +319,9 @@ impl World {
         let tenant = self.below(2) as u8;
         let time = self.clock.now_nanos() - self.below(40 * 60) as i64 * 1_000_000_000;
         let id = ProfileId::v7((time / 1_000_000) as u64, self.rng.next_u128());
-        let (service, pod, stack) = (self.below(3), self.below(2), self.below(4));
+        let service = self.below(3);
+        let pod = self.below(2);
+        let stack = self.below(4);
         let value = 350 + self.below(1000) as i64;
         self.push_one(tenant, service, pod, stack, time, id, value).await;
     }
@@ -444,7 +453,8 @@ impl World {
             assert_eq!(tree.total(), expected.values().sum::<i64>(), "{when}: tenant {t}");
             // A range that cuts through roll-ups or ends at their borders.
             let rng = SeededRng::new(now as u64 ^ u64::from(t));
-            let (a, b) = (Self::border(range, &rng), Self::border(range, &rng));
+            let a = Self::border(range, &rng);
+            let b = Self::border(range, &rng);
             let cut = TimeRange { from_nanos: a.min(b), to_nanos: a.max(b) };
             let inside = self.pushed.iter().filter(|p| p.tenant == t && range.contains(p.time) && cut.contains(p.time));
             let expected: i64 = inside.map(|p| p.value).sum();

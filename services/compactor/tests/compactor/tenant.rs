@@ -129,8 +129,8 @@ impl Tenant {
     }
 
     pub(crate) async fn delete(&self, selector: &str, hours: std::ops::Range<i64>) -> serde_json::Value {
-        let (admin, [from_ms, until_ms]) =
-            (self.world.compactor().admin.clone(), [hours.start, hours.end].map(|hour| START_MS + hour * HOUR_MS));
+        let admin = self.world.compactor().admin.clone();
+        let [from_ms, until_ms] = [hours.start, hours.end].map(|hour| START_MS + hour * HOUR_MS);
         let plan = admin.plan_deletion(&tenant_of(0), selector, from_ms, until_ms - 1).await.unwrap();
         let receipt = admin.delete(&tenant_of(0), selector, from_ms, until_ms - 1).await.unwrap();
         assert_eq!((plan.profiles, &plan.summaries), (receipt.profiles, &receipt.summaries));

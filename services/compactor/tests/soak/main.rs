@@ -286,7 +286,8 @@ fn memory_files_and_objects_do_not_grow_over_a_day() {
     // After a third of the time, the first profiles have been deleted. The rest is split into two windows of equal
     // length, each with several compactions of the largest range.
     let third = hours / 3;
-    let (before, after) = (third + 1..=2 * third, 2 * third + 1..=hours);
+    let before = third + 1..=2 * third;
+    let after = 2 * third + 1..=hours;
     type Of = fn(&Sample) -> u64;
     let bounds: [(&str, Of, f64, u64); 8] = [
         ("bytes in heads", |s| s.head_bytes as u64, 1.1, 4096),
@@ -301,7 +302,8 @@ fn memory_files_and_objects_do_not_grow_over_a_day() {
         ("bytes of the index", |s| s.snapshot_bytes, 1.1, 512),
     ];
     for (what, of, factor, slack) in bounds {
-        let (was, is) = (max_of(&samples, before.clone(), of), max_of(&samples, after.clone(), of));
+        let was = max_of(&samples, before.clone(), of);
+        let is = max_of(&samples, after.clone(), of);
         println!("{what}: at most {was} in hours {before:?}, {is} in hours {after:?}");
         assert!(is as f64 <= was as f64 * factor + slack as f64, "{what} grow: {was}, then {is}");
     }

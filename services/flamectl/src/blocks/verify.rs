@@ -69,7 +69,8 @@ impl Report {
     /// Prints a line above the progress bar.
     fn say(&mut self, line: &str) -> Result<(), Failure> {
         if self.form == Form::Table {
-            let (bar, out) = (&self.bar, &mut self.out);
+            let bar = &self.bar;
+            let out = &mut self.out;
             bar.suspend(|| writeln!(out, "{line}").and_then(|()| out.flush()))?;
         }
         Ok(())
@@ -127,8 +128,10 @@ fn finish(mut report: Report, found: &[Found], damaged: usize) -> Result<Exit, F
             write_json(&mut report.out, &page)?;
         }
         Form::Table => {
-            let (blocks, bytes) = (found.len(), Measure::BYTES.show(signed(bytes)));
-            let (places, unchecked) = (report.damages.len(), report.unchecked.len());
+            let blocks = found.len();
+            let bytes = Measure::BYTES.show(signed(bytes));
+            let places = report.damages.len();
+            let unchecked = report.unchecked.len();
             let summaries =
                 if report.summaries > 0 { format!(", and {} summaries", report.summaries) } else { String::new() };
             write!(report.out, "{blocks} blocks, {bytes}{summaries}: ")?;
@@ -179,8 +182,10 @@ fn indexed(store: &Store, tenant: &TenantId, report: &mut Report) -> Result<(), 
 }
 
 fn one(store: &Store, found: &Found, report: &mut Report) -> Result<(), Failure> {
-    let (tenant, mut meta) = (&found.tenant, found.meta.clone());
-    let (folder, key) = (meta.key(""), meta.key("meta.json"));
+    let tenant = &found.tenant;
+    let mut meta = found.meta.clone();
+    let folder = meta.key("");
+    let key = meta.key("meta.json");
     let mut damages = Vec::new();
     match store.try_wait(find::now(store, tenant, meta.ulid)) {
         Ok(Some(there)) if there == meta || there.without_trees() == meta => meta = there,

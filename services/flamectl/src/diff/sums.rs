@@ -13,8 +13,10 @@ use crate::paint::Paint;
 /// Writes both selections and the `limit` functions with the largest changes. If `limit` is 0, writes all changed
 /// functions.
 pub(crate) fn write(out: &mut dyn Write, compared: &Compared, limit: usize, paint: Paint) -> io::Result<()> {
-    let (measure, changes) = (compared.measure(), &compared.changes);
-    let (left, right) = (&compared.left, &compared.right);
+    let measure = compared.measure();
+    let changes = &compared.changes;
+    let left = &compared.left;
+    let right = &compared.right;
     let whole = changes.whole;
     writeln!(out, "{}", plain(&right.type_id()))?;
     writeln!(out, "before {} {}, total {}", plain(&left.labels), left.range, measure.show(whole.left))?;

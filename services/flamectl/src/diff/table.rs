@@ -30,7 +30,9 @@ pub(crate) fn write(
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.type_id()))?;
     for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
-        let (cost, instances, gaps) = (gauge.show(side.cost), instances(side.instances), gaps(side.coverage));
+        let cost = gauge.show(side.cost);
+        let instances = instances(side.instances);
+        let gaps = gaps(side.coverage);
         let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(
             out,
@@ -148,7 +150,8 @@ pub(super) fn signed(fraction: f64, digits: usize) -> String {
 fn result(report: &Report) -> String {
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("everything {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
-    let (slower, faster) = (count(RowKind::Slower), count(RowKind::Faster));
+    let slower = count(RowKind::Slower);
+    let faster = count(RowKind::Faster);
     let functions = format!("{slower} function{} slower, {faster} faster", if slower == 1 { "" } else { "s" });
     let why = match report.verdict {
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise".to_owned(),
@@ -193,7 +196,8 @@ mod tests {
 
     #[test]
     fn the_table_shows_causes_before_moves_and_noise() {
-        let (compared, mut out) = (compared(), Vec::new());
+        let compared = compared();
+        let mut out = Vec::new();
         write(&mut out, [&compared.left, &compared.right], &report(), 30, Paint::OFF).unwrap();
         golden::check("diff.table", &String::from_utf8(out).unwrap());
     }

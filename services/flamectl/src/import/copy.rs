@@ -95,12 +95,14 @@ pub(super) fn dataset(
 
 impl Copier<'_> {
     fn copy(&mut self, source: &dyn Source, dataset: &Dataset, selection: &Selection<'_>) -> Result<(), Stop> {
-        let (mut rows, start) = (ProfileRows::open(source, dataset).map_err(Stop::Source)?, self.bar.position());
+        let mut rows = ProfileRows::open(source, dataset).map_err(Stop::Source)?;
+        let start = self.bar.position();
         let range = TimeRange {
             from_nanos: dataset.range.from_nanos.max(selection.range.from_nanos),
             to_nanos: dataset.range.to_nanos.min(selection.range.to_nanos),
         };
-        let (mut current, mut groups) = (None::<Current>, StoredGroups::default());
+        let mut current = None::<Current>;
+        let mut groups = StoredGroups::default();
         while let Some(row) = rows.next_row().map_err(Stop::Source)? {
             let series = &row.series;
             if !selection.has_service(&series.service) || !selection.range.contains(row.time_nanos) {
@@ -198,7 +200,8 @@ impl Copier<'_> {
         }
         let (kept, was_repeated) = self.target.push(batch, self.bar)?;
         let accepted = kept.profiles.unwrap_or(sent).min(sent);
-        let (refused, known) = (sent - accepted, kept.duplicates.min(accepted));
+        let refused = sent - accepted;
+        let known = kept.duplicates.min(accepted);
         // The server also knows the ids of deleted profiles, so only a query tells whether it has these.
         let deleted = if known > 0 { self.count_deleted(&rows, refused)?.min(known) } else { 0 };
         let counts = &mut *self.counts;

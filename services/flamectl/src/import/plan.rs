@@ -112,8 +112,8 @@ impl Plan {
 
     pub(super) fn write(&self, out: &mut impl Write, new_name: impl Fn(&str) -> String) -> io::Result<()> {
         let row = |(tenant, Sum { range, profiles, bytes }): (&String, &Sum)| {
-            let (profiles, bytes) =
-                (profiles.map_or("-".into(), |n| n.to_string()), i64::try_from(*bytes).unwrap_or(i64::MAX));
+            let profiles = profiles.map_or("-".into(), |n| n.to_string());
+            let bytes = i64::try_from(*bytes).unwrap_or(i64::MAX);
             [
                 columns::plain(tenant),
                 columns::plain(&new_name(tenant)),

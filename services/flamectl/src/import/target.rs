@@ -50,7 +50,8 @@ impl Target {
     pub(super) fn connect(connection: &Connection, args: &Pyroscope, tenant: String) -> Result<Self, Failure> {
         let of_tenant = Connection { tenant: Some(tenant), ..connection.clone() };
         let url = args.query_url.clone().unwrap_or_else(|| connection.url.clone());
-        let (pushes, queries) = (Client::new(&of_tenant)?, Client::new(&Connection { url, ..of_tenant })?);
+        let pushes = Client::new(&of_tenant)?;
+        let queries = Client::new(&Connection { url, ..of_tenant })?;
         let Times { tenant, kept_from_nanos, .. } =
             get_times(&queries, "").map_err(|failure| match failure.status == Some(StatusCode::NOT_FOUND) {
                 true => failure.at("an import needs version 0.3, and in a cluster the query-frontend at --query-url"),
@@ -91,7 +92,9 @@ impl Target {
     /// Also returns whether the request was repeated. Its duplicates may then come from its own first attempt.
     pub(super) fn push(&self, series: Vec<RawProfileSeries>, bar: &ProgressBar) -> Result<(Kept, bool), Failure> {
         let body = PushRequest { series }.encode_to_vec();
-        let (path, content_type, length) = ("/api/v1/import", "application/proto", body.len() as u64);
+        let path = "/api/v1/import";
+        let content_type = "application/proto";
+        let length = body.len() as u64;
         let upload = Upload { path, content_type, gzip: false, length, is_large: false };
         let is_retry = Cell::new(false);
         self.with_retries(bar, || {
@@ -103,7 +106,8 @@ impl Target {
 
     /// An import takes hours, so it also waits for a server that restarts.
     fn with_retries<T>(&self, bar: &ProgressBar, request: impl Fn() -> Result<T, Failure>) -> Result<T, Failure> {
-        let (mut pause, mut left) = (FIRST_PAUSE, self.retry_for);
+        let mut pause = FIRST_PAUSE;
+        let mut left = self.retry_for;
         loop {
             let failure = match request() {
                 Err(failure)
@@ -118,7 +122,8 @@ impl Target {
                 bar.suspend(|| eprintln!("flamectl: {failure}; trying again"));
             }
             std::thread::sleep(pause);
-            (pause, left) = (MAX_PAUSE.min(pause * 2), rest);
+            pause = MAX_PAUSE.min(pause * 2);
+            left = rest;
         }
     }
 }

@@ -27,7 +27,9 @@ impl Checkout {
     /// Folders that cannot be read are skipped.
     pub(super) fn scan(root: &Path, wanted: &[String]) -> Checkout {
         let names: BTreeSet<String> = wanted.iter().flat_map(|file| comparable_names(file)).collect();
-        let (mut files, mut folders, mut left) = (Vec::new(), VecDeque::from([String::new()]), MAX_ENTRIES);
+        let mut files = Vec::new();
+        let mut folders = VecDeque::from([String::new()]);
+        let mut left = MAX_ENTRIES;
         while let Some(folder) = folders.pop_front().filter(|_| left > 0) {
             for entry in fs::read_dir(root.join(&folder)).into_iter().flatten().flatten().take(left) {
                 left -= 1;

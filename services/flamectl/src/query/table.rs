@@ -11,7 +11,8 @@ use crate::paint::Paint;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
 pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint: Paint) -> io::Result<()> {
-    let (Functions { selection, table, .. }, values) = (answer, answer.values());
+    let Functions { selection, table, .. } = answer;
+    let values = answer.values();
     let whole = table.total;
     writeln!(out, "{}", plain(&format!("{} {}{}", selection.type_id(), selection.labels, selection.samples)))?;
     writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;

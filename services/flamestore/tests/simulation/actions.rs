@@ -146,7 +146,9 @@ impl Scenario {
     /// An ingester starts with a copy of its data folder from before a deletion that was done days ago.
     async fn start_with_old_disk(&mut self) -> Result<(), String> {
         self.fill().await?;
-        let (at, tenant, old) = (self.running(INGESTER)[0], self.random(TENANTS as u64) as usize, self.dir.join("old"));
+        let at = self.running(INGESTER)[0];
+        let tenant = self.random(TENANTS as u64) as usize;
+        let old = self.dir.join("old");
         copy_folder(&self.pods[at].0.dir, &old);
         self.delete_everything(tenant).await?;
         self.finish_deletions(tenant).await?;
@@ -163,7 +165,8 @@ impl Scenario {
     async fn delay_successor(&mut self) -> Result<(), String> {
         self.fill().await?;
         sleep(Duration::from_secs(2)).await;
-        let (at, hold) = (self.running(INGESTER)[0], self.world.store.hold.clone());
+        let at = self.running(INGESTER)[0];
+        let hold = self.world.store.hold.clone();
         let id = self.process(at).context.me().id;
         self.begin_fault();
         self.model.lock().stranded_after = self.unreplicated_after();
@@ -208,7 +211,9 @@ impl Scenario {
     /// The cluster is killed, a single process uses its bucket, and the cluster returns with its disks.
     async fn change_to_single_process(&mut self) -> Result<(), String> {
         self.fill().await?;
-        let (ingesters, fronts, single) = (self.running(INGESTER), self.running(FRONT), self.add_pod(SINGLE));
+        let ingesters = self.running(INGESTER);
+        let fronts = self.running(FRONT);
+        let single = self.add_pod(SINGLE);
         self.begin_fault();
         self.expect_takeover();
         fronts.iter().for_each(|at| self.process(*at).set(Condition { is_dead: true, ..Condition::default() }, true));
@@ -270,7 +275,8 @@ impl Scenario {
     async fn restore(&mut self) -> Result<(), String> {
         self.flush().await?;
         self.world.store.until_quiet().await;
-        let (mut backup, backed_up) = (self.world.store.backup().await, self.world.elapsed());
+        let mut backup = self.world.store.backup().await;
+        let backed_up = self.world.elapsed();
         for _ in 0..2 {
             self.load(Duration::from_secs(2), 5).await?;
             self.fill().await?;
@@ -310,16 +316,19 @@ impl Scenario {
         self.fill().await?;
         sleep(Duration::from_secs(2)).await;
         self.world.store.until_quiet().await;
-        let (world, profiles) = (self.world.beside(), self.model.lock().profiles.clone());
+        let world = self.world.beside();
+        let profiles = self.model.lock().profiles.clone();
         world.store.restore(self.world.store.backup().await).await;
-        let (model, mut processes) = (Mutex::new(Model { profiles, ..Model::default() }), Vec::new());
+        let model = Mutex::new(Model { profiles, ..Model::default() });
+        let mut processes = Vec::new();
         for target in [INGESTER, FRONT] {
             let at = self.add_pod(target);
             self.runs += 1;
             let started = Process::start(&world, &self.pods[at].0, &self.flags, self.runs).await;
             processes.push(started.map_err(|fault| format!("the second installation does not start: {fault}"))?);
         }
-        let (client, deadline) = (Client::of(&processes[1]), self.world.elapsed() + 2 * HEARTBEAT_TIMEOUT);
+        let client = Client::of(&processes[1]);
+        let deadline = self.world.elapsed() + 2 * HEARTBEAT_TIMEOUT;
         loop {
             self.load(Duration::from_secs(10), 3).await?;
             let mut problem = None;

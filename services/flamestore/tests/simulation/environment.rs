@@ -94,7 +94,8 @@ impl World {
 
     fn with(seed: u64, paused: Arc<PausedClock>, listeners: Arc<Listeners>) -> Arc<Self> {
         let clock: Arc<dyn Clock> = paused.clone();
-        let (gossip, store) = (SimulatedNetwork::new(clock.clone()), Store::new(clock.clone()));
+        let gossip = SimulatedNetwork::new(clock.clone());
+        let store = Store::new(clock.clone());
         let beating = gossip.clone();
         tokio::spawn(async move {
             loop {
@@ -178,7 +179,8 @@ impl Machine {
     /// Sends a message to another process. It never arrives if it is lost.
     async fn send(&self, to: &Machine) {
         self.running().await;
-        let (from_state, to_state) = (self.now(), to.now());
+        let from_state = self.now();
+        let to_state = to.now();
         if from_state.is_mute || to_state.is_deaf || self.random(to.number, 100) < from_state.loss.max(to_state.loss) {
             return std::future::pending().await;
         }
@@ -188,7 +190,8 @@ impl Machine {
     }
 
     pub(crate) fn bucket(self: &Arc<Self>) -> Bucket {
-        let (machine, objects) = (self.clone(), self.world.upgrade().unwrap().store.clone());
+        let machine = self.clone();
+        let objects = self.world.upgrade().unwrap().store.clone();
         let faulty = Faulty::by_rule(objects, move |operation, key| {
             let purpose =
                 key.as_ref().bytes().fold(operation as u64, |sum, byte| sum.wrapping_mul(31) ^ u64::from(byte));
@@ -216,7 +219,8 @@ impl Machine {
         let Some((server, service)) = listener else { return Err(not_connected("connection refused")) };
         // The server handles a request even if the caller no longer waits.
         let exchange = {
-            let (client, server) = (self.clone(), server.clone());
+            let client = self.clone();
+            let server = server.clone();
             tokio::spawn(async move {
                 client.send(&server).await;
                 let response = service.answer(request.map(axum::body::Body::new)).await;
@@ -239,7 +243,8 @@ pub(crate) struct Wire(pub(crate) Arc<Machine>);
 
 impl Network for Wire {
     fn connect(&self, address: &str) -> PeerConnection {
-        let (machine, address) = (self.0.clone(), address.to_owned());
+        let machine = self.0.clone();
+        let address = address.to_owned();
         PeerConnection::new(tower::service_fn(move |request| machine.clone().call(address.clone(), request)))
     }
 }

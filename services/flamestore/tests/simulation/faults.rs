@@ -85,7 +85,8 @@ impl Scenario {
 
     /// The ingesters start first. Until a front is back, clients get no response.
     async fn kill_all(&mut self) -> Result<(), String> {
-        let (ingesters, fronts) = (self.running(INGESTER), self.running(FRONT));
+        let ingesters = self.running(INGESTER);
+        let fronts = self.running(FRONT);
         self.expect_takeover();
         for at in &fronts {
             self.process(*at).set(Condition { is_dead: true, ..Condition::default() }, true);
@@ -99,7 +100,8 @@ impl Scenario {
     }
 
     async fn swap_addresses(&mut self) -> Result<(), String> {
-        let (first, others) = (self.running(INGESTER)[0], self.running([INGESTER, FRONT][self.random(2) as usize]));
+        let first = self.running(INGESTER)[0];
+        let others = self.running([INGESTER, FRONT][self.random(2) as usize]);
         let second = *others.iter().find(|at| **at != first).unwrap();
         self.expect_takeover();
         self.kill(first);
@@ -134,7 +136,8 @@ impl Scenario {
     /// An operator forgets an ingester and deletes profiles. Then the ingester returns.
     async fn forget(&mut self) -> Result<(), String> {
         let at = self.running(INGESTER)[0];
-        let (id, is_killed) = (self.process(at).context.me().id, self.random(2) == 0);
+        let id = self.process(at).context.me().id;
+        let is_killed = self.random(2) == 0;
         self.model.lock().stranded_after = self.unreplicated_after();
         if is_killed {
             self.kill(at);
@@ -180,7 +183,8 @@ impl Scenario {
 
     /// A process starts from a copy of a volume. It is refused, unless the original seems to be dead.
     async fn copy_volume(&mut self) -> Result<(), String> {
-        let (original, copy) = (self.running(INGESTER)[0], self.add_pod(INGESTER));
+        let original = self.running(INGESTER)[0];
+        let copy = self.add_pod(INGESTER);
         self.note(format!("copy the volume of {}", self.pods[original].0.name));
         copy_folder(&self.pods[original].0.dir, &self.pods[copy].0.dir);
         self.load(Duration::from_secs(2), 4).await?;
@@ -214,7 +218,8 @@ impl Scenario {
     /// One process has a fault of its network, its disk or its access to the bucket.
     async fn impair(&mut self) -> Result<(), String> {
         let at = self.running([INGESTER, INGESTER, INGESTER, FRONT][self.random(4) as usize])[0];
-        let (healthy, cut) = (Condition::default(), Condition { is_deaf: true, is_mute: true, ..Condition::default() });
+        let healthy = Condition::default();
+        let cut = Condition { is_deaf: true, is_mute: true, ..Condition::default() };
         let (condition, is_isolated) = match self.random(11) {
             0 => (Condition { is_paused: true, ..healthy }, true),
             1 => (Condition { bucket_errors: (100, 0), ..cut }, true),

@@ -119,7 +119,8 @@ fn run_plan(seeds: Range<u64>, plan: Plan) {
         HAS_PANICKED.set(true);
         report(panic);
     }));
-    let (next, failed) = (AtomicU64::new(seeds.start), Mutex::new(Vec::new()));
+    let next = AtomicU64::new(seeds.start);
+    let failed = Mutex::new(Vec::new());
     let work = || {
         while let Some(seed) = Some(next.fetch_add(1, Ordering::Relaxed)).filter(|seed| seeds.contains(seed)) {
             if let Err(why) = run_seed(seed, plan) {

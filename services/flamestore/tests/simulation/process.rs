@@ -61,7 +61,8 @@ impl Process {
             format!("-ring.heartbeat-timeout={}s", HEARTBEAT_TIMEOUT.as_secs()),
         ];
         let Loaded::Run(config) = load(&[&own, flags].concat(), &LoadContext::of_process(""))? else { unreachable!() };
-        let (machine, grpc) = (Machine::new(world, run), SocketAddr::from(([127, 0, 0, pod.host], 9095)));
+        let machine = Machine::new(world, run);
+        let grpc = SocketAddr::from(([127, 0, 0, pod.host], 9095));
         let gossip = world.gossip.node_with_clock(machine.clock.clone());
         let bucket = machine.bucket();
         let mut shared = http::Extensions::new();
@@ -78,10 +79,15 @@ impl Process {
             http_port: 4040,
         };
         let node = Node::new(*config, &ROLES, host).await.inspect_err(|_| gossip.kill())?;
-        let (services, context, stop) = (node.services()?, node.context.clone(), CancellationToken::new());
+        let services = node.services()?;
+        let context = node.context.clone();
+        let stop = CancellationToken::new();
         world.listeners.lock().insert(grpc.to_string(), (machine.clone(), services.grpc));
         let running = {
-            let (stop, world, machine, gossip) = (stop.clone(), world.clone(), machine.clone(), gossip.clone());
+            let stop = stop.clone();
+            let world = world.clone();
+            let machine = machine.clone();
+            let gossip = gossip.clone();
             async move {
                 let ended = node.run(&stop, async {}).await;
                 end(&world, &machine, &gossip);

@@ -74,7 +74,8 @@ fn is_large(seed: u64) -> bool {
 
 impl Scenario {
     fn new(seed: u64, dir: &Path) -> Self {
-        let (mode, rng) = ([Mode::Sync, Mode::Async, Mode::None][(seed % 3) as usize], SeededRng::new(!seed));
+        let mode = [Mode::Sync, Mode::Async, Mode::None][(seed % 3) as usize];
+        let rng = SeededRng::new(!seed);
         let flags = [
             &format!("-ingester.log-copy={mode:?}").to_lowercase(),
             &format!("-ingester.max-head-age={}s", [20, 60, 900][(rng.next_u64() % 3) as usize]),
@@ -92,7 +93,8 @@ impl Scenario {
                 ["-compactor.max-block-bytes=6000", "-compactor.summary-retention-period=90d"].map(String::from),
             );
         }
-        let (world, history) = (World::new(seed), vec![flags[..2].join(" ")]);
+        let world = World::new(seed);
+        let history = vec![flags[..2].join(" ")];
         let (pods, model, clients, pushes, checks) = Default::default();
         Scenario {
             world,
@@ -141,7 +143,8 @@ impl Scenario {
     }
 
     pub(crate) fn begin_fault(&mut self) {
-        (self.has_fault, self.model.lock().is_split) = (true, true);
+        self.has_fault = true;
+        self.model.lock().is_split = true;
     }
 
     pub(crate) fn random(&self, max: u64) -> u64 {
@@ -204,7 +207,9 @@ impl Scenario {
     /// Checks all profiles of each tenant, without delaying the next step.
     pub(crate) fn check_in_background(&mut self) {
         for tenant in 0..TENANTS {
-            let (world, model, clients) = (self.world.clone(), self.model.clone(), self.clients.lock().clone());
+            let world = self.world.clone();
+            let model = self.model.clone();
+            let clients = self.clients.lock().clone();
             let client = clients[(self.checks.len() / TENANTS + tenant) % clients.len()].clone();
             self.checks.spawn(async move {
                 for is_of_the_past in [false].into_iter().chain(is_large(world.seed).then_some(true)) {
@@ -253,9 +258,11 @@ impl Scenario {
 
     /// Retries a push through any distributor until it succeeds, as agents do.
     fn push(&mut self, batch: Vec<Profile>) {
-        let (world, model, clients) = (self.world.clone(), self.model.clone(), self.clients.clone());
-        let (rng, timeout) =
-            (SeededRng::new(self.rng.next_u64()), Duration::from_secs([10, 60][self.random(2) as usize]));
+        let world = self.world.clone();
+        let model = self.model.clone();
+        let clients = self.clients.clone();
+        let rng = SeededRng::new(self.rng.next_u64());
+        let timeout = Duration::from_secs([10, 60][self.random(2) as usize]);
         self.pushes.spawn(async move {
             let mut was_split = false;
             for attempt in 0.. {
@@ -293,10 +300,13 @@ impl Scenario {
     /// Pushes the same folded text twice, without retries. These are two profiles.
     fn push_folded(&mut self) {
         let mut profile = self.new_profile(0);
-        (profile.sent, profile.is_folded, profile.time_nanos) =
-            (2, true, profile.time_nanos / 1_000_000_000 * 1_000_000_000);
+        profile.sent = 2;
+        profile.is_folded = true;
+        profile.time_nanos = profile.time_nanos / 1_000_000_000 * 1_000_000_000;
         self.model.lock().profiles[profile.number] = profile.clone();
-        let (world, model, client) = (self.world.clone(), self.model.clone(), self.client());
+        let world = self.world.clone();
+        let model = self.model.clone();
+        let client = self.client();
         self.pushes.spawn(async move {
             for _ in 0..2 {
                 let reply = client.push_folded(&profile, Duration::from_secs(60)).await;
@@ -324,13 +334,15 @@ impl Scenario {
     }
 
     pub(crate) async fn delete(&mut self) {
-        let (tenant, service) = (self.random(TENANTS as u64) as usize, self.random(SERVICES));
+        let tenant = self.random(TENANTS as u64) as usize;
+        let service = self.random(SERVICES);
         self.delete_from(tenant, Some(service)).await;
     }
 
     /// Deletes the profiles of a service. Without one, removes the tenant. Returns whether that was confirmed.
     pub(crate) async fn delete_from(&mut self, tenant: usize, service: Option<u64>) -> bool {
-        let (started, until_ms) = (self.world.elapsed(), self.world.clock.now_millis());
+        let started = self.world.elapsed();
+        let until_ms = self.world.clock.now_millis();
         let is_selected = |profile: &&mut Profile| {
             let is_in_range = profile.time_nanos / 1_000_000 <= until_ms;
             profile.tenant == tenant && service.is_none_or(|service| service == profile.service && is_in_range)
@@ -387,7 +399,8 @@ impl Scenario {
                 self.push_new();
             }
         }
-        (self.has_fault, self.model.lock().has_loss) = (false, false);
+        self.has_fault = false;
+        self.model.lock().has_loss = false;
         self.model.lock().must_be_complete = false;
         self.model.lock().may_time_out = false;
         for process in self.pods.iter().flat_map(|(_, process)| process) {
@@ -451,7 +464,8 @@ pub(crate) async fn check(
     tenant: usize,
     is_of_the_past: bool,
 ) -> Result<Option<Problem>, String> {
-    let (started, stranded_after) = (world.elapsed(), model.lock().stranded_after);
+    let started = world.elapsed();
+    let stranded_after = model.lock().stranded_after;
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
     // Costs come from summaries. They show which profiles count, but not how often.
     let (Reply { status, missing, body }, counts) = if is_large(world.seed) && is_of_the_past {

@@ -78,7 +78,9 @@ impl Sources<'_> {
             return Err(no_member(Role::StoreGateway));
         }
         let is_divided = division != Division::Time && ring.len() > 1;
-        let (hidden, mut layouts, mut shares) = (hidden(self.listed), BTreeMap::new(), BTreeMap::new());
+        let hidden = hidden(self.listed);
+        let mut layouts = BTreeMap::new();
+        let mut shares = BTreeMap::new();
         let details = if is_divided { self.details(tenant, &blocks).await } else { HashMap::new() };
         for meta in blocks {
             let meta = details.get(&meta.ulid).map_or(meta, |details| details);
@@ -149,7 +151,8 @@ impl Sources<'_> {
         queries: Cow<'a, [Query]>,
     ) -> AnswerStream<'a> {
         produce(move |out| async move {
-            let (Share { ring, owner, blocks }, peers) = (share, &*self.shared.peers);
+            let Share { ring, owner, blocks } = share;
+            let peers = &*self.shared.peers;
             let mut members = Vec::from_iter(ring.members().nth(owner.member));
             for other in ring.owners(owner.key) {
                 if members.len() < MAX_GATEWAYS && members[0].id != other.id {

@@ -100,7 +100,8 @@ impl Sources<'_> {
         out: &AnswerSender,
     ) -> Result<(), Fault> {
         for (query, answer) in sums.iter().zip(each) {
-            let ((points, rest), mut result) = (answer.split(), None);
+            let (points, rest) = answer.split();
+            let mut result = None;
             if !points.is_empty() {
                 let mut sum = query.empty_sum(self.shared.max_merge_bytes);
                 let window = query.steps.window;

@@ -78,7 +78,8 @@ fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
         .map_err(|e| Fault::invalid(format!("the body must be a JSON object with left and right: {e}")))?;
     let left = selection(body.left).map_err(|f| f.at("left"))?;
     let right = selection(body.right).map_err(|f| f.at("right"))?;
-    let (of_left, of_right) = (&left.wanted.profile_type, &right.wanted.profile_type);
+    let of_left = &left.wanted.profile_type;
+    let of_right = &right.wanted.profile_type;
     if of_left != of_right {
         return Err(Fault::invalid(format!("profile types must match: left is {of_left}, right is {of_right}")));
     }

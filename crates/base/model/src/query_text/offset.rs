@@ -14,7 +14,8 @@ pub(super) fn taken_from(text: &str) -> Result<(Cow<'_, str>, i64), Fault> {
     let mut found: Option<i64> = None;
     let mut left = String::new();
     // Start of the current matcher, and start of the text that is not copied yet.
-    let (mut start, mut copied) = (0, 0);
+    let mut start = 0;
+    let mut copied = 0;
     for (at, _) in outside_quotes(text).filter(|(_, c)| matches!(c, '{' | ',' | '}')) {
         if let Some(duration) = offset_of(&text[start..at]) {
             let ms = parse_offset_ms(duration)?;

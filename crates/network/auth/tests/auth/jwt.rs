@@ -122,7 +122,8 @@ async fn each_algorithm_accepts_only_its_own_signature() {
 
 #[tokio::test]
 async fn the_header_cannot_choose_another_algorithm_or_key() {
-    let (signer, stranger) = (Signer::new("ES256", "k"), Signer::new("ES256", "k"));
+    let signer = Signer::new("ES256", "k");
+    let stranger = Signer::new("ES256", "k");
     let authenticator = trusting(&[&signer.jwk]);
     let public = hmac::Key::new(hmac::HMAC_SHA256, signer.jwk.to_string().as_bytes());
     let forger =

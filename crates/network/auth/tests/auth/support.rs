@@ -84,7 +84,8 @@ impl Request {
     }
 
     pub(crate) async fn to(&self, authenticator: &Authenticator) -> Outcome {
-        let (certificate, session) = (self.certificate.as_deref(), self.session.as_deref());
+        let certificate = self.certificate.as_deref();
+        let session = self.session.as_deref();
         authenticator.authenticate(Presented { headers: &self.headers, certificate, session, address: None }).await
     }
 }

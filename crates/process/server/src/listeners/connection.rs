@@ -61,7 +61,9 @@ where
     let old_at = max_age.and_then(|age| Instant::now().checked_add(age));
     let answer = service_fn(|mut request: Request<Incoming>| {
         request.extensions_mut().insert(peer.clone());
-        let (active, requests, is_internal) = (requests.start(), requests.clone(), is_internal(request.uri().path()));
+        let active = requests.start();
+        let requests = requests.clone();
+        let is_internal = is_internal(request.uri().path());
         let is_http2 = request.version() == http::Version::HTTP_2;
         let must_close = MustClose::default();
         // An unread body has to be discarded only on HTTP/1.1, where it blocks the next request. A client that waits

@@ -73,11 +73,15 @@ fn find(spans: &[SpanData], kind: SpanKind) -> &SpanData {
 
 #[tokio::test]
 async fn spans_of_both_processes_hang_together() {
-    let ((front, front_spans), (back, back_spans)) = (recorded(), recorded());
+    let (front, front_spans) = recorded();
+    let (back, back_spans) = recorded();
     read(call_through(&front, &back, "/push.v1.PusherService/Push").await).await;
-    let (front, back) = (front_spans.finished(), back_spans.finished());
+    let front = front_spans.finished();
+    let back = back_spans.finished();
     assert_eq!((front.len(), back.len()), (2, 1));
-    let (outer, call, inner) = (find(&front, SpanKind::Server), find(&front, SpanKind::Client), &back[0]);
+    let outer = find(&front, SpanKind::Server);
+    let call = find(&front, SpanKind::Client);
+    let inner = &back[0];
     assert_eq!(outer.parent_span_id, SpanId::from_hex("b7ad6b7169203331").unwrap());
     assert_eq!(call.parent_span_id, outer.span_context.span_id());
     assert_eq!(inner.parent_span_id, call.span_context.span_id());
@@ -89,7 +93,8 @@ async fn spans_of_both_processes_hang_together() {
 
 #[tokio::test]
 async fn errors_are_marked_and_unknown_paths_make_no_names() {
-    let ((front, front_spans), (back, back_spans)) = (recorded(), recorded());
+    let (front, front_spans) = recorded();
+    let (back, back_spans) = recorded();
     read(call_through(&front, &back, "/broken").await).await;
     read(call_through(&front, &back, "/nowhere").await).await;
     read(call_through(&front, &back, "/ready").await).await;

@@ -55,13 +55,15 @@ impl ProfileMerge {
         &self,
         mut group_of: impl FnMut(Frame<'_>) -> Option<G>,
     ) -> (Vec<Mark>, BTreeMap<G, usize>) {
-        let (tables, mut groups) = (&self.tables, BTreeMap::new());
+        let tables = &self.tables;
+        let mut groups = BTreeMap::new();
         let is_in_jvm = tables.functions.iter().any(|function| Frame::reveals_jvm(tables.strings.get(function.name)));
         let mut key_of = |frame: Frame<'_>| {
             let new_key = groups.len();
             group_of(frame).map(|group| *groups.entry(group).or_insert(new_key))
         };
-        let (mut marks, mut keys) = (Vec::new(), HashMap::new());
+        let mut marks = Vec::new();
+        let mut keys = HashMap::new();
         for (location, row) in (0..).zip(&tables.locations) {
             let binary = tables.binary_path(row.mapping);
             if tables.lines_of(location).is_empty() {

@@ -87,7 +87,8 @@ impl ProfileMerge {
         let positions: Vec<_> = tables.functions.iter().map(|row| position(tables, row, name, asked)).collect();
         let build_ids = tables.build_ids();
         let mut binaries: BTreeMap<&str, Keys<&str, BTreeMap<&str, FileKeys>>> = BTreeMap::new();
-        let (mut marks, mut keys) = (Vec::new(), 0);
+        let mut marks = Vec::new();
+        let mut keys = 0;
         let mut new_key = || {
             keys += 1;
             keys - 1
@@ -118,7 +119,8 @@ impl ProfileMerge {
         for (build_id, keys) in binaries.into_iter().filter(|(_, keys)| costs[keys.key].total != 0) {
             let mut files: Vec<_> = keys.parts.into_iter().map(file_lines).filter(|f| f.cost.total != 0).collect();
             files.sort_by_key(|file| Reverse(file.cost.total));
-            let (build_id, binary) = (build_id.to_owned(), keys.detail.to_owned());
+            let build_id = build_id.to_owned();
+            let binary = keys.detail.to_owned();
             found.push(BinaryLines { build_id, binary, cost: costs[keys.key], files });
         }
         found.sort_by_key(|binary| Reverse(binary.cost.total));
@@ -133,7 +135,8 @@ fn position<'a>(
     asked_name: &str,
     asked: Option<NamedPosition<'_>>,
 ) -> Option<Position<'a>> {
-    let (name, file) = (tables.strings.get(function.name), tables.strings.get(function.filename));
+    let name = tables.strings.get(function.name);
+    let file = tables.strings.get(function.filename);
     // The frames of `(anonymous)` can have their line before the closing bracket.
     if !name.contains(asked.map_or(asked_name, |asked| asked.function).trim_end_matches(')')) {
         return None;

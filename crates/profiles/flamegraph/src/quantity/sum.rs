@@ -128,7 +128,8 @@ impl QuantitySum {
 
     fn add_loads(&mut self, window: Extent, group: &LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
         // Most loads are much shorter than a step.
-        let (mut joined, mut step) = (Vec::new(), None::<Extent>);
+        let mut joined = Vec::new();
+        let mut step = None::<Extent>;
         for load in loads {
             let fits = step.is_some_and(|step| step.contains(load.from_nanos) && load.until_nanos <= step.until);
             load.append_to(&mut joined, fits);
@@ -205,7 +206,8 @@ impl QuantitySum {
     }
 
     fn add_readings(&mut self, readings: &[Reading<'_>], group_of: &[Option<usize>], window: Extent) {
-        let (mut by_group, mut overlaps) = (Vec::new(), Vec::new());
+        let mut by_group = Vec::new();
+        let mut overlaps = Vec::new();
         // The step in which the last reading has ended. Most readings are within that.
         let mut last = None::<(usize, Extent)>;
         for reading in readings {
@@ -255,7 +257,8 @@ impl QuantitySum {
         self.total.merge(&other.total);
         self.longest_nanos = self.longest_nanos.max(other.longest_nanos);
         for (labels, number) in other.numbers {
-            let (group, more) = (self.group(labels)?, other.groups.get(number));
+            let group = self.group(labels)?;
+            let more = other.groups.get(number);
             self.groups[group].merge(more.ok_or_else(|| Fault::corrupt("a sum of quantities lacks a group"))?);
         }
         for (step, more) in other.annotations {
@@ -296,7 +299,8 @@ impl QuantitySum {
 
     pub fn finish(self) -> Quantities {
         let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, longest_nanos, .. } = self;
-        let (whole, has_steps) = (total.amount(), options.step_ms.is_some());
+        let whole = total.amount();
+        let has_steps = options.step_ms.is_some();
         let mut groups: Vec<Option<Totals>> = groups.into_iter().map(Some).collect();
         let take = |(labels, number): (LabelList, usize)| {
             let totals = groups[number].take().filter(Totals::has_data)?;

@@ -117,7 +117,8 @@ impl Totals {
             }
             let Some(extent) = whole.cut(window) else { continue };
             for (step, seconds) in self.steps.overlaps(extent) {
-                let (cell, share) = (&mut self.cells[step], seconds / whole.seconds());
+                let cell = &mut self.cells[step];
+                let share = seconds / whole.seconds();
                 cell.amount += load.amount * share;
                 cell.alive += load.instance_seconds * share;
                 cell.profiled += load.profiled_seconds * share;

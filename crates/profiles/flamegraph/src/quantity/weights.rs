@@ -173,7 +173,8 @@ impl SeriesWeights {
             return true;
         }
         let is_alike = |known: &&mut Entry| {
-            let (a, b) = (known.weighted * new.stored, new.weighted * known.stored);
+            let a = known.weighted * new.stored;
+            let b = new.weighted * known.stored;
             a <= b * SAME_WEIGHT && b <= a * SAME_WEIGHT
         };
         let Some(known) = self.inner.iter_mut().find(is_alike) else {

@@ -172,11 +172,13 @@ impl Fleet {
                 Profiler::WithoutDuration => (0, load * interval_ms / 1000),
                 Profiler::Snapshots => (0, load),
             };
-            let (mut generation, mut age) = (0, 0);
+            let mut generation = 0;
+            let mut age = 0;
             let times = every(interval_ms, (replica.phase * interval_ms as f64) as i64, self.ms(50.0));
             for (at, time) in times.enumerate() {
                 if age >= replica.life && may_be_replaced(time) {
-                    (generation, age) = (generation + 1, 0);
+                    generation = generation + 1;
+                    age = 0;
                 }
                 age += 1;
                 let parts = [("", total - total / 3), (["a", "b", "c"][at % 3], total / 3)];
@@ -528,7 +530,8 @@ fn processes_with_equal_labels_add_their_rates_and_their_levels() {
 
 #[test]
 fn irregular_arrival_and_a_new_interval_do_not_change_a_value() {
-    let (mut cpu, mut memory) = (Store::default(), Store::default());
+    let mut cpu = Store::default();
+    let mut memory = Store::default();
     for at in 0..100 {
         let time_ms = at * 10_000 + at * 7919 % 3000;
         cpu.split("a", time_ms, 10_000, &[("", 10)]);
@@ -558,7 +561,8 @@ fn a_limit_reports_the_groups_that_it_cuts() {
     assert_close([found.groups[9].summary.share, rest.summary.share, rest.summary.instances], [0.0005, 0.995, 1990.0]);
     assert_eq!(points(&rest), [(0, 1990.0), (15, 1990.0)]);
 
-    let (window, series) = (range(0, 30_000), store.read(range(0, 30_000)));
+    let window = range(0, 30_000);
+    let series = store.read(range(0, 30_000));
     let mut small = QuantitySum::new(QuantityKind::Rate, window, options, 100_000);
     assert_eq!(small.add(window, &series, &Selector::default()).unwrap_err().id, FaultId::MergeTooLarge);
 }

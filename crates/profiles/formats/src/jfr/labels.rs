@@ -62,7 +62,8 @@ impl LabelsSnapshot {
 
 /// Returns the key and value of a map entry.
 fn entry_of(message: &[u8]) -> Result<(u64, Value<'_>), Broken> {
-    let (mut key, mut value) = (0, Value::Bytes(&[]));
+    let mut key = 0;
+    let mut value = Value::Bytes(&[]);
     for field in Fields::of(message) {
         match field? {
             (1, k) => key = k.number(),

@@ -372,7 +372,8 @@ impl<'s> Elements<'s, '_> {
         let mut attributes = [""; 5];
         let [id, own_name, class_id, pooled, dimension] = &mut attributes;
         for _ in 0..cursor.count()? {
-            let (key, value) = (self.string(cursor)?, self.string(cursor)?);
+            let key = self.string(cursor)?;
+            let value = self.string(cursor)?;
             match key {
                 "id" => *id = value,
                 "name" => *own_name = value,

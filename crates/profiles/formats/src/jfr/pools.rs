@@ -55,7 +55,8 @@ impl<'a> Pools<'a> {
             if event != POOL_EVENT {
                 return Err(Broken::Malformed("its constant pools are not where it says"));
             }
-            let (_start, _duration) = (cursor.number()?, cursor.number()?);
+            let _start = cursor.number()?;
+            let _duration = cursor.number()?;
             let distance = cursor.number()?;
             cursor.byte()?;
             for _ in 0..cursor.count()? {

@@ -52,7 +52,8 @@ impl Sampling {
         if self.has_interval || !matches!(self.execution, Weight::Nanos(_)) {
             return;
         }
-        let (mut gaps, mut record) = (Gaps::default(), Record::default());
+        let mut gaps = Gaps::default();
+        let mut record = Record::default();
         for (id, mut cursor) in chunk.events().map_while(Result::ok) {
             if types.name(id) == Some(EXECUTION_SAMPLE) && types.value(id, &mut cursor, &mut record).is_ok() {
                 gaps.add_sample(record.number(Slot::Thread), chunk.nanos(record.number(Slot::StartTime)));
@@ -79,7 +80,8 @@ impl Settings {
         if !types.has_name(ACTIVE_SETTING) {
             return None;
         }
-        let (mut settings, mut record) = (Settings::default(), Record::default());
+        let mut settings = Settings::default();
+        let mut record = Record::default();
         for (id, mut cursor) in chunk.events().map_while(Result::ok) {
             if types.name(id) != Some(ACTIVE_SETTING) || types.value(id, &mut cursor, &mut record).is_err() {
                 continue;

@@ -299,7 +299,8 @@ impl<'c> Recording<'c> {
     /// Returns the time that the chunks cover. With `jfrsync`, those of the JDK and of async-profiler overlap.
     fn covered_nanos(&mut self) -> i64 {
         self.spans.sort_unstable();
-        let (mut covered, mut latest) = (0i64, i64::MIN);
+        let mut covered = 0i64;
+        let mut latest = i64::MIN;
         for (start, end) in &self.spans {
             covered = covered.saturating_add(end.saturating_sub(latest.max(*start)).max(0));
             latest = latest.max(*end);

@@ -162,7 +162,9 @@ fn pools() -> Vec<u8> {
 }
 
 pub(crate) fn chunk(events: &[Vec<u8>]) -> Vec<u8> {
-    let (metadata, pools, events) = (metadata(), pools(), events.concat());
+    let metadata = metadata();
+    let pools = pools();
+    let events = events.concat();
     let pools_at = 68 + metadata.len();
     let size = pools_at + pools.len() + events.len();
     let header = [size as u64, pools_at as u64, 68, 0, 0, 0, TICKS_PER_SECOND];
@@ -277,7 +279,8 @@ fn sampling_intervals_may_follow_the_samples() {
 
 #[test]
 fn the_interval_of_async_profiler_is_in_the_unit_of_its_event_and_0_is_the_default() {
-    let (events, calls) = ("svc.app perf:events:count::", "svc.app method:calls:count::");
+    let events = "svc.app perf:events:count::";
+    let calls = "svc.app method:calls:count::";
     for (version, event, interval, of_type, value) in [
         ("4.1", "cpu", "0", CPU, 10_000_000),
         ("4.1", "ctimer", "1000000", CPU, 1_000_000),

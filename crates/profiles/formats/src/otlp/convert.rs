@@ -172,7 +172,8 @@ impl Types {
         let mut period = head.period;
         if let Some((column, nanos)) = timed.and_then(|at| columns.get_mut(at)).zip(period_nanos) {
             *column = (if of_cpu { "cpu" } else { "wall" }.to_owned(), "nanoseconds".to_owned());
-            (period_type, period) = (column.clone(), nanos);
+            period_type = column.clone();
+            period = nanos;
         }
         let name = match &columns[..] {
             _ if timed.is_some() && of_cpu => "process_cpu".to_owned(),
@@ -336,7 +337,8 @@ impl<'d, 'a> Builder<'d, 'a> {
 
     /// Returns the trace id and the span id in hex, or `None` if they are zero.
     fn link(&self, index: u64) -> Result<(Option<String>, Option<String>), Fault> {
-        let (mut trace_id, mut span_id) = (None, None);
+        let mut trace_id = None;
+        let mut span_id = None;
         for field in Fields::of(at(&self.dictionary.links, index, "link_table")?) {
             match field.map_err(broken)? {
                 (1, Value::Bytes(id)) => trace_id = hex(id, 16),
@@ -384,7 +386,10 @@ impl<'d, 'a> Builder<'d, 'a> {
     }
 
     fn function(&mut self, index: u64) -> Result<u64, Fault> {
-        let (mut name, mut system_name, mut filename, mut start_line) = (0, 0, 0, 0);
+        let mut name = 0;
+        let mut system_name = 0;
+        let mut filename = 0;
+        let mut start_line = 0;
         for field in Fields::of(at(&self.dictionary.functions, index, "function_table")?) {
             match field.map_err(broken)? {
                 (1, value) => name = value.number(),
@@ -408,7 +413,10 @@ impl<'d, 'a> Builder<'d, 'a> {
             Err(fault) => return Err(fault),
         };
         let mut attributes = Vec::new();
-        let (mut memory_start, mut memory_limit, mut file_offset, mut filename) = (0, 0, 0, 0);
+        let mut memory_start = 0;
+        let mut memory_limit = 0;
+        let mut file_offset = 0;
+        let mut filename = 0;
         for field in Fields::of(entry) {
             match field.map_err(broken)? {
                 (1, value) => memory_start = value.number(),
@@ -426,7 +434,8 @@ impl<'d, 'a> Builder<'d, 'a> {
                 build_id = attribute.value.text().unwrap_or_default();
             }
         }
-        let (filename, build_id) = (self.string(filename)?, self.writer.string(&build_id));
+        let filename = self.string(filename)?;
+        let build_id = self.writer.string(&build_id);
         let mapping = flamestore_pprof::Mapping {
             memory_start,
             memory_limit,

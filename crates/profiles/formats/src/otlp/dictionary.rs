@@ -172,7 +172,8 @@ impl<'a> Dictionary<'a> {
 
     fn only_element(&self, list: &'a [u8]) -> Result<Scalar<'a>, Broken> {
         let mut elements = Fields::of(list).filter(|f| !matches!(f, Ok((2.., _))));
-        let (first, second) = (elements.next().transpose()?, elements.next());
+        let first = elements.next().transpose()?;
+        let second = elements.next();
         let (Some((1, Value::Bytes(element))), None) = (first, second) else { return Ok(Scalar::Other) };
         let mut scalar = Scalar::Other;
         for field in Fields::of(element) {
@@ -189,7 +190,8 @@ impl<'a> Dictionary<'a> {
     fn find_mappings_without_functions(&self) -> Result<Vec<bool>, Broken> {
         let mut lacking = vec![false; self.mappings.len()];
         for entry in &self.locations {
-            let (mut mapping, mut has_lines) = (0, false);
+            let mut mapping = 0;
+            let mut has_lines = false;
             for field in Fields::of(entry) {
                 match field? {
                     (1, index) => mapping = index.number(),
@@ -250,7 +252,8 @@ fn location(entry: &[u8], is_new: bool) -> Result<Location, Broken> {
             (1, index) => location.mapping = index.number(),
             (2, address) => location.address = address.number(),
             (3, Value::Bytes(line)) => {
-                let (mut function, mut number) = (0, 0);
+                let mut function = 0;
+                let mut number = 0;
                 for field in Fields::of(line) {
                     match field? {
                         (1, index) => function = index.number(),

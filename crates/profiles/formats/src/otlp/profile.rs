@@ -83,7 +83,8 @@ impl<'a> Head<'a> {
             Revision::V1_9 => [2, 3, 4, 5],
             Revision::V1_10 => [4, 2, 3, 5],
         };
-        let (mut first, mut second) = (0, 0);
+        let mut first = 0;
+        let mut second = 0;
         for field in Fields::of(message) {
             let (number, value) = field.map_err(broken)?;
             match (number, value) {
@@ -134,7 +135,8 @@ impl Sample {
 }
 
 fn read_type(message: &[u8]) -> Result<(u64, u64), Broken> {
-    let (mut kind, mut unit) = (0, 0);
+    let mut kind = 0;
+    let mut unit = 0;
     for field in Fields::of(message) {
         match field? {
             (1, index) => kind = index.number(),

@@ -112,7 +112,8 @@ fn location(name: &str) -> Arc<Location> {
     let at = [" /", " file://"].iter().find_map(|start| rest.find(start)).or_else(|| rest.rfind(' '));
     let (function, place) = at.map_or((rest, ""), |at| (&rest[..at], &rest[at + 1..]));
     let mut parts = place.trim_start_matches("file://").rsplitn(3, ':').skip(1);
-    let (line, file) = (parts.next().and_then(|line| line.parse().ok()), parts.next());
+    let line = parts.next().and_then(|line| line.parse().ok());
+    let file = parts.next();
     Location::new(if function.is_empty() { "(anonymous)" } else { function }, file.unwrap_or(""), line.unwrap_or(0))
 }
 
@@ -146,7 +147,8 @@ mod tests {
 
     #[test]
     fn a_map_from_before_the_process_is_not_its_own() {
-        let (pid, now_nanos) = (std::process::id(), SystemClock::default().now_nanos());
+        let pid = std::process::id();
+        let now_nanos = SystemClock::default().now_nanos();
         let owner = Owner::of(pid).unwrap();
         let path = format!("/tmp/perf-{pid}.map");
         let file = File::create(&path).unwrap();

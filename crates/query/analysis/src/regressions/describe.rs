@@ -14,7 +14,8 @@ use super::history::StoredHistory;
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection.
     pub(super) async fn describe(&self, found: &Detected, all: &[Detected]) -> Result<Regression, Fault> {
-        let (service, profile_type) = (&self.subject.service, &self.subject.profile_type);
+        let service = &self.subject.service;
+        let profile_type = &self.subject.profile_type;
         let window = |scope: &HistoryScope| QueryWindow {
             query: format!("{profile_type}{}", self.selector_of(scope)),
             from_ms: scope.from_ms,
@@ -61,7 +62,8 @@ impl StoredHistory<'_> {
         {
             regression = Regression { function, caller, allocations: Some(change), ..regression };
         }
-        (regression.id, regression.group) = (id(&regression), group(&regression));
+        regression.id = id(&regression);
+        regression.group = group(&regression);
         regression.summary = sentence(&regression, profile_type);
         Ok(regression)
     }

@@ -136,7 +136,8 @@ impl Session {
 impl StoredHistory<'_> {
     fn choose_labels(&mut self, series: &[LabelSet], candidates: &[String]) {
         if let Some((label, versions)) = version_label(series, candidates) {
-            (self.version_label, self.versions) = (Some(label.to_owned()), versions);
+            self.version_label = Some(label.to_owned());
+            self.versions = versions;
         }
         self.instance_label = instance_label(series, candidates);
     }
@@ -170,7 +171,8 @@ impl StoredHistory<'_> {
     async fn read_owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
         let query = Query::Profile(self.wanted(scope).within(self.readable(scope).map(without_end)));
         let profile = self.session.read(query).await?.profile()?.value;
-        let (prefixes, service) = (self.session.limits.own_code.clone(), self.subject.service.clone());
+        let prefixes = self.session.limits.own_code.clone();
+        let service = self.subject.service.clone();
         blocking(move || {
             let own = OwnCode { prefixes: &prefixes, service: &service };
             let totals = profile.own_totals(own);
@@ -218,7 +220,8 @@ impl StoredHistory<'_> {
 
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.
     pub(super) fn stored_part(&self, from_ms: i64, until_ms: i64) -> (i64, i64) {
-        let (from_ms, until_ms) = (from_ms.max(self.oldest_ms), until_ms.min(self.session.limits.now_ms));
+        let from_ms = from_ms.max(self.oldest_ms);
+        let until_ms = until_ms.min(self.session.limits.now_ms);
         let range = self.session.limits.readable(from_ms, until_ms);
         (range.map_or(from_ms, |range| range.from_nanos / 1_000_000).min(until_ms - 1), until_ms)
     }
@@ -297,7 +300,8 @@ impl History for StoredHistory<'_> {
         let options = QuantityOptions { group_by: vec![label.clone()], limit: MAX_INSTANCES, ..Default::default() };
         let queries: Vec<Query> =
             scopes.iter().map(|scope| Query::Quantities(self.quantity_query(scope, options.clone()))).collect();
-        let (mut sums, mut found) = (self.session.read_all(&queries), Vec::new());
+        let mut sums = self.session.read_all(&queries);
+        let mut found = Vec::new();
         for _ in scopes {
             let quantities = finished(sums.next().await?).await?;
             let span = |group: &QuantitySeries| InstanceSpan {

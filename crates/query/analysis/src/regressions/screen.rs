@@ -94,14 +94,16 @@ impl Session {
     ) -> Result<Vec<ScreenOutcome>, Fault> {
         let from_ms = subjects.iter().map(|(_, state)| state.screen.next_from_ms(until_ms)).min().unwrap_or(until_ms);
         let mut loaded = self.points_of(&subjects, from_ms, until_ms).await.ok().filter(|_| !self.lacks_data());
-        let (mut outcomes, deadline) = (Vec::new(), Instant::now() + MAX_SCREEN_TIME);
+        let mut outcomes = Vec::new();
+        let deadline = Instant::now() + MAX_SCREEN_TIME;
         for (subject, state) in subjects {
             let selector = subject.selector();
             let series = loaded.as_mut().map(|all| {
                 let of_service = all.entry(subject.service.clone()).or_default();
                 of_service.extract_if(.., |series| selector.matches(&series.labels)).collect()
             });
-            let (points, session) = (series.map(|series| LoadedPoints { from_ms, until_ms, series }), self.fork());
+            let points = series.map(|series| LoadedPoints { from_ms, until_ms, series });
+            let session = self.fork();
             outcomes.push(match session.advance(&subject, state, points, until_ms).await {
                 Ok(_) if session.lacks_data() => ScreenOutcome::Partial,
                 Ok(outcome) => outcome,

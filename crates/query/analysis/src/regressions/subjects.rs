@@ -186,8 +186,10 @@ mod tests {
         let cpu = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
         let samples = "process_cpu:samples:count:cpu:nanoseconds";
         let (wall, wall_cpu) = ("wall:wall:nanoseconds:wall:nanoseconds", "wall:cpu:nanoseconds:wall:nanoseconds");
-        let (in_use, objects) = ("memory:inuse_space:bytes:space:bytes", "memory:inuse_objects:count:space:bytes");
-        let (allocated, off_cpu) = ("memory:alloc_space:bytes:space:bytes", "off_cpu:cpu:nanoseconds:cpu:nanoseconds");
+        let in_use = "memory:inuse_space:bytes:space:bytes";
+        let objects = "memory:inuse_objects:count:space:bytes";
+        let allocated = "memory:alloc_space:bytes:space:bytes";
+        let off_cpu = "off_cpu:cpu:nanoseconds:cpu:nanoseconds";
         for (stored, chosen) in [
             (vec![allocated, objects, in_use, samples, cpu, wall, wall_cpu], vec![cpu, in_use]),
             (vec![wall, wall_cpu], vec![wall_cpu]),

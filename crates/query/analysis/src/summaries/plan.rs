@@ -274,7 +274,8 @@ fn divide(
     part_of: &PartOf<'_>,
 ) -> (Vec<Choice>, Vec<TimeRange>) {
     found.sort_by_key(|summary| -nanos(summary.window));
-    let (mut choices, mut gaps) = (Vec::new(), vec![range]);
+    let mut choices = Vec::new();
+    let mut gaps = vec![range];
     for summary in found {
         let window = summary.window;
         let lacks_samples = window.from_nanos < profiles_from(&summary, tenant);

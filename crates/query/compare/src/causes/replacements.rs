@@ -16,11 +16,14 @@ impl Search<'_> {
     /// Reduces each finding to its part of the change below its place. Returns those of which only noise remains, each with
     /// its place.
     pub(super) fn subtract_replaced(&mut self, findings: &[usize], scale: f64) -> Vec<(usize, u32)> {
-        let (rest, change) = (self.whole(), |finding: &Finding| excess(finding.best.values(), scale));
+        let rest = self.whole();
+        let change = |finding: &Finding| excess(finding.best.values(), scale);
         let replaced_part = |i: &usize| {
-            let (place, sign) = (self.findings[*i].place, change(&self.findings[*i]).signum());
+            let place = self.findings[*i].place;
+            let sign = change(&self.findings[*i]).signum();
             let alike = findings.iter().map(|other| &self.findings[*other]).filter(|other| change(other) * sign > 0.0);
-            let (mut others, mut together) = (self.totals[place as usize], 0.0);
+            let mut others = self.totals[place as usize];
+            let mut together = 0.0;
             for other in alike {
                 let part = other.within.iter().find(|(it, _)| *it == place).map_or(0.0, |(_, part)| part.min(1.0));
                 others = without(others, other.best.set.map(|sum| sum * part));
@@ -56,14 +59,16 @@ impl Search<'_> {
         let mut moved = Vec::new();
         for (i, part) in findings.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
             let finding = &mut self.findings[*i];
-            let ([left, right], replaced) = (finding.best.values(), part * change(finding));
+            let [left, right] = finding.best.values();
+            let replaced = part * change(finding);
             let net = sums_of([left + replaced.max(0.0), right - replaced.min(0.0) * scale]);
             // Both sides have this work now, so it has the noise of such stacks.
             let dispersion = finding.best.dispersion.max(self.noise.dispersion(finding.best.key, net, rest));
             if deviance(net, rest) < self.noise.threshold * dispersion {
                 moved.push((*i, finding.place));
             } else {
-                (finding.best.set, finding.replaced) = (net, replaced.max(0.0));
+                finding.best.set = net;
+                finding.replaced = replaced.max(0.0);
             }
         }
         moved

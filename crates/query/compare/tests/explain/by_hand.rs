@@ -139,7 +139,8 @@ fn one_more_sample_is_noise() {
 
 #[test]
 fn load_makes_everything_grow_alike_and_a_longer_run_changes_nothing() {
-    let (left, right) = ("m;a 300, m;b 700", "m;a 900, m;b 2100");
+    let left = "m;a 300, m;b 700";
+    let right = "m;a 900, m;b 2100";
     let load = compare(left, right);
     assert_eq!((load.verdict(), load.common, load.change), (Conclusion::GrewAlike, 2.0, Some(2.0)));
     assert_eq!(compare(right, left).verdict(), Conclusion::ShrankAlike);
@@ -153,7 +154,8 @@ fn renamed_and_inlined_code_has_moved() {
     let renamed = compare(before, "m;new;x 60, m;new 40, m;rest 900");
     assert_eq!(findings(&renamed), ["new Moved +10.0% (old)", "old Moved -10.0% (new)"]);
     assert_eq!(renamed.verdict(), Conclusion::Unchanged);
-    let (called, inlined) = ("m;a;f;x 60, m;a;f 40, m;a 50, m;rest 850", "m;a;x 60, m;a 90, m;rest 850");
+    let called = "m;a;f;x 60, m;a;f 40, m;a 50, m;rest 850";
+    let inlined = "m;a;x 60, m;a 90, m;rest 850";
     assert_eq!(findings(&compare(called, inlined)), ["f Moved -10.0% (a)"]);
     assert_eq!(findings(&compare(inlined, called)), ["f Moved +10.0% (a)"]);
     let once = compare("m;a;f 1000, m;a 500, m;b;f 1000, m;c 7500", "m;a 1500, m;b;f 1000, m;c 7500");

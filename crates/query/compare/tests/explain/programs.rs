@@ -42,7 +42,9 @@ pub(crate) fn originals() -> Vec<Original> {
 fn read(path: &str) -> Program {
     let file = std::fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..").join(path)).unwrap();
     let profile = flamestore_pprof::decode(&file, 0).unwrap();
-    let (mut program, mut numbers, mut stacks) = (Program::default(), BTreeMap::new(), BTreeMap::new());
+    let mut program = Program::default();
+    let mut numbers = BTreeMap::new();
+    let mut stacks = BTreeMap::new();
     for (row, sample) in profile.samples.iter().enumerate() {
         let locations = profile.locations_of(sample).iter().map(|location| &profile.locations[*location as usize]);
         let lines = locations.flat_map(|l| &profile.lines[l.first_line as usize..l.end_line as usize]);
@@ -60,7 +62,9 @@ fn read(path: &str) -> Program {
 impl Original {
     fn of(program: Program) -> Original {
         let count = program.names.len();
-        let (mut totals, mut own, mut callers) = (vec![0.0; count], vec![0.0; count], vec![BTreeSet::new(); count]);
+        let mut totals = vec![0.0; count];
+        let mut own = vec![0.0; count];
+        let mut callers = vec![BTreeSet::new(); count];
         let sets: Vec<BTreeSet<usize>> =
             program.stacks.iter().map(|(stack, _)| stack.iter().copied().collect()).collect();
         for ((stack, cost), set) in program.stacks.iter().zip(&sets) {
@@ -87,7 +91,8 @@ impl Original {
 
     /// Makes a function more expensive by `cost`, in one of five ways. Returns the program and the name of the cause.
     pub(crate) fn regressed(&self, function: usize, way: usize, cost: f64, random: &mut Random) -> (Program, String) {
-        let (mut program, mut cause) = (self.program.clone(), function);
+        let mut program = self.program.clone();
+        let mut cause = function;
         let mut shared = || loop {
             let callee = random.pick(&self.shared);
             if callee != function {

@@ -24,7 +24,8 @@ const WARM_UP: usize = 3;
 
 /// The samples of one process, in random order. Each is a node of `stacks`.
 fn samples(path: &Path, has_bare_names: bool, stacks: &mut TreeMerger, random: &mut Random) -> Vec<u32> {
-    let (mut text, mut samples) = (String::new(), Vec::new());
+    let mut text = String::new();
+    let mut samples = Vec::new();
     flate2::read::GzDecoder::new(std::fs::File::open(path).unwrap()).read_to_string(&mut text).unwrap();
     // The server removes the parts of generated names that differ between processes.
     let text = Regex::new(r"\$\$Lambda(\$\d+)?[./]0x[0-9a-f]+").unwrap().replace_all(&text, NoExpand("$$Lambda"));
@@ -91,7 +92,9 @@ impl Recorded {
         let changed = 60 * case["hours"].as_u64().unwrap_or(1) as usize;
         let end = changed + case["minutes_after"].as_u64().unwrap_or(60) as usize;
         let mut pods = pods(scenario, files.map(Vec::len), changed, end);
-        let (phase, first, mut stacks) = (random.unit(), random.below(6), TreeMerger::default());
+        let phase = random.unit();
+        let first = random.below(6);
+        let mut stacks = TreeMerger::default();
         let load = |minute: usize| {
             let running = pods.iter().filter(|pod| pod.life.contains(&minute)).count();
             (1.0 + 0.4 * (std::f64::consts::TAU * (minute as f64 / 1440.0 + phase)).sin()) / running as f64
@@ -99,7 +102,8 @@ impl Recorded {
         let loads: Vec<f64> = (0..end).map(load).collect();
         let cost = |pod: &Pod| if pod.is_new { 1.0 + case["truth"]["added"].as_f64().unwrap() } else { 1.0 };
         let mut read = |(n, pod): (usize, &Pod)| {
-            let (files, has_bare_names) = (files[usize::from(pod.is_new)], case["bare_names"] == true);
+            let files = files[usize::from(pod.is_new)];
+            let has_bare_names = case["bare_names"] == true;
             let file = files[(first + n) % files.len()].as_str().unwrap();
             [file.to_owned(), file.replace(".folded", ".warm.folded")].map(|file| match folder.join(file) {
                 path if path.exists() => samples(&path, has_bare_names, &mut stacks, random),
@@ -195,7 +199,8 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
     let matches = |key: &str, found: &Detected| {
         case["truth"][key].as_str().is_some_and(|pattern| Regex::new(pattern).unwrap().is_match(&found.function))
     };
-    let (cores, mut random) = (std::env::var("DETECT_CORES").ok().map(|it| it.parse().unwrap()), Random(seed));
+    let cores = std::env::var("DETECT_CORES").ok().map(|it| it.parse().unwrap());
+    let mut random = Random(seed);
     let scenarios = case["scenarios"].as_array().map(|all| all.iter().filter_map(Value::as_str).collect());
     let judge = |scenario: &str| {
         let history = Recorded::new(folder, case, scenario, cores, &mut random);
@@ -228,7 +233,8 @@ fn real_regressions_are_found_and_harmless_upgrades_are_not() {
     let mut counts: HashMap<&str, [usize; 2]> = HashMap::new();
     for (seed, case) in seeds_or(1..6).flat_map(|seed| cases.iter().map(move |case| (seed, case))) {
         let [results, wrong] = counts.entry(case["kind"].as_str().unwrap()).or_default();
-        (*results, *wrong) = (*results + 1, *wrong + usize::from(!is_right(&folder, case, seed)));
+        *results = *results + 1;
+        *wrong = *wrong + usize::from(!is_right(&folder, case, seed));
     }
     println!("{counts:?}");
     assert!(

@@ -120,7 +120,8 @@ impl Recorder {
         let document = progress_document(&self.bucket, &self.locks, tenant);
         let mut stored: RuleProgress = document.read().await?;
         stored.discard_future(tenant, clock.now_millis());
-        let (mut progress, mut pending) = (RuleProgress::default(), Vec::new());
+        let mut progress = RuleProgress::default();
+        let mut pending = Vec::new();
         for rule in &rules {
             let mut until_ms = stored.written_until_ms.get(&rule.id).copied().unwrap_or(schedule.start_ms());
             self.skipped(tenant, rule, schedule.skip_old(&mut until_ms), "too_old", "recording_rules.max_catch_up");

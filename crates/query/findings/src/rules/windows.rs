@@ -133,7 +133,8 @@ mod tests {
 
     #[test]
     fn catching_up_is_bounded() {
-        let (schedule, mut until) = (schedule(202 * MINUTE), 100 * MINUTE);
+        let schedule = schedule(202 * MINUTE);
+        let mut until = 100 * MINUTE;
         assert_eq!((schedule.skip_old(&mut until), until), (40, 140 * MINUTE));
         assert_eq!((schedule.skip_old(&mut until), schedule.lag_seconds(until)), (0, 3600));
         assert_eq!(schedule.after(until).unwrap().ends_ms, (141..=150).map(|n| n * MINUTE).collect::<Vec<_>>());
@@ -169,7 +170,9 @@ mod tests {
     #[tokio::test]
     async fn the_stored_sample_is_read() {
         let sample = include_bytes!("../../../../../tests/golden/recording/1.json");
-        let (bucket, locks, tenant) = (Bucket::in_memory(), EditLocks::default(), TenantId::parse("a").unwrap());
+        let bucket = Bucket::in_memory();
+        let locks = EditLocks::default();
+        let tenant = TenantId::parse("a").unwrap();
         let key = "a/settings/recording-progress.00000000000000000001.json";
         bucket.put_create(key, bytes::Bytes::from_static(sample)).await.unwrap();
         let read: RuleProgress = progress_document(&bucket, &locks, &tenant).read().await.unwrap();

@@ -112,7 +112,8 @@ impl<'a> Evaluation<'a> {
         interval: Duration,
     ) -> Self {
         let until_ms = context.clock.now_millis() - SETTLING.min(interval).as_millis() as i64;
-        let (pool, pause_left) = (queriers.clone(), interval / PAUSE_DIVISOR);
+        let pool = queriers.clone();
+        let pause_left = interval / PAUSE_DIVISOR;
         let pacing = Pacing::new(move || pool.running() > 0, context.clock.clone());
         let (analysed, observations, failure) = Default::default();
         Evaluation {
@@ -210,7 +211,8 @@ impl<'a> Evaluation<'a> {
         let mut due: Vec<(Due, &SubjectKey, &Subject)> =
             subjects.iter().filter_map(|(key, subject)| Some((screens.get(key)?.due?, key, subject))).collect();
         due.sort();
-        let (clock, mut catching_up) = (&self.context.clock, Duration::ZERO);
+        let clock = &self.context.clock;
+        let mut catching_up = Duration::ZERO;
         for wave in due.chunks(self.queriers.processes()) {
             if catching_up > self.interval / CATCH_UP_DIVISOR {
                 return;
@@ -283,7 +285,8 @@ impl<'a> Evaluation<'a> {
         if new.is_empty() {
             return;
         }
-        let (caller, from_ms) = (self.caller(), self.until_ms - ANALYSED_MS - BASELINE_MS);
+        let caller = self.caller();
+        let from_ms = self.until_ms - ANALYSED_MS - BASELINE_MS;
         let old = caller.services_between(from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
         let old = old.ok().filter(|_| !caller.report.lacks_data());
         for key in new {
@@ -298,7 +301,8 @@ impl<'a> Evaluation<'a> {
     /// were not reached.
     async fn screen<'b>(&mut self, batches: Vec<Batch<'b>>, screens: &mut Screens) -> Vec<Batch<'b>> {
         self.pacing.pause(&mut self.pause_left).await;
-        let (caller, mut calls) = (self.caller(), Vec::new());
+        let caller = self.caller();
+        let mut calls = Vec::new();
         for batch in &batches {
             let subjects =
                 batch.iter().map(|(key, subject)| ((*subject).clone(), screens[*key].state.clone())).collect();
@@ -311,7 +315,8 @@ impl<'a> Evaluation<'a> {
             for ((key, _), outcome) in batch.iter().zip(outcomes) {
                 match (outcome, screens.get_mut(*key)) {
                     (ScreenOutcome::Advanced { state, is_suspect }, Some(screened)) => {
-                        (screened.state, screened.due) = (state, is_suspect.then_some(Due::Suspect).or(screened.due));
+                        screened.state = state;
+                        screened.due = is_suspect.then_some(Due::Suspect).or(screened.due);
                     }
                     (ScreenOutcome::Failed(message), _) => _ = self.note::<()>(key, Err(Fault::unavailable(message))),
                     _ => {}
@@ -324,7 +329,9 @@ impl<'a> Evaluation<'a> {
     /// Returns `None` if the data is partial.
     async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Candidate>>, Fault> {
         self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
-        let (caller, subject, until_ms) = (self.caller(), subject.clone(), self.until_ms);
+        let caller = self.caller();
+        let subject = subject.clone();
+        let until_ms = self.until_ms;
         let mut candidates = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
         for Candidate { regression, .. } in &mut candidates {
             regression.link = link(&self.context.config.external_url, regression, &[]);
@@ -333,7 +340,9 @@ impl<'a> Evaluation<'a> {
     }
 
     async fn recheck(&self, subject: &Subject, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
-        let (caller, subject, detected) = (self.caller(), subject.clone(), tracked.detected.clone());
+        let caller = self.caller();
+        let subject = subject.clone();
+        let detected = tracked.detected.clone();
         let result = caller.run(RecheckRequest { subject, detected, until_ms: self.until_ms }).await?;
         if_complete(&caller.report.completeness(), Observation::Rechecked { id: tracked.regression.id.clone(), result })
     }

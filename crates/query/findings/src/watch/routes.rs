@@ -140,7 +140,8 @@ async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Re
     let answer = async {
         let tenant = tenants.single()?;
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
-        let (acceptance, now_ms) = (Acceptance::parse(&body)?, watch.context.clock.now_millis());
+        let acceptance = Acceptance::parse(&body)?;
+        let now_ms = watch.context.clock.now_millis();
         let bytes_per_hour = watch.context.overrides.of(tenant).max_settings_bytes_per_hour;
         let change = |findings: &mut Findings| acceptance.apply(findings, requester.name().as_deref(), now_ms);
         let selected = watch.document(tenant).edit_within(WriteLimit { bytes_per_hour, now_ms }, change).await?;

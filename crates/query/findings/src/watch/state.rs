@@ -96,26 +96,31 @@ impl Tracked {
     pub(super) fn accept(&mut self, by: Option<&str>, now_ms: i64) {
         if self.is_open() {
             self.regression.state = RegressionState::Accepted;
-            (self.closed_at_ms, self.accepted_by) = (Some(now_ms), by.map(str::to_owned));
+            self.closed_at_ms = Some(now_ms);
+            self.accepted_by = by.map(str::to_owned);
         }
     }
 
     pub(super) fn undo_acceptance(&mut self, now_ms: i64) {
         if self.regression.state == RegressionState::Accepted {
             self.regression.state = RegressionState::Open;
-            (self.opened_at_ms, self.closed_at_ms, self.accepted_by) = (now_ms, None, None);
+            self.opened_at_ms = now_ms;
+            self.closed_at_ms = None;
+            self.accepted_by = None;
         }
     }
 
     fn resolve(&mut self, ended_ms: i64, now_ms: i64) {
         if self.is_open() {
-            (self.regression.state, self.regression.ended_ms) = (RegressionState::Resolved, Some(ended_ms));
+            self.regression.state = RegressionState::Resolved;
+            self.regression.ended_ms = Some(ended_ms);
             self.closed_at_ms = Some(now_ms);
         }
     }
 
     fn update(&mut self, candidate: &Candidate, now_ms: i64) {
-        let (seen, state) = (&candidate.regression, self.regression.state);
+        let seen = &candidate.regression;
+        let state = self.regression.state;
         if let Some(ended_ms) = seen.ended_ms {
             // An earlier end belongs to an earlier occurrence.
             if ended_ms > self.regression.since_ms {
@@ -134,7 +139,8 @@ impl Tracked {
             // The first baseline stays, so that the finding lasts until both steps are undone.
             _ if is_further_step => self.confirmed_at_ms = now_ms,
             _ => {
-                (self.regression, self.detected) = (Regression { state, ..seen.clone() }, candidate.detected.clone());
+                self.regression = Regression { state, ..seen.clone() };
+                self.detected = candidate.detected.clone();
                 self.confirmed_at_ms = now_ms;
             }
         }

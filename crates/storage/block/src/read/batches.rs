@@ -28,7 +28,8 @@ pub(crate) fn batches_of<T>(
     items: impl IntoIterator<Item = T>,
     rows: impl Fn(&T) -> u64,
 ) -> Vec<Vec<T>> {
-    let (mut batches, mut remaining_rows) = (Vec::<Vec<T>>::new(), 0);
+    let mut batches = Vec::<Vec<T>>::new();
+    let mut remaining_rows = 0;
     for item in items {
         let needs = rows(&item).max(1);
         match batches.last_mut().filter(|_| needs <= remaining_rows) {

@@ -19,7 +19,9 @@ impl Block {
             for batch in self.candidate_batches(filter, Keeps::Series) {
                 let whole = |dataset: &usize| {
                     let rows = self.rows_of(*dataset);
-                    let (series, profiles, samples) = (rows.series.1, rows.profiles.1, rows.samples.1);
+                    let series = rows.series.1;
+                    let profiles = rows.profiles.1;
+                    let samples = rows.samples.1;
                     Cost { series, profiles, samples, profile_bytes: u64::MAX, ..Cost::default() }
                 };
                 let costs =
@@ -69,7 +71,8 @@ impl Block {
                 profile_bytes += self.bytes_of(Table::RollUpSamples(resolution), row_count(&rows))?;
             }
             let profiles = all.series.iter().map(|series| series.profiles as u64).sum();
-            let (series, samples) = (all.series.len() as u64, row_count(&all.samples));
+            let series = all.series.len() as u64;
+            let samples = row_count(&all.samples);
             costs.push(Cost { series, profiles, samples, profile_bytes, ..Cost::default() });
         }
         Ok(costs)

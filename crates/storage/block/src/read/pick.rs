@@ -157,7 +157,8 @@ impl Block {
         has_ids: bool,
         detail: Detail,
     ) -> Result<FilterColumns, Fault> {
-        let (points, durations) = (detail != Detail::Samples, detail == Detail::Durations);
+        let points = detail != Detail::Samples;
+        let durations = detail == Detail::Durations;
         let mut paths = vec!["time", "sample_count"];
         paths.extend(has_ids.then_some("profile_id"));
         paths.extend(points.then_some("total_value"));
@@ -167,7 +168,8 @@ impl Block {
         let columns = self.columns(Table::Profiles, &paths, &all).await?;
         try_blocking(move || {
             let columns = columns.check()?;
-            let (times, samples) = (columns.i64s("time", &all)?, columns.u32s("sample_count", &all)?);
+            let times = columns.i64s("time", &all)?;
+            let samples = columns.u32s("sample_count", &all)?;
             let (runs, rows): (VecDeque<Run>, Vec<_>) = in_range(&pieces, &all, &times, &samples).unzip();
             let rows = joined(rows.into_iter().filter(|rows| !rows.is_empty()));
             let id = |id: FixedLenByteArray| {
@@ -268,10 +270,13 @@ impl FilterColumns {
         picked: &mut Picked,
     ) -> Result<usize, Fault> {
         let Some(Run { at, first_sample }) = self.runs.pop_front() else { return Ok(0) };
-        let (mut sample, mut taken, first) = (first_sample, 0, self.next);
+        let mut sample = first_sample;
+        let mut taken = 0;
+        let first = self.next;
         self.next += at.len();
         for (at, i) in at.zip(first..) {
-            let (time_nanos, end) = (self.times[at], sample.saturating_add(u64::from(self.samples[at] as u32)));
+            let time_nanos = self.times[at];
+            let end = sample.saturating_add(u64::from(self.samples[at] as u32));
             if end > piece.samples.end {
                 return Err(Fault::corrupt("a block's profiles have more samples than their series"));
             }

@@ -106,7 +106,8 @@ fn scope_of(sections: &[Section]) -> SectionScope {
 impl EncodedLoads {
     /// Calls `found` with the index and the rows of each section. It blocks.
     pub fn decode(self, mut found: impl FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> {
-        let (columns, mut loads) = (self.columns.check()?, Vec::new());
+        let columns = self.columns.check()?;
+        let mut loads = Vec::new();
         for (sections, first) in self.sections.chunks(DECODED_SECTIONS).zip((0..).step_by(DECODED_SECTIONS)) {
             let rows = joined(sections.iter().map(|section| section.load.clone()));
             let from = columns.i64s("time", &rows)?;

@@ -93,7 +93,8 @@ impl Block {
             }
             Some(_) => {}
         }
-        let (mut whole, mut wrong) = (0u32, Vec::<Range<u64>>::new());
+        let mut whole = 0u32;
+        let mut wrong = Vec::<Range<u64>>::new();
         self.pieces(file, |piece, bytes, right| {
             if !right {
                 match wrong.last_mut() {
@@ -124,7 +125,8 @@ impl Block {
         let piece = file.piece_bytes.max(1);
         let step = CHUNK_BYTES.div_ceil(piece).saturating_mul(piece);
         let starts = (0..file.size.div_ceil(step)).map(|i| i.saturating_mul(step));
-        let (bucket, name) = (&self.bucket, key.as_str());
+        let bucket = &self.bucket;
+        let name = key.as_str();
         let mut chunks = futures::stream::iter(starts)
             .map(|at| async move {
                 let bytes = bucket.get_range(name, at..file.size.min(at.saturating_add(step))).await?;
@@ -335,9 +337,12 @@ impl Checker {
     fn profiles(mut self, columns: &Checked, rows: &Range<u64>) -> Result<Self, Fault> {
         let one = std::slice::from_ref(rows);
         let wrong = |row: u64, what: &str| Err(corrupt(columns.name(), format_args!("row {row}: {what}")));
-        let (ids, numbers) = (columns.u32s("series_id", one)?, columns.u32s("profile_row", one)?);
-        let (times, totals) = (columns.i64s("time", one)?, columns.i64s("total_value", one)?);
-        let (counts, profile_ids) = (columns.u32s("sample_count", one)?, columns.fixed("profile_id", one)?);
+        let ids = columns.u32s("series_id", one)?;
+        let numbers = columns.u32s("profile_row", one)?;
+        let times = columns.i64s("time", one)?;
+        let totals = columns.i64s("total_value", one)?;
+        let counts = columns.u32s("sample_count", one)?;
+        let profile_ids = columns.fixed("profile_id", one)?;
         columns.i64s("duration_nanos", one)?;
         for (i, row) in rows.clone().enumerate() {
             self.close_series(columns.name(), false)?;
@@ -413,7 +418,8 @@ impl Checker {
     fn samples(mut self, columns: &Checked, rows: &Range<u64>) -> Result<Self, Fault> {
         let one = std::slice::from_ref(rows);
         let wrong = |row: u64, what: &str| Err(corrupt(columns.name(), format_args!("row {row}: {what}")));
-        let (profiles, stacks) = (columns.u32s("profile_row", one)?, columns.u32s("stacktrace_id", one)?);
+        let profiles = columns.u32s("profile_row", one)?;
+        let stacks = columns.u32s("stacktrace_id", one)?;
         let values = columns.i64s("value", one)?;
         for optional in ["span_id", "trace_id"] {
             if columns.has(optional) {
@@ -433,7 +439,8 @@ impl Checker {
             for tally in &mut self.tallies {
                 tally.sample(row, stacks[i] as u32, values[i])?;
             }
-            (open.left, open.seen) = (open.left - 1, open.seen.saturating_add(values[i]));
+            open.left = open.left - 1;
+            open.seen = open.seen.saturating_add(values[i]);
             if open.left == 0 {
                 if open.seen != open.total {
                     return wrong(row, "the values of its profile do not add up to the total");

@@ -68,13 +68,15 @@ impl Rounds {
         let before = self.gets.load(SeqCst);
         let mut rounds = 0;
         let letting_go = async {
-            let (mut seen, mut quiet) = (self.gets.load(SeqCst), 0);
+            let mut seen = self.gets.load(SeqCst);
+            let mut quiet = 0;
             loop {
                 settle().await;
                 quiet += 1;
                 let now = self.gets.load(SeqCst);
                 if now != seen {
-                    (seen, quiet) = (now, 0);
+                    seen = now;
+                    quiet = 0;
                 } else if quiet >= QUIET_ROUNDS {
                     let waiting = std::mem::take(&mut *self.waiting.lock().unwrap());
                     rounds += usize::from(!waiting.is_empty());

@@ -41,7 +41,8 @@ async fn tree(block: &Block, query: &TreeQuery) -> naive::Stacks {
 async fn a_query_over_a_hundred_services_decodes_no_page_twice() {
     let datasets: Vec<Dataset> = (0..100).map(|i| made::dataset(&format!("s{i:03}"), i, SMALL)).collect();
     let (bucket, block) = rolled::stored(&datasets).await;
-    let (meta, mut all) = (block.meta(), everything());
+    let meta = block.meta();
+    let mut all = everything();
     let range = TimeRange { from_nanos: START_NANOS + 5 * STEP_NANOS, to_nanos: START_NANOS + 30 * STEP_NANOS };
     let part = TreeQuery::whole(Select::everything(range));
     let of = |names: &[&str]| LabelsWanted::Of(names.iter().map(|name| (*name).to_owned()).collect());
@@ -117,7 +118,8 @@ async fn shared_trees_that_results_refer_to_do_not_exceed_the_cache() {
     let block = Block::open(bucket, TenantId::anonymous(), stored.meta().clone(), cache.clone()).unwrap();
     let mut results = Vec::new();
     for query in (0..100).map(of_service) {
-        let (mut tree, mut shared) = (TreeMerger::default(), SharedSums::default());
+        let mut tree = TreeMerger::default();
+        let mut shared = SharedSums::default();
         block.add_shared_tree(&query, None, &mut tree, &mut shared).await.unwrap();
         assert!(cache.bytes() <= 1 << 20, "{} bytes after {} queries", cache.bytes(), results.len());
         results.push((query, tree, shared));
@@ -134,7 +136,8 @@ async fn an_uncached_query_keeps_no_names() {
     let datasets = [made::dataset("s000", 1, SMALL)];
     let (bucket, stored) = stored(&datasets).await;
     for uncached in [false, true] {
-        let (cache, query) = (BlockCache::new(64 << 20), TreeQuery { uncached, ..everything() });
+        let cache = BlockCache::new(64 << 20);
+        let query = TreeQuery { uncached, ..everything() };
         let block = Block::open(bucket.clone(), TenantId::anonymous(), stored.meta().clone(), cache.clone()).unwrap();
         assert_eq!(tree(&block, &query).await, naive::tree(&datasets, &query));
         let misses = cache.misses();
@@ -179,7 +182,8 @@ async fn a_query_for_a_span_or_trace_skips_the_samples_without_it() {
 /// A dataset as version 0.1 has stored it: in each of three processes, a lambda calls the same native code.
 fn with_load_addresses() -> Dataset {
     let mut s = Symbols::default();
-    let (filename, build_id) = (s.strings.push("/app/shop"), s.strings.push("b1"));
+    let filename = s.strings.push("/app/shop");
+    let build_id = s.strings.push("b1");
     for process in 0..3u32 {
         let memory_start = 0x5500_0000_0000 + u64::from(process) * 0x1000;
         let memory_limit = memory_start + 0x8000;
@@ -198,7 +202,8 @@ fn with_load_addresses() -> Dataset {
     fold_by_name(&mut s);
     let mut dataset = Dataset { symbols: s, ..made::dataset("shop", 1, SMALL) };
     dataset.series.truncate(1);
-    let (stacks, values) = (vec![2, 3, 5, 6, 8, 9], vec![1, 10, 2, 20, 3, 30]);
+    let stacks = vec![2, 3, 5, 6, 8, 9];
+    let values = vec![1, 10, 2, 20, 3, 30];
     dataset.series[0].profiles = vec![Profile { time_nanos: START_NANOS, stacks, values, ..Profile::default() }];
     dataset
 }

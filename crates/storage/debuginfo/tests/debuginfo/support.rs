@@ -140,7 +140,8 @@ impl World {
     }
 
     pub(crate) fn process(&self) -> Arc<Debuginfo> {
-        let (events, delays) = (self.events.clone(), self.events.clone());
+        let events = self.events.clone();
+        let delays = self.events.clone();
         let rule = move |operation: BucketOperation, _: &_| {
             events.requests.lock().push(operation);
             if events.is_down.load(SeqCst) { Verdict::FailBefore } else { Verdict::Pass }

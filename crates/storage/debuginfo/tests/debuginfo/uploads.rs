@@ -14,7 +14,8 @@ use crate::support::{
 
 #[tokio::test(start_paused = true)]
 async fn the_steps_of_an_upload_may_reach_different_processes() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let [first, second, third] = [(); 3].map(|()| world.process());
     let file = with_lines(1, "checkout");
     assert_eq!(second.upload(&tenant, &id(1), incoming(file.clone())).await.unwrap(), Uploaded::NotOffered);
@@ -35,10 +36,12 @@ async fn the_steps_of_an_upload_may_reach_different_processes() {
 
 #[tokio::test(start_paused = true)]
 async fn many_agents_cause_one_upload_of_each_file_and_few_writes() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let processes = [(); 3].map(|()| world.process());
     let offers = (0..600_u32).map(|n| {
-        let (process, tenant) = (&processes[n as usize % 3], &tenant);
+        let process = &processes[n as usize % 3];
+        let tenant = &tenant;
         async move { process.offer(tenant, &id(n % 50), of_agent("a")).await.unwrap() }
     });
     let decisions = join_all(offers).await;
@@ -56,7 +59,8 @@ async fn many_agents_cause_one_upload_of_each_file_and_few_writes() {
 
 #[tokio::test(start_paused = true)]
 async fn only_a_better_or_forced_file_replaces_the_stored_one() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let process = world.process();
     let offer = async |quality, force| process.offer(&tenant, &id(1), of_quality(quality, force)).await.unwrap();
     store(&process, 1, with_symbols(1, "first")).await.unwrap();
@@ -78,8 +82,11 @@ async fn only_a_better_or_forced_file_replaces_the_stored_one() {
 
 #[tokio::test(start_paused = true)]
 async fn a_slow_upload_of_a_worse_file_does_not_replace_a_better_one() {
-    let (world, tenant, build_id) = (World::new(), tenant(), id(1));
-    let (agent, pipeline) = (world.process(), world.process());
+    let world = World::new();
+    let tenant = tenant();
+    let build_id = id(1);
+    let agent = world.process();
+    let pipeline = world.process();
     agent.offer(&tenant, &build_id, of_agent("a")).await.unwrap();
     let file = with_symbols(1, "stripped");
     let chunks = futures::stream::once(async move {
@@ -98,8 +105,10 @@ async fn a_slow_upload_of_a_worse_file_does_not_replace_a_better_one() {
 
 #[tokio::test(start_paused = true)]
 async fn clients_without_a_quality_replace_a_stripped_file_and_do_not_repeat_it_forever() {
-    let (world, tenant) = (World::new(), tenant());
-    let (process, stripped) = (world.process(), with_symbols(1, "stripped"));
+    let world = World::new();
+    let tenant = tenant();
+    let process = world.process();
+    let stripped = with_symbols(1, "stripped");
     let upload = async |offer: Offer, file: &Bytes| {
         let is_wanted = process.offer(&tenant, &id(1), offer).await.unwrap().should_upload();
         if is_wanted {
@@ -124,8 +133,10 @@ async fn clients_without_a_quality_replace_a_stripped_file_and_do_not_repeat_it_
 
 #[tokio::test(start_paused = true)]
 async fn a_bad_file_changes_nothing_and_can_be_retried_at_once() {
-    let (world, tenant) = (World::new(), tenant());
-    let (process, good) = (world.process(), with_lines(1, "complete"));
+    let world = World::new();
+    let tenant = tenant();
+    let process = world.process();
+    let good = with_lines(1, "complete");
     store(&process, 1, with_symbols(1, "stripped")).await.unwrap();
     for (file, message) in [
         (good.slice(..good.len() - 100), "truncated"),
@@ -148,7 +159,8 @@ async fn a_bad_file_changes_nothing_and_can_be_retried_at_once() {
 
 #[tokio::test(start_paused = true)]
 async fn agents_are_not_asked_again_for_a_file_without_names() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let process = world.process();
     let offer = async |file_id| process.offer(&tenant, &id(1), of_agent(file_id)).await.unwrap();
     offer("stripped").await;
@@ -164,7 +176,8 @@ async fn agents_are_not_asked_again_for_a_file_without_names() {
 
 #[tokio::test(start_paused = true)]
 async fn a_broken_or_stalled_body_ends_the_upload() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let process = world.process();
     let broken = futures::stream::iter([Ok(Bytes::from_static(b"\x7fELF")), Err(Fault::invalid("reset"))]).boxed();
     for (chunks, kind) in [(broken, Kind::Invalid), (futures::stream::pending().boxed(), Kind::TimedOut)] {
@@ -183,7 +196,8 @@ async fn a_broken_or_stalled_body_ends_the_upload() {
 #[tokio::test(start_paused = true)]
 async fn the_golden_catalog_is_read_and_written_back_unchanged() {
     let golden = include_str!("../../../../../tests/golden/debug-info/1.json").trim_end();
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let key = |number: u64| format!("debug-info@flamestore/shop/catalog/catalog.{number:020}.json");
     world.bucket.put(&key(1), golden.into()).await.unwrap();
     let process = world.process();
@@ -199,7 +213,8 @@ async fn the_golden_catalog_is_read_and_written_back_unchanged() {
 
 #[tokio::test(start_paused = true)]
 async fn partial_dwarf_is_stored_as_version_0_2_can_read_it_and_a_complete_file_replaces_it() {
-    let (world, tenant) = (World::new(), tenant());
+    let world = World::new();
+    let tenant = tenant();
     let process = world.process();
     let split = crate::support::link(1, "c", "void checkout(void) {}", &["-g", "-gsplit-dwarf"]);
     process.offer(&tenant, &id(1), of_quality(Quality::PartialDwarf, false)).await.unwrap();

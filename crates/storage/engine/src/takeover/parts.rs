@@ -51,7 +51,8 @@ impl Parts {
 
     /// Merges the parts of a tenant into `block`, in several passes if they are too many for the memory.
     pub(super) async fn merge(&self, block: BlockMeta) -> Result<Option<Written>, Fault> {
-        let (BlockMeta { ulid, tenant, origin, sources, origins, level }, no_deletions) = (block, BTreeSet::new());
+        let BlockMeta { ulid, tenant, origin, sources, origins, level } = block;
+        let no_deletions = BTreeSet::new();
         loop {
             let (batch, is_last) = self.next_batch(&tenant);
             let cache = BlockCache::new(0);
@@ -71,7 +72,8 @@ impl Parts {
 
     /// Takes as many parts as half of the memory can read, but at least two. Returns whether they are the last ones.
     fn next_batch(&self, tenant: &TenantId) -> (Vec<Meta>, bool) {
-        let (mut blocks, mut bytes) = (self.blocks.lock(), 0);
+        let mut blocks = self.blocks.lock();
+        let mut bytes = 0;
         let parts = blocks.entry(tenant.clone()).or_default();
         let fitting = parts.iter().take_while(|part| {
             bytes += memory(part);

@@ -19,9 +19,11 @@ fn tenants_are_flushed_concurrently() {
     let _shared = shared_fail_points();
     runtime().block_on(async {
         // Puts wait until more of them run than one tenant ever has.
-        let (puts, gate) = (Arc::new(AtomicUsize::new(0)), Arc::new(Semaphore::new(0)));
+        let puts = Arc::new(AtomicUsize::new(0));
+        let gate = Arc::new(Semaphore::new(0));
         let delay = move |op: BucketOperation| {
-            let (puts, gate) = (puts.clone(), gate.clone());
+            let puts = puts.clone();
+            let gate = gate.clone();
             async move {
                 if matches!(op, BucketOperation::PutCreate) {
                     if puts.fetch_add(1, SeqCst) == MAX_PARALLEL_PUTS {

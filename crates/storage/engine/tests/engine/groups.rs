@@ -100,7 +100,8 @@ impl Stored {
     /// Replaces some blocks by one with their remaining profiles, as a compaction does.
     async fn compact(&mut self, first: usize, blocks: usize) {
         let sources: Vec<Meta> = self.blocks.drain(first..first + blocks).collect();
-        let (from, to) = (sources[0].min_time_nanos, sources.iter().map(|meta| meta.max_time_nanos).max().unwrap());
+        let from = sources[0].min_time_nanos;
+        let to = sources.iter().map(|meta| meta.max_time_nanos).max().unwrap();
         let of_sources = |at: i64| (from..=to).contains(&at);
         self.others += 1;
         let name = format!("other-{}", self.others);
@@ -133,7 +134,8 @@ impl Stored {
 
     /// Runs three kinds of queries and compares the answers with the pushed profiles.
     async fn check(&self, service: Option<u8>, of_type: usize, range: TimeRange) -> [Reads; 3] {
-        let (id, asked) = (tenant(0), query(service, of_type, range));
+        let id = tenant(0);
+        let asked = query(service, of_type, range);
         let what = format!("service {service:?}, type {of_type}, {range:?}");
         let tree = self.engine.tree(&id, &asked).await.unwrap();
         assert!(!tree.is_partial(), "{what}");

@@ -141,7 +141,8 @@ impl Disk {
     pub(crate) fn in_memory() -> Self {
         let bucket_down = Arc::new(AtomicBool::new(false));
         let puts_left = Arc::new(AtomicI64::new(i64::MIN));
-        let (down, left) = (bucket_down.clone(), puts_left.clone());
+        let down = bucket_down.clone();
+        let left = puts_left.clone();
         let faulty = Faulty::by_rule(Arc::new(InMemory::new()), move |op, _| {
             use flamestore_objstore::BucketOperation;
             if down.load(Ordering::SeqCst) {
@@ -218,8 +219,11 @@ impl Disk {
         }
         change(&mut config);
         change_reads(&mut reads);
-        let (bucket, cache, clock) = (self.bucket.clone(), BlockCache::new(16 << 20), self.clock.clone());
-        let (memory, observer) = (&self.read_memory, Arc::new(()));
+        let bucket = self.bucket.clone();
+        let cache = BlockCache::new(16 << 20);
+        let clock = self.clock.clone();
+        let memory = &self.read_memory;
+        let observer = Arc::new(());
         let reads = match self.symbolizers.clone() {
             Some(tables) => ReadContext::with_symbolizers(&reads, bucket, cache, memory, clock, observer, tables),
             None => ReadContext::new(&reads, bucket, cache, memory, clock, observer),

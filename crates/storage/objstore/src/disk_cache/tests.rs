@@ -177,7 +177,9 @@ async fn concurrent_readers_load_a_page_once() {
     let cache = f.open().await;
     let asked: Vec<_> = (0..8)
         .map(|_| {
-            let (cache, bucket, object) = (cache.clone(), f.bucket.clone(), object.clone());
+            let cache = cache.clone();
+            let bucket = f.bucket.clone();
+            let object = object.clone();
             tokio::spawn(async move { all(&cache, &bucket, &object).await })
         })
         .collect();
@@ -235,8 +237,10 @@ async fn unfinished_and_foreign_files_are_ignored() {
 
 #[tokio::test]
 async fn pages_of_deleted_folders_are_deleted_also_after_a_restart() {
-    let (f, bytes) = (Fixture::new(), content(1, SIZE));
-    let (kept, deleted) = (f.put("t/blocks/a/x", &bytes).await, f.put("t/blocks/b/x", &bytes).await);
+    let f = Fixture::new();
+    let bytes = content(1, SIZE);
+    let kept = f.put("t/blocks/a/x", &bytes).await;
+    let deleted = f.put("t/blocks/b/x", &bytes).await;
     let cache = f.open().await;
     for object in [&kept, &deleted] {
         all(&cache, &f.bucket, object).await;

@@ -63,8 +63,8 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<(Answer<G>, UsedTables), Fault> {
-        let (tables, mut completeness) =
-            (QueryTables::new(self.naming.clone(), tenant.clone()), snapshot.completeness());
+        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        let mut completeness = snapshot.completeness();
         let heads =
             gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds.clone(), self.memory.clone());
         let account = self.bucket.open_account();
@@ -214,7 +214,8 @@ impl<G: Gather> BlockQuery<G> {
 
     /// Returns the cached results with their sizes, and the groups without one.
     async fn split_cached(&self, mut groups: Vec<BlockGroup>) -> (Vec<(Arc<G::Part>, usize)>, Vec<BlockGroup>) {
-        let (mut cached, mut missing) = (Vec::new(), Vec::new());
+        let mut cached = Vec::new();
+        let mut missing = Vec::new();
         groups.reverse();
         while let Some(group) = groups.pop() {
             let found = match self.key(&group) {
@@ -246,7 +247,8 @@ impl<G: Gather> BlockQuery<G> {
             sum.tables = UsedTables::union([&sum.tables, &tables]);
             sum.partial |= partial;
             if let Some(part) = part {
-                let (value, bounds) = (sum.value.take().unwrap_or_else(G::empty), self.bounds.clone());
+                let value = sum.value.take().unwrap_or_else(G::empty);
+                let bounds = self.bounds.clone();
                 sum.value = Some(blocking(move || merged(value, part, &bounds)).await??);
                 sum.count();
             }

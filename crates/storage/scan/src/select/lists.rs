@@ -267,8 +267,8 @@ impl Gather for PointTable {
             return Ok(());
         }
         self.copy_shared();
-        let (ranges, full) =
-            (self.points.ranges(bounds, |point| point.time_nanos), std::mem::replace(self, Self::empty()));
+        let ranges = self.points.ranges(bounds, |point| point.time_nanos);
+        let full = std::mem::replace(self, Self::empty());
         self.has_overflowed = true;
         let all = full.into_series();
         let part = |range| QueryResult::Points(all.iter().filter_map(|series| series.within(range)).collect());

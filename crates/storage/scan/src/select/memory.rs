@@ -81,7 +81,8 @@ impl Costs {
 
     pub(super) fn of_head(self, head: &DatasetHead) -> usize {
         let symbols = head.symbols();
-        let (stacks, function_nodes) = (symbols.stacks.parent.len() as u64, symbols.fn_tree.parent.len() as u64);
+        let stacks = symbols.stacks.parent.len() as u64;
+        let function_nodes = symbols.fn_tree.parent.len() as u64;
         self.of(stacks, function_nodes, symbols.strings.len() as u64, head.profiles())
     }
 }

@@ -28,7 +28,8 @@ impl ReadContext {
             return query.sum(&SnapshotReader(self, snapshot), tenant, &self.point_memory).await;
         };
         // The heads are read first and released, because the blocks take long.
-        let (ReadSnapshot { heads, blocks, partial }, mut merged) = (snapshot, Answer::whole(()));
+        let ReadSnapshot { heads, blocks, partial } = snapshot;
+        let mut merged = Answer::whole(());
         let of_heads = SnapshotReader(self, ReadSnapshot { heads, blocks: Arc::default(), partial });
         let recent = merged.add(of_heads.points(tenant, &query.points).await?);
         drop(of_heads);
@@ -56,7 +57,8 @@ fn groups(snapshot: &ReadSnapshot, query: &QuantityQuery, max_profiles: f64) -> 
     let recent = heads.iter().map(|(service, _)| &**service).chain(query.more.iter().map(service_of));
     let mut sizes: BTreeMap<&str, f64> = recent.map(|service| (service, 0.0)).collect();
     datasets.for_each(|dataset| *sizes.entry(&dataset.service_name).or_default() += profiles(dataset, select.range));
-    let (mut groups, mut room) = (Vec::<Services>::new(), 0.0);
+    let mut groups = Vec::<Services>::new();
+    let mut room = 0.0;
     for (service, size) in sizes {
         let first = groups.pop_if(|_| size <= room).map(|open| open.into_inner().0);
         room = if first.is_some() { room - size } else { max_profiles - size };

@@ -38,7 +38,8 @@ impl ReadContext {
     ) -> Result<Answer<QueryResult>, Fault> {
         let completeness = snapshot.completeness();
         let ReadSnapshot { heads, blocks, partial } = snapshot;
-        let (tables, account) = (QueryTables::new(self.naming.clone(), tenant.clone()), self.bucket.open_account());
+        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        let account = self.bucket.open_account();
         let started = self.clock.monotonic_nanos();
         let mut answer = Answer { completeness, ..Answer::whole(QueryResult::Samples(SampleTable::default())) };
         if !partial {
@@ -92,7 +93,9 @@ impl ReadContext {
         out: &AnswerSender,
     ) -> Result<(), Fault> {
         let cancelled = CancelOnDrop::default();
-        let (query, tables, flag) = (query.clone(), tables.clone(), cancelled.0.clone());
+        let query = query.clone();
+        let tables = tables.clone();
+        let flag = cancelled.0.clone();
         let mut spool = Spool { scratch: self.bounds.scratch.clone(), file: None, parts: Vec::new() };
         let max_rows = self.max_part_rows();
         let write = move || {

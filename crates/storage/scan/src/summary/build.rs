@@ -165,7 +165,8 @@ fn is_lasting(fault: &Fault) -> bool {
 impl Build<'_> {
     /// Marks the services that fail in `info`.
     async fn computed(&self, batch: &[(Arc<str>, Inputs)], info: &mut SummaryInfo) -> Result<Sums, Fault> {
-        let (mut all, services) = (Sums::new(), Vec::from_iter(batch.iter().map(|(service, _)| service.clone())));
+        let mut all = Sums::new();
+        let services = Vec::from_iter(batch.iter().map(|(service, _)| service.clone()));
         if batch.len() > 1 {
             match self.add_blocks(&services, &mut all).await {
                 Err(fault) if is_lasting(&fault) => all.clear(),

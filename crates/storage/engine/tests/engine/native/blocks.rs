@@ -22,7 +22,8 @@ async fn tree(store: &Store, block: &Block, tables_of: u8) -> Stacks {
         let blocks = Arc::new(vec![Arc::new(block.clone())]);
         let snapshot = ReadSnapshot { heads: Vec::new(), blocks, partial: false };
         let query = Query::Tree(TreeQuery { uncached, ..TreeQuery::whole(Select::everything(everything())) });
-        let (tenant, queries) = (&tenant(tables_of), &[query]);
+        let tenant = &tenant(tables_of);
+        let queries = &[query];
         let mut parts = produce(|out| async move { store.engine.reads().read(tenant, snapshot, queries, &out).await });
         let answer = whole(&queries[0], &mut parts, usize::MAX).await.unwrap().tree().unwrap();
         assert!(!answer.is_partial());

@@ -183,17 +183,20 @@ impl NativeSpec {
         let frames = tables.get(*build).map(|version| frames_at(build, *version, offset)).unwrap_or_default();
         let mut lines = Vec::new();
         for frame in frames {
-            let (name, file) = (w.string(&frame.function), w.string(&frame.file));
+            let name = w.string(&frame.function);
+            let file = w.string(&frame.file);
             lines.push((w.function(name, name, file, frame.start_line.into()), i64::from(frame.line)));
         }
         let (memory_start, memory_limit, address) = match self.profiler {
             Profiler::Loaded(start) => (start, start + CODE_BYTES, start + 16 * n),
             Profiler::Jemalloc => (0, u64::MAX, VIRTUAL_BASE + offset),
         };
-        let (filename, build_id) = (StrRef::default(), StrRef::default());
+        let filename = StrRef::default();
+        let build_id = StrRef::default();
         let flags = if lines.is_empty() { 0 } else { 0b1111 };
         let mapping = Mapping { memory_start, memory_limit, file_offset: CODE_OFFSET, filename, build_id, flags };
-        let (filename, build_id) = (w.string("/app/shop"), w.string(build));
+        let filename = w.string("/app/shop");
+        let build_id = w.string(build);
         let mapping = w.mapping(&mapping, filename, build_id);
         w.location(mapping, address, &lines, false)
     }
