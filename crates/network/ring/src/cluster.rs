@@ -111,7 +111,7 @@ impl Cluster {
         let mut votes: BTreeMap<String, (usize, Reverse<i64>)> = BTreeMap::new();
         for member in self.members().into_iter().filter(|m| !m.bucket.is_empty() && self.is_healthy(m)) {
             let (count, oldest) = votes.entry(member.bucket).or_insert((0, Reverse(i64::MAX)));
-            *count = *count + 1;
+            *count += 1;
             *oldest = Reverse(member.started_ms).max(*oldest);
         }
         votes.into_iter().max_by_key(|(_, votes)| *votes).map(|(bucket, _)| bucket)

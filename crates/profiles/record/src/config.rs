@@ -1,7 +1,5 @@
 //! Reads the targets of `pyroscope.scrape_profiles`.
 
-use std::time::Duration;
-
 use flamestore_model::{TenantId, time_text};
 use serde_json::{Map, Value};
 
@@ -124,6 +122,8 @@ fn target(entry: Keys, item: Keys) -> Result<Target, String> {
 
 #[cfg(test)]
 mod tests {
+    use std::time::Duration;
+
     use serde_json::json;
 
     use super::*;

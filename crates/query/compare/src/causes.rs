@@ -264,7 +264,7 @@ impl Search<'_> {
         while node != ROOT as usize {
             heights.insert(self.stacks.function[node], height);
             node = self.stacks.parent[node] as usize;
-            height = height + 1;
+            height += 1;
         }
         chain.iter().copied().max_by_key(|c| {
             let height = heights.get(&self.keys.all[c.key].function());

@@ -103,7 +103,7 @@ impl Table {
             }
             out += &line;
             left_out = left_out.saturating_sub(1);
-            share = share - row_share;
+            share -= row_share;
         }
         let _ = match left_out {
             0 => writeln!(out, "Left out: no {noun}."),

@@ -9,7 +9,7 @@ use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::{Gauge, estimate, gaps, instances, is_estimate};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
-use flamestore_model::time_text::{parse_parameter, rfc3339};
+use flamestore_model::time_text::parse_parameter;
 use flamestore_model::{
     AnyId, Fault, FrameFilter, FramePatterns, LabelSet, Matcher, MillisRange, Missing, ProfileType, Select, Selector,
     StackFilter, TypeWanted, value_of,

@@ -203,15 +203,31 @@ impl DatasetRows {
 
 /// A range of rows, stored as `[first, count]`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
-pub struct Rows(pub u64, pub u64);
+#[serde(from = "(u64, u64)", into = "(u64, u64)")]
+pub struct Rows {
+    pub first: u64,
+    pub count: u64,
+}
+
+impl From<(u64, u64)> for Rows {
+    fn from((first, count): (u64, u64)) -> Self {
+        Rows { first, count }
+    }
+}
+
+impl From<Rows> for (u64, u64) {
+    fn from(rows: Rows) -> Self {
+        (rows.first, rows.count)
+    }
+}
 
 impl Rows {
     pub(crate) fn range(self) -> std::ops::Range<u64> {
-        self.0..self.0.saturating_add(self.1)
+        self.first..self.first.saturating_add(self.count)
     }
 
     fn is_none(&self) -> bool {
-        self.1 == 0
+        self.count == 0
     }
 }
 
@@ -293,7 +309,7 @@ impl Meta {
             let Some(file) = self.files.iter().find(|file| file.path == table.file()) else { continue };
             let table = if table == Table::SpanFilters { Table::Samples } else { table };
             if self.level > 0 || matches!(table, Table::Profiles | Table::Samples) {
-                let rows = || self.datasets.iter().map(|dataset| dataset.rows.of(table).1 as f64);
+                let rows = || self.datasets.iter().map(|dataset| dataset.rows.of(table).count as f64);
                 let all: f64 = rows().sum();
                 let share = |rows: f64| if all > 0.0 { rows / all } else { 1.0 / self.datasets.len() as f64 };
                 bytes.iter_mut().zip(rows()).for_each(|(sum, rows)| *sum += share(rows) * file.size as f64);

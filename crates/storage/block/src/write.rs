@@ -204,9 +204,9 @@ impl Writer<'_> {
             shard: Shard::default(),
             frame_rules: FRAME_RULES,
             stats: BlockStats {
-                series: datasets.iter().map(|d| d.rows.series.1).sum(),
-                profiles: datasets.iter().map(|d| d.rows.profiles.1).sum(),
-                samples: datasets.iter().map(|d| d.rows.samples.1).sum(),
+                series: datasets.iter().map(|d| d.rows.series.count).sum(),
+                profiles: datasets.iter().map(|d| d.rows.profiles.count).sum(),
+                samples: datasets.iter().map(|d| d.rows.samples.count).sum(),
                 bytes: collected.iter().map(|f| f.size).sum(),
             },
             datasets: share_lists(datasets),
@@ -273,8 +273,8 @@ impl DatasetCollector {
     fn add(&mut self, service_name: &str, survey: Survey, symbols: &SymbolRows, rolled: DatasetRows) {
         let mut take = |rows: fn(&mut DatasetRows) -> &mut Rows, count: u64| {
             let at = rows(&mut self.next);
-            let taken = Rows(at.0, count);
-            at.0 += count;
+            let taken = Rows { first: at.first, count };
+            at.first += count;
             taken
         };
         let rows = DatasetRows {

@@ -64,7 +64,7 @@ fn main() {
     let merged = runtime.block_on(Box::pin(merge(&blocks, &tenant, 1, &BTreeSet::new(), &resources))).expect("a merge");
     let cost = merged.cost;
     let meta = &merged.written[0].meta;
-    let stacks: u64 = meta.datasets.iter().map(|d| d.rows.stacktraces.1).sum();
+    let stacks: u64 = meta.datasets.iter().map(|d| d.rows.stacktraces.count).sum();
     println!("{parts} sources of {} MB become {} MB", cost.source_bytes / 1_000_000, meta.stats.bytes / 1_000_000);
     println!("{stacks} stacks, {} samples", meta.stats.samples);
     println!("{:.1} s of CPU", cost.cpu.as_secs_f64());

@@ -180,7 +180,7 @@ fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
         }
         open.push(block);
         used = used.saturating_add(needs);
-        bytes = bytes + block.stats.bytes;
+        bytes += block.stats.bytes;
         size = size.plus(own);
     }
     batches.push(open);
@@ -352,8 +352,11 @@ mod tests {
     fn only_the_blocks_of_a_large_service_stay_apart() {
         let with = |id: u128, services: &[(&str, u64)]| {
             let dataset = |(name, nodes): &(&str, u64)| {
-                let rows =
-                    DatasetRows { stacktraces: Rows(0, *nodes), fn_tree: Rows(0, *nodes), ..DatasetRows::default() };
+                let rows = DatasetRows {
+                    stacktraces: Rows { first: 0, count: *nodes },
+                    fn_tree: Rows { first: 0, count: *nodes },
+                    ..DatasetRows::default()
+                };
                 DatasetMeta { service_name: (*name).into(), rows, ..DatasetMeta::default() }
             };
             Meta { datasets: services.iter().map(dataset).collect(), ..block(id, 0, id as i64) }

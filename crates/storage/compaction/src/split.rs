@@ -68,8 +68,8 @@ pub(crate) fn sizes<'a>(blocks: impl IntoIterator<Item = &'a Meta>) -> BTreeMap<
     let mut sizes: BTreeMap<&str, Size> = BTreeMap::new();
     for block in blocks {
         for (dataset, bytes) in block.datasets.iter().zip(block.merged_bytes()) {
-            let nodes = dataset.rows.stacktraces.1.saturating_add(dataset.rows.fn_tree.1);
-            let profiles = dataset.rows.profiles.1 / dataset.profile_types.len().max(1) as u64;
+            let nodes = dataset.rows.stacktraces.count.saturating_add(dataset.rows.fn_tree.count);
+            let profiles = dataset.rows.profiles.count / dataset.profile_types.len().max(1) as u64;
             let sum = sizes.entry(&dataset.service_name).or_default();
             *sum = sum.plus(Size { bytes, nodes, profiles });
         }
@@ -108,10 +108,8 @@ pub(crate) struct Part {
 
 impl Part {
     fn of_day(&self, day: i64, limits: BlockLimits) -> Option<Part> {
-        let (from_nanos, all) = (
-            day.saturating_mul(limits.day_nanos),
-            self.range.unwrap_or(TimeRange { from_nanos: i64::MIN, to_nanos: i64::MAX }),
-        );
+        let from_nanos = day.saturating_mul(limits.day_nanos);
+        let all = self.range.unwrap_or(TimeRange::ALL);
         let to_nanos = from_nanos.saturating_add(limits.day_nanos - 1).min(all.to_nanos);
         let range = TimeRange { from_nanos: from_nanos.max(all.from_nanos), to_nanos };
         (range.from_nanos <= range.to_nanos).then(|| Part { range: Some(range), ..self.clone() })
@@ -199,7 +197,8 @@ fn of_large_service(sources: &[&Meta], service: &str, limits: BlockLimits) -> Ve
             parts.push(part(None));
             continue;
         }
-        let (from, length) = (i128::from(range.from_nanos), i128::from(range.to_nanos.abs_diff(range.from_nanos)) + 1);
+        let from = i128::from(range.from_nanos);
+        let length = i128::from(range.to_nanos.abs_diff(range.from_nanos)) + 1;
         let count = i128::from(size.bytes.div_ceil(limits.max_bytes.max(1))).min(length);
         let start = |n: i128| from + length * n / count;
         let slice = |n| TimeRange { from_nanos: start(n) as i64, to_nanos: (start(n + 1) - 1) as i64 };

@@ -58,7 +58,7 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
     let peak = ALLOCATOR.peak_usage().saturating_sub(before);
     let written = &merged.written[0];
     println!("{} KiB held, {} KiB counted, {:?}", peak >> 10, merged.cost.peak_bytes >> 10, merged.cost);
-    assert_eq!(written.meta.datasets[0].rows.stacktraces.1, 20 * 200 * 250 + 20 + 20 * 200);
+    assert_eq!(written.meta.datasets[0].rows.stacktraces.count, 20 * 200 * 250 + 20 + 20 * 200);
     assert!(peak < BUDGET, "{peak} bytes");
     assert!(merged.cost.peak_bytes < BUDGET as u64 && merged.cost.spilled_bytes > 0, "{:?}", merged.cost);
 }

@@ -162,7 +162,7 @@ impl LogFolder {
             let mut number = listed.unwrap_or(1);
             while let Some(header) = self.header(number).await? {
                 last = (number, header);
-                number = number + 1;
+                number += 1;
             }
             if listed.is_none() || last.0 > 0 {
                 return Ok(last);

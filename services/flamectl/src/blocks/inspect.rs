@@ -95,10 +95,10 @@ fn describe(out: &mut impl Write, found: &Found, files: &[(String, Option<Parque
             d.service_name.clone(),
             time(d.min_time_nanos),
             time(d.max_time_nanos),
-            d.rows.series.1.to_string(),
-            d.rows.profiles.1.to_string(),
-            d.rows.samples.1.to_string(),
-            d.rows.stacktraces.1.to_string(),
+            d.rows.series.count.to_string(),
+            d.rows.profiles.count.to_string(),
+            d.rows.samples.count.to_string(),
+            d.rows.stacktraces.count.to_string(),
             d.profile_types.join(","),
         ]
     }));

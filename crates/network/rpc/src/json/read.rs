@@ -32,7 +32,7 @@ impl Schema {
     /// returns it.
     ///
     /// # Errors
-    /// The error of the type for which the max_timeout part of the text was valid. `out` then contains an incomplete
+    /// The error of the type for which the longest part of the text was valid. `out` then contains an incomplete
     /// message.
     pub fn read_first(
         &self,

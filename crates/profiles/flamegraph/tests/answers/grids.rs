@@ -1,4 +1,4 @@
-//! Compares series, timelines and heatmaps with two_hosts responses.
+//! Compares series, timelines and heatmaps with recorded responses.
 
 use flamestore_flamegraph::heatmap::{
     HeatmapOptions, HeatmapSum, Observation, Observations, ObservedSeries, ValueRange, heatmap,

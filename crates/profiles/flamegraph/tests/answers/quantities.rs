@@ -177,7 +177,7 @@ impl Fleet {
             let times = every(interval_ms, (replica.phase * interval_ms as f64) as i64, self.ms(50.0));
             for (at, time) in times.enumerate() {
                 if age >= replica.life && may_be_replaced(time) {
-                    generation = generation + 1;
+                    generation += 1;
                     age = 0;
                 }
                 age += 1;

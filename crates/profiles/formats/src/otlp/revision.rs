@@ -41,7 +41,9 @@ impl<'a> Request<'a> {
         let mut request = Request { body, dictionaries: Vec::new(), has_own_tables: false };
         for field in Fields::of(body) {
             match field? {
-                (2, Value::Bytes(_)) if request.dictionaries.len() == MAX_DICTIONARIES => return Err(Broken),
+                (2, Value::Bytes(_)) if request.dictionaries.len() == MAX_DICTIONARIES => {
+                    return Err(Broken("it has too many dictionaries"));
+                }
                 (2, Value::Bytes(message)) => request.dictionaries.push(message),
                 (3..=8, Value::Bytes(_)) => request.has_own_tables = true,
                 _ => {}

@@ -185,7 +185,8 @@ mod tests {
     fn one_type_is_chosen_for_cpu_and_one_for_memory_in_use() {
         let cpu = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
         let samples = "process_cpu:samples:count:cpu:nanoseconds";
-        let (wall, wall_cpu) = ("wall:wall:nanoseconds:wall:nanoseconds", "wall:cpu:nanoseconds:wall:nanoseconds");
+        let wall = "wall:wall:nanoseconds:wall:nanoseconds";
+        let wall_cpu = "wall:cpu:nanoseconds:wall:nanoseconds";
         let in_use = "memory:inuse_space:bytes:space:bytes";
         let objects = "memory:inuse_objects:count:space:bytes";
         let allocated = "memory:alloc_space:bytes:space:bytes";

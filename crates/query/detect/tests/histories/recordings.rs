@@ -233,8 +233,8 @@ fn real_regressions_are_found_and_harmless_upgrades_are_not() {
     let mut counts: HashMap<&str, [usize; 2]> = HashMap::new();
     for (seed, case) in seeds_or(1..6).flat_map(|seed| cases.iter().map(move |case| (seed, case))) {
         let [results, wrong] = counts.entry(case["kind"].as_str().unwrap()).or_default();
-        *results = *results + 1;
-        *wrong = *wrong + usize::from(!is_right(&folder, case, seed));
+        *results += 1;
+        *wrong += usize::from(!is_right(&folder, case, seed));
     }
     println!("{counts:?}");
     assert!(

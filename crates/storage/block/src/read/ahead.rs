@@ -86,7 +86,7 @@ impl Block {
         if let Some(sums) = ahead.take(&key(index)) {
             return Ok(sums);
         }
-        let stacks: u64 = batch.iter().map(|dataset| self.rows_of(*dataset).stacktraces.1 + 1).sum();
+        let stacks: u64 = batch.iter().map(|dataset| self.rows_of(*dataset).stacktraces.count + 1).sum();
         let bytes = usize::try_from(stacks).unwrap_or(usize::MAX).saturating_mul(size_of::<i64>());
         let reads_batch =
             |filter: &Filter<'_>| batch.iter().all(|dataset| admits(filter, &self.meta.datasets[*dataset]));

@@ -103,11 +103,11 @@ impl Block {
             let rows = self.rows_of(*dataset);
             let kept = match keeps {
                 Keeps::Series => {
-                    Resolution::ALL.iter().map(|of| rows.of(Table::RollUp(*of)).1).fold(0, u64::saturating_add)
+                    Resolution::ALL.iter().map(|of| rows.of(Table::RollUp(*of)).count).fold(0, u64::saturating_add)
                 }
-                Keeps::Profiles => rows.profiles.1,
+                Keeps::Profiles => rows.profiles.count,
             };
-            rows.series.1.saturating_mul(ROWS_PER_SERIES).saturating_add(kept.saturating_mul(ROWS_PER_PROFILE))
+            rows.series.count.saturating_mul(ROWS_PER_SERIES).saturating_add(kept.saturating_mul(ROWS_PER_PROFILE))
         })
     }
 

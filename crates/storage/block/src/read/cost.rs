@@ -19,20 +19,20 @@ impl Block {
             for batch in self.candidate_batches(filter, Keeps::Series) {
                 let whole = |dataset: &usize| {
                     let rows = self.rows_of(*dataset);
-                    let series = rows.series.1;
-                    let profiles = rows.profiles.1;
-                    let samples = rows.samples.1;
+                    let series = rows.series.count;
+                    let profiles = rows.profiles.count;
+                    let samples = rows.samples.count;
                     Cost { series, profiles, samples, profile_bytes: u64::MAX, ..Cost::default() }
                 };
                 let costs =
                     if exact { self.exact_costs(&batch, filter).await? } else { batch.iter().map(whole).collect() };
                 for (dataset, mut cost) in batch.into_iter().zip(costs).filter(|(_, cost)| cost.profiles > 0) {
                     let known = self.rows_of(dataset);
-                    cost.index_bytes = self.bytes_of(Table::Series, known.series.1)?;
+                    cost.index_bytes = self.bytes_of(Table::Series, known.series.count)?;
                     cost.profile_bytes = self.bytes_of(Table::Profiles, cost.profiles)?
                         + cost.profile_bytes.min(self.bytes_of(Table::Samples, cost.samples)?);
                     for table in [Table::Stacktraces, Table::FnTree, Table::Locations, Table::Functions] {
-                        cost.symbol_bytes += self.bytes_of(table, known.of(table).1)?;
+                        cost.symbol_bytes += self.bytes_of(table, known.of(table).count)?;
                     }
                     sum += cost;
                 }

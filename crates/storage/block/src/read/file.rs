@@ -50,7 +50,7 @@ impl Block {
         let Ok(known) = self.dataset(dataset) else { return };
         let whole = filter.takes_all(known.range()) && self.hidden.is_empty();
         let resolutions: Vec<Resolution> = (self.resolutions())
-            .filter(|r| self.rolls_up(filter) && known.rows.of(Table::RollUp(*r)).1 > 0)
+            .filter(|r| self.rolls_up(filter) && known.rows.of(Table::RollUp(*r)).count > 0)
             .filter(|r| whole == r.nanos().is_none())
             .collect();
         let mut tables: Vec<Table> =

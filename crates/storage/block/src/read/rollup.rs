@@ -72,7 +72,7 @@ impl Block {
         for resolution in self.resolutions() {
             let may_help = |of: &Matching| {
                 let helps = |piece: &Piece| resolution.nanos().is_some() || filter.takes_all(of.rows[piece.row].range);
-                self.rows_of(of.dataset).of(Table::RollUp(resolution)).1 > 0 && of.pieces.iter().any(helps)
+                self.rows_of(of.dataset).of(Table::RollUp(resolution)).count > 0 && of.pieces.iter().any(helps)
             };
             let helped: Vec<_> = datasets.iter_mut().zip(&mut taken).filter(|(of, _)| may_help(of)).collect();
             let numbers: Vec<usize> = helped.iter().map(|(of, _)| of.dataset).collect();

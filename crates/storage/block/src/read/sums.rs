@@ -202,6 +202,6 @@ impl Block {
     /// The number of rows of both trees of a dataset.
     pub(crate) fn symbol_rows(&self, dataset: usize) -> u64 {
         let rows = self.rows_of(dataset);
-        rows.stacktraces.1.saturating_add(rows.fn_tree.1)
+        rows.stacktraces.count.saturating_add(rows.fn_tree.count)
     }
 }

@@ -82,7 +82,7 @@ impl AllSymbols {
 impl Block {
     /// Returns the names of each dataset for a flame graph. Datasets must be in ascending order, here and below.
     pub(crate) async fn names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
-        let is_shared = |dataset: usize| self.rows_of(dataset).fn_tree.1 <= MAX_SHARED_NODES;
+        let is_shared = |dataset: usize| self.rows_of(dataset).fn_tree.count <= MAX_SHARED_NODES;
         let item =
             |i: usize| if is_shared(i) { CachedItem::SharedNames(i as u32) } else { CachedItem::Names(i as u32) };
         let load = async |missing: Vec<usize>| {
@@ -135,7 +135,7 @@ impl Block {
 
     /// The number of stack ids of a dataset: the root and one for each row.
     pub(crate) fn stack_count(&self, dataset: usize) -> Result<usize, Fault> {
-        let rows = self.dataset(dataset)?.rows.stacktraces.1;
+        let rows = self.dataset(dataset)?.rows.stacktraces.count;
         usize::try_from(rows).map(|n| n + 1).map_err(|e| Fault::internal("a block has too many stacks").caused_by(e))
     }
 

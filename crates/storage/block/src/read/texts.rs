@@ -155,7 +155,7 @@ fn decode_indexes(bytes: &[u8], count: usize) -> Option<Vec<u32>> {
     while indexes.len() < count {
         let header = u32::try_from(read_varint(&mut bytes)?).ok()? as usize;
         let left = count - indexes.len();
-        let run_bytes = if header % 2 == 0 {
+        let run_bytes = if header.is_multiple_of(2) {
             indexes.resize(indexes.len() + left.min(header / 2), bits_at(bytes, 0, width));
             width.div_ceil(8)
         } else {

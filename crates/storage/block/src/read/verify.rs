@@ -173,7 +173,7 @@ impl Block {
 
     fn verify_stats(&self) -> Result<(), Fault> {
         let stats = &self.meta.stats;
-        let sum = |table: Table| self.meta.datasets.iter().map(|d| d.rows.of(table).1).sum::<u64>();
+        let sum = |table: Table| self.meta.datasets.iter().map(|d| d.rows.of(table).count).sum::<u64>();
         let bytes = self.meta.files.iter().map(|f| f.size).sum::<u64>();
         for (name, declared, counted) in [
             ("series", stats.series, sum(Table::Series)),
@@ -319,7 +319,7 @@ impl Checker {
         stacks: usize,
         tallies: Vec<Tally>,
     ) -> Self {
-        let next_sample = rows.samples.0;
+        let next_sample = rows.samples.first;
         Checker {
             series,
             series_totals,
@@ -352,7 +352,7 @@ impl Checker {
             if u64::from(numbers[i] as u32) != row {
                 return wrong(row, "its profile_row is wrong");
             }
-            if u64::from(ids[i] as u32) != self.rows.series.0 + self.at as u64 {
+            if u64::from(ids[i] as u32) != self.rows.series.first + self.at as u64 {
                 return wrong(row, "its series_id is wrong");
             }
             if !series.range.contains(times[i]) {
@@ -390,7 +390,7 @@ impl Checker {
             let seen = std::mem::take(&mut self.seen);
             let declared = (series.profiles, series.samples, self.series_totals.get(self.at).copied());
             if declared != (seen.profiles, seen.samples, Some(seen.total)) {
-                let id = self.rows.series.0 + self.at as u64;
+                let id = self.rows.series.first + self.at as u64;
                 return Err(corrupt(
                     name,
                     format_args!("the profiles of series {id} do not match its counts and total"),
@@ -439,7 +439,7 @@ impl Checker {
             for tally in &mut self.tallies {
                 tally.sample(row, stacks[i] as u32, values[i])?;
             }
-            open.left = open.left - 1;
+            open.left -= 1;
             open.seen = open.seen.saturating_add(values[i]);
             if open.left == 0 {
                 if open.seen != open.total {

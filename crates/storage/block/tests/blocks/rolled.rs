@@ -279,7 +279,7 @@ fn a_flame_graph_of_a_whole_block_reads_totals_by_function_and_an_export_does_no
     runtime().block_on(async {
         let (bucket, block) = stored(&datasets).await;
         let (mut query, rows) = (everything(), block.meta().datasets[0].rows);
-        assert_eq!((rows.rollup_block.1, rows.rollup_tree.1, rows.rollup_tree_samples.1), (0, 1, 80));
+        assert_eq!((rows.rollup_block.count, rows.rollup_tree.count, rows.rollup_tree_samples.count), (0, 1, 80));
         query.select.profile_type = Some(ProfileType::parse(TYPES[1]).unwrap());
         let (mut of_pod, mut below) = (query.clone(), query.clone());
         of_pod.select.selector = Selector::parse("{pod=\"a-1\"}").unwrap();

@@ -64,7 +64,7 @@ impl Joined {
         profiles::walk(&self.sources, &self.memory, &mut mark, to)?;
         for ((source, used), kept) in self.sources.iter().zip(&mut self.used).zip(kept) {
             self.memory.check_cancelled()?;
-            if kept == source.rows().profiles.1 {
+            if kept == source.rows().profiles.count {
                 used.set_all();
             } else {
                 used.complete(source)?;

@@ -112,11 +112,11 @@ impl Drop for CountedMemory {
 /// Maximum memory for reading one table of a dataset: one page of each column, twice.
 pub(crate) fn reader_bytes(rows: &DatasetRows) -> u64 {
     let pages = |rows: u64, most: u64, width: u64| rows.min(most) * width * 2;
-    let trees = pages(rows.stacktraces.1, PAGE_ROWS, 12).max(pages(rows.fn_tree.1, PAGE_ROWS, 8));
-    let functions = pages(rows.functions.1, PORTION_ROWS, 100);
-    let locations = pages(rows.locations.1, PAGE_ROWS, 24);
-    let profiles = pages(rows.samples.1, PAGE_ROWS, 16) + pages(rows.profiles.1, PORTION_ROWS, 40);
-    trees.max(functions).max(locations).max(profiles + pages(rows.series.1, 1 << 8, 600))
+    let trees = pages(rows.stacktraces.count, PAGE_ROWS, 12).max(pages(rows.fn_tree.count, PAGE_ROWS, 8));
+    let functions = pages(rows.functions.count, PORTION_ROWS, 100);
+    let locations = pages(rows.locations.count, PAGE_ROWS, 24);
+    let profiles = pages(rows.samples.count, PAGE_ROWS, 16) + pages(rows.profiles.count, PORTION_ROWS, 40);
+    trees.max(functions).max(locations).max(profiles + pages(rows.series.count, 1 << 8, 600))
 }
 
 /// Maximum memory of the pages that a source keeps from one dataset to the next: one page of each column of all tables.
@@ -132,7 +132,10 @@ pub(crate) fn kept_page_bytes(block: &Meta) -> u64 {
         (locations, PAGE_ROWS, 24),
         (functions, PORTION_ROWS, 100),
     ];
-    tables.into_iter().map(|(rows, page_rows, width)| rows.0.saturating_add(rows.1).min(page_rows) * width).sum()
+    tables
+        .into_iter()
+        .map(|(rows, page_rows, width)| rows.first.saturating_add(rows.count).min(page_rows) * width)
+        .sum()
 }
 
 #[cfg(test)]

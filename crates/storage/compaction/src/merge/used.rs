@@ -24,10 +24,10 @@ pub(crate) struct Used {
 impl Used {
     pub(crate) fn none(source: &DatasetSource, memory: &Memory) -> Self {
         let rows = source.rows();
-        let stacks = Bits::none(rows.stacktraces.1 + 1);
-        let fn_nodes = Bits::none(rows.fn_tree.1 + 1);
-        let locations = Bits::none(rows.locations.1);
-        let (functions, names) = (Bits::none(rows.functions.1), Bits::none(rows.functions.1));
+        let stacks = Bits::none(rows.stacktraces.count + 1);
+        let fn_nodes = Bits::none(rows.fn_tree.count + 1);
+        let locations = Bits::none(rows.locations.count);
+        let (functions, names) = (Bits::none(rows.functions.count), Bits::none(rows.functions.count));
         let bytes = [&stacks, &fn_nodes, &locations, &functions, &names].iter().map(|bits| bits.bytes()).sum();
         Used { stacks, fn_nodes, locations, functions, names, is_all: false, _held: memory.hold(bytes) }
     }

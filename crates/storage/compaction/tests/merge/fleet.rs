@@ -77,7 +77,7 @@ fn a_service_that_is_too_large_gets_blocks_of_its_own() {
         let sources = blocks(&services, &BlockCache::new(1 << 20)).await;
         let nodes = |block: &Block| {
             let rows = block.meta().datasets[1].rows;
-            rows.stacktraces.1 + rows.fn_tree.1
+            rows.stacktraces.count + rows.fn_tree.count
         };
         let max_service_nodes = sources.iter().map(nodes).sum::<u64>() - 1;
         let resources = MergeResources {

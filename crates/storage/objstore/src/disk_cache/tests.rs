@@ -7,7 +7,7 @@ use object_store::memory::InMemory;
 use tokio::sync::Notify;
 
 use super::*;
-use flamestore_objstore_testing::{Faulty, Verdict};
+use flamestore_objstore_testing::{BucketOperation, Faulty, Verdict};
 
 const SIZE: u64 = 3 * PAGE_BYTES + 1000;
 
@@ -33,12 +33,12 @@ impl Fixture {
     fn with(failing: usize, gate: Option<Arc<Notify>>) -> Self {
         let gets = Arc::new(AtomicUsize::new(0));
         let count = gets.clone();
-        let rule = move |op: crate::BucketOperation, _: &object_store::path::Path| match op {
-            crate::BucketOperation::GetRange if count.fetch_add(1, SeqCst) < failing => Verdict::FailBefore,
+        let rule = move |op: BucketOperation, _: &object_store::path::Path| match op {
+            BucketOperation::GetRange if count.fetch_add(1, SeqCst) < failing => Verdict::FailBefore,
             _ => Verdict::Pass,
         };
-        let delay = move |op: crate::BucketOperation| match &gate {
-            Some(gate) if op == crate::BucketOperation::GetRange => {
+        let delay = move |op: BucketOperation| match &gate {
+            Some(gate) if op == BucketOperation::GetRange => {
                 let gate = gate.clone();
                 async move { gate.notified().await }.boxed()
             }

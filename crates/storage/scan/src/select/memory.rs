@@ -70,7 +70,7 @@ impl Costs {
 
     fn of_dataset(self, dataset: &DatasetMeta) -> usize {
         let rows = &dataset.rows;
-        self.of(rows.stacktraces.1, rows.fn_tree.1, rows.functions.1, rows.profiles.1)
+        self.of(rows.stacktraces.count, rows.fn_tree.count, rows.functions.count, rows.profiles.count)
     }
 
     /// The memory for names of native code, in addition to that for the stored symbols. A merge has a copy of the names

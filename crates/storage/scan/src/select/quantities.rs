@@ -85,7 +85,7 @@ pub(super) fn profiles(dataset: &DatasetMeta, range: TimeRange) -> f64 {
     let stored = dataset.range();
     let length = |from: i64, to: i64| (to as f64 - from as f64 + 1.0).max(0.0);
     let selected = length(stored.from_nanos.max(range.from_nanos), stored.to_nanos.min(range.to_nanos));
-    let of_type = dataset.rows.profiles.1 as f64 / dataset.profile_types.len().max(1) as f64;
+    let of_type = dataset.rows.profiles.count as f64 / dataset.profile_types.len().max(1) as f64;
     of_type * selected / length(stored.from_nanos, stored.to_nanos).max(1.0)
 }
 

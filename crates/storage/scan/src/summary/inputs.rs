@@ -79,8 +79,8 @@ pub(super) async fn inputs(
         for profile_type in dataset.profile_types.iter() {
             let inputs = entry(&mut all, profile_type, service);
             if job.has_blocks_of(service) || inputs.sections.is_empty() {
-                let stacks = if is_in_window { dataset.rows.stacktraces.1 } else { 0 };
-                inputs.rows += stacks + dataset.rows.profiles.1 / dataset.profile_types.len() as u64;
+                let stacks = if is_in_window { dataset.rows.stacktraces.count } else { 0 };
+                inputs.rows += stacks + dataset.rows.profiles.count / dataset.profile_types.len() as u64;
                 inputs.is_computed = true;
             } else if is_in_window && is_changed(service) {
                 outcome.late.insert(service.to_owned());

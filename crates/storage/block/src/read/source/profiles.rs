@@ -110,7 +110,7 @@ impl ProfileReader {
         let series = SeriesColumns { columns, left, portion: None, at: 0, labels: Labels::default() };
         Ok(ProfileReader {
             hidden: of.source.hidden.clone(),
-            stacks: of.rows.stacktraces.1 + 1,
+            stacks: of.rows.stacktraces.count + 1,
             series,
             profiles,
             samples,

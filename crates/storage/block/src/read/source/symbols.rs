@@ -150,7 +150,7 @@ impl LocationReader {
             build_ids: Texts::from(&columns, "build_id", rows.start),
             mappings: ["mapping_start", "mapping_limit", "mapping_offset"].map(longs),
             flags: (ints("mapping_flags"), Decoded::none(), 0),
-            known: of.rows.functions.1,
+            known: of.rows.functions.count,
             next_id: 0,
             now: CurrentLocation::default(),
             portions: Portions::of(rows, PORTION),
@@ -252,7 +252,7 @@ impl FnNodeReader {
         Ok(FnNodeReader {
             deltas,
             functions,
-            known: of.rows.functions.1,
+            known: of.rows.functions.count,
             portions: Portions::of(rows, PORTION),
             columns,
         })
@@ -293,7 +293,7 @@ impl StackReader {
         let (columns, rows) = (of.columns(Table::Stacktraces)?, of.range(Table::Stacktraces));
         let ints = |path| (Column::from(&columns, path, rows.start), Decoded::none());
         let (deltas, locations, fn_nodes) = (ints("parent_delta"), ints("location_id"), ints("fn_node_id"));
-        let known = (of.rows.fn_tree.1, of.rows.locations.1);
+        let known = (of.rows.fn_tree.count, of.rows.locations.count);
         Ok(StackReader { deltas, locations, fn_nodes, known, portions: Portions::of(rows, PORTION), columns })
     }
 

@@ -121,7 +121,7 @@ impl Sink {
         if start.0 == end.0 {
             return Default::default();
         }
-        (Rows(start.0, end.0 - start.0), Rows(start.1, end.1 - start.1))
+        (Rows { first: start.0, count: end.0 - start.0 }, Rows { first: start.1, count: end.1 - start.1 })
     }
 
     /// Returns the two files, or nothing if they would be empty.
