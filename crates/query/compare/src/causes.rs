@@ -13,8 +13,9 @@ use flamestore_model::QuantityKind;
 use flamestore_model::frame::is_closure;
 
 use crate::keys::{Key, Keys, Layout};
-use crate::noise::{Noise, Sums, concentration, deviance, sums_of, without};
-use crate::stacks::{Pair, ROOT, Stacks, add, excess};
+use crate::noise::{Noise, Sums, deviance};
+use crate::sides::Sides;
+use crate::stacks::{ROOT, Stacks, excess};
 
 /// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
 const WORK: usize = 50_000_000;
@@ -53,9 +54,9 @@ const MIN_WRAPPED: f64 = 0.95;
 pub(crate) struct Cause {
     pub(crate) function: u32,
     /// The values of the stacks that it explains.
-    pub(crate) values: Pair,
+    pub(crate) values: Sides<f64>,
     /// The keys of these stacks, each with its values.
-    pub(crate) keys: Vec<(Key, Pair)>,
+    pub(crate) keys: Vec<(Key, Sides<f64>)>,
     pub(crate) dispersion: f64,
     /// The part of the left value that is the work of other functions, which this one has replaced.
     pub(crate) replaced: f64,
@@ -74,11 +75,26 @@ pub(crate) struct Causes {
     /// The ratio between the sides in the stacks that no cause explains.
     pub(crate) scale: f64,
     /// The self values of these stacks, in the order of a depth-first walk.
-    pub(crate) rest: Vec<Pair>,
-    /// For each function, the values of its explained stacks, and the index of the cause that changed it most.
-    pub(crate) explained: Vec<(Pair, Option<usize>)>,
-    /// The dispersion of each function, and the highest squared z-score of its unexplained stacks or calls.
-    pub(crate) tests: Vec<(f64, f64)>,
+    pub(crate) rest: Vec<Sides<f64>>,
+    /// These have an entry for each function.
+    pub(crate) explained: Vec<Explained>,
+    pub(crate) tests: Vec<Test>,
+}
+
+/// The stacks of a function that causes explain.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Explained {
+    pub(crate) values: Sides<f64>,
+    /// The index of the cause that changed the function most.
+    pub(crate) cause: Option<usize>,
+}
+
+/// The test of a function for a change that no cause explains.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Test {
+    pub(crate) dispersion: f64,
+    /// The highest squared z-score of its unexplained stacks or calls.
+    pub(crate) evidence: f64,
 }
 
 /// A key that changed.
@@ -93,12 +109,12 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn values(&self) -> Pair {
-        [self.set[0], self.set[1]]
+    fn values(&self) -> Sides<f64> {
+        self.set.values()
     }
 
     fn scale(&self) -> f64 {
-        self.rest[1] / self.rest[0]
+        self.rest.after / self.rest.before
     }
 
     fn has_grown(&self) -> bool {
@@ -106,7 +122,7 @@ impl Candidate {
     }
 
     fn is_significant(&self, noise: &Noise) -> bool {
-        excess(self.values(), self.scale()).abs() >= MIN_CHANGE * self.set[0]
+        excess(self.values(), self.scale()).abs() >= MIN_CHANGE * self.set.before
             && deviance(self.set, self.rest) >= noise.threshold * self.dispersion
     }
 }
@@ -129,6 +145,24 @@ struct Finding {
     replaced: f64,
 }
 
+impl Finding {
+    fn change(&self, scale: f64) -> f64 {
+        excess(self.best.values(), scale)
+    }
+
+    /// Returns the part of the change that a function has, if it is large.
+    fn part_within(&self, function: u32) -> Option<f64> {
+        self.within.iter().find(|(other, _)| *other == function).map(|(_, part)| *part)
+    }
+}
+
+/// The largest change of a function in one finding.
+#[derive(Debug, Clone, Copy, Default)]
+struct LargestChange {
+    size: f64,
+    finding: Option<usize>,
+}
+
 struct Search<'a> {
     stacks: &'a Stacks,
     names: &'a [Arc<str>],
@@ -141,15 +175,15 @@ struct Search<'a> {
     sums: Vec<Sums>,
     /// The values of the functions before the first round.
     totals: Vec<Sums>,
-    /// For each function, its largest change in one finding, and the index of that.
-    affected: Vec<(f64, Option<usize>)>,
+    /// By function.
+    largest_changes: Vec<LargestChange>,
     findings: Vec<Finding>,
 }
 
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
 pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
     let layout = keys.layout(stacks);
-    let own: Vec<Sums> = stacks.own.iter().map(|own| sums_of(*own)).collect();
+    let own: Vec<Sums> = stacks.own.iter().map(|own| Sums::of(*own)).collect();
     let sums = layout.sums(keys, stacks, &own);
     let mut search = Search {
         stacks,
@@ -161,7 +195,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
         sums,
         own,
-        affected: vec![(0.0, None); keys.functions()],
+        largest_changes: vec![LargestChange::default(); keys.functions()],
         findings: Vec::new(),
     };
     for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
@@ -180,7 +214,7 @@ impl Search<'_> {
     }
 
     fn is_specific(&self, caller: u32) -> bool {
-        self.totals[caller as usize][0] <= MAX_CALLER_SHARE * self.totals[ROOT as usize][0]
+        self.totals[caller as usize].before <= MAX_CALLER_SHARE * self.totals[ROOT as usize].before
     }
 
     fn whole(&self) -> Sums {
@@ -192,15 +226,19 @@ impl Search<'_> {
         let set = self.sums[key];
         let whole = self.whole();
         let noise = self.noise;
-        let rest = without(whole, set);
+        let rest = whole.without(set);
         // The factors allow for rounding errors.
-        let has_rest = rest[0] > whole[0] * 1e-9 && rest[1] > whole[1] * 1e-9;
-        if set[0] + set[1] == 0.0 || !has_rest || self.keys.all[key].function() == ROOT {
+        let has_rest = rest.before > whole.before * 1e-9 && rest.after > whole.after * 1e-9;
+        if set.size() == 0.0 || !has_rest || self.keys.all[key].function() == ROOT {
             return None;
         }
-        let deviance = Some(deviance(set, rest)).filter(|deviance| *deviance >= noise.threshold * noise.weight)?;
+        let deviance = deviance(set, rest);
         let penalty = if matches!(self.keys.all[key], Key::Total(_)) { 0.0 } else { CALL_PENALTY * noise.weight };
-        Some(Candidate { key, set, rest, dispersion: noise.dispersion(key, set, rest), score: deviance - penalty })
+        if deviance >= noise.threshold * noise.weight {
+            Some(Candidate { key, set, rest, dispersion: noise.dispersion(key, set, rest), score: deviance - penalty })
+        } else {
+            None
+        }
     }
 
     /// Returns how far a ratio between the sides is from that at equal cost.
@@ -212,10 +250,12 @@ impl Search<'_> {
     /// Many stacks that are nearly the whole program are a cause only if the few others have kept their cost.
     fn is_reference(&self, candidate: &Candidate) -> bool {
         let Candidate { set, rest, .. } = candidate;
-        let [of_set, of_rest] = [set, rest].map(|sums| self.cost_change(sums[1] / sums[0]));
-        let is_program =
-            rest[0] < MIN_REFERENCE * self.totals[ROOT as usize][0] && concentration(*set) < concentration(*rest);
-        set[0] > rest[0] && of_rest > if is_program { STEADY_COST } else { GROSS_COST.max(STEADIER * of_set) }
+        let set_change = self.cost_change(set.after / set.before);
+        let rest_change = self.cost_change(rest.after / rest.before);
+        let is_program = rest.before < MIN_REFERENCE * self.totals[ROOT as usize].before
+            && set.concentration() < rest.concentration();
+        let limit = if is_program { STEADY_COST } else { GROSS_COST.max(STEADIER * set_change) };
+        set.before > rest.before && rest_change > limit
     }
 
     fn choose(&self, candidates: &[Candidate]) -> Option<Candidate> {
@@ -236,16 +276,18 @@ impl Search<'_> {
         // Otherwise the smaller set of stacks is the cause.
         let steady =
             if self.noise.quantity == QuantityKind::Rate { self.noise.of_cost.max(STEADY_COST) } else { STEADY_COST };
-        let rank = |c: &Candidate| (self.cost_change(c.scale()) > steady, c.set[0] + c.set[1]);
+        let rank = |c: &Candidate| (self.cost_change(c.scale()) > steady, c.set.size());
         Some(if rank(&grown) <= rank(&shrunk) { grown } else { shrunk })
     }
 
     /// If most of a level stays constant, its growth is in some function, however much that varies within a side.
     fn growth_beside_constants(&self, candidates: &[Candidate]) -> Option<Candidate> {
-        let change = |[left, right, _]: Sums| right / left / self.expected_scale - 1.0;
+        let change = |sums: Sums| sums.after / sums.before / self.expected_scale - 1.0;
         let is_constant = |own: &&Sums| change(**own).abs() <= STEADY_COST / 2.0;
         let has_grown = self.noise.quantity == QuantityKind::Level && change(self.whole()) > STEADY_COST;
-        if !has_grown || self.own.iter().filter(is_constant).map(|own| own[0]).sum::<f64>() < self.whole()[0] / 4.0 {
+        if !has_grown
+            || self.own.iter().filter(is_constant).map(|own| own.before).sum::<f64>() < self.whole().before / 4.0
+        {
             return None;
         }
         let grown = candidates.iter().filter(|c| c.has_grown());
@@ -257,7 +299,7 @@ impl Search<'_> {
     fn end_of_chain(&self, chain: &[Candidate]) -> Option<Candidate> {
         let [first, _, ..] = chain else { return chain.first().copied() };
         let members = self.layout.members(self.keys, self.stacks, first.key);
-        let mut node = (0..members.len()).find(|node| members[*node] && self.own[*node] != [0.0; 3]).unwrap_or(0);
+        let mut node = (0..members.len()).find(|node| members[*node] && self.own[*node] != Sums::ZERO).unwrap_or(0);
         // The distance of each function from the end of the stack. Its outermost call counts.
         let mut heights = BTreeMap::new();
         let mut height = 0_i64;
@@ -268,18 +310,25 @@ impl Search<'_> {
         }
         chain.iter().copied().max_by_key(|c| {
             let height = heights.get(&self.keys.all[c.key].function());
-            height.map(|height| if c.values().contains(&0.0) { *height } else { -*height })
+            height.map(|height| if c.values().has_empty_side() { *height } else { -*height })
         })
     }
 
     /// Records a finding and removes its stacks.
     fn remove(&mut self, best: Candidate, candidates: &[Candidate]) {
         let Search { keys, stacks, layout, .. } = *self;
-        for (own, _) in self.own.iter_mut().zip(layout.members(keys, stacks, best.key)).filter(|(_, is_in)| *is_in) {
-            *own = [0.0; 3];
+        for (own, is_member) in self.own.iter_mut().zip(layout.members(keys, stacks, best.key)) {
+            if is_member {
+                *own = Sums::ZERO;
+            }
         }
-        let before = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.own));
-        let change = |key: usize| excess([0, 1].map(|side| before[key][side] - self.sums[key][side]), best.scale());
+        let previous = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.own));
+        // The change of a key in the removed stacks.
+        let change = |key: usize| {
+            let mut removed = previous[key].values();
+            removed -= self.sums[key].values();
+            excess(removed, best.scale())
+        };
         let has_most = |key: usize| change(key) / change(best.key) > 0.5;
 
         let function = keys.all[best.key].function();
@@ -297,35 +346,38 @@ impl Search<'_> {
         // Samples do not show whether a function is called more often or takes longer. So the caller may be the cause
         // of a new function, of one without callees, and of one that has all its stacks.
         let is_specific =
-            |caller: &u32| before[keys.total(*caller)][0] <= MAX_CALLER_SHARE * before[keys.total(ROOT)][0];
+            |caller: &u32| previous[keys.total(*caller)].before <= MAX_CALLER_SHARE * previous[keys.total(ROOT)].before;
         let other_end = match keys.all[best.key] {
             Key::Call(_, callee) => Some(callee),
-            _ if best.set[0] == 0.0 || before[keys.own(function)] == best.set => caller.filter(is_specific),
-            _ => caller.filter(|caller| before[keys.total(*caller)] == best.set),
+            _ if best.set.before == 0.0 || previous[keys.own(function)] == best.set => caller.filter(is_specific),
+            _ => caller.filter(|caller| previous[keys.total(*caller)] == best.set),
         };
         rivals.retain(|rival| *rival != function && Some(*rival) != other_end);
         rivals.splice(0..0, other_end);
 
         let leaves = self.functions().map(|function| (function, change(keys.own(function))));
         let mut leaves: Vec<(u32, f64)> = leaves.filter(|(_, change)| *change != 0.0).collect();
-        leaves.sort_by(|a, b| b.1.abs().total_cmp(&a.1.abs()));
+        leaves.sort_by(|(_, a), (_, b)| b.abs().total_cmp(&a.abs()));
         let leaves = leaves[..leaves.len().min(MAX_LEAVES)].to_vec();
         let mut within = Vec::new();
-        for (function, affected) in (0..).zip(&mut self.affected) {
+        for (function, largest) in (0..).zip(&mut self.largest_changes) {
             let part = change(keys.total(function)) / change(best.key);
-            within.extend((part >= replacements::MIN_PART).then_some((function, part)));
-            let change = change(keys.total(function)).abs();
-            if change > affected.0 {
-                *affected = (change, Some(self.findings.len()));
+            if part >= replacements::MIN_PART {
+                within.push((function, part));
+            }
+            let size = change(keys.total(function)).abs();
+            if size > largest.size {
+                *largest = LargestChange { size, finding: Some(self.findings.len()) };
             }
         }
         // Recursion can make the main callers a circle.
         let callers = std::iter::successors(Some(function), |callee| caller_of(*callee)).take(MAX_DEPTH);
-        let callers: Vec<u32> = callers.skip(usize::from(matches!(keys.all[best.key], Key::Total(_)))).collect();
+        let is_whole_function = matches!(keys.all[best.key], Key::Total(_));
+        let callers: Vec<u32> = if is_whole_function { callers.skip(1).collect() } else { callers.collect() };
         let with_room = |part: f64| {
             let has_room = |other: &u32| {
-                let [left, right, _] = self.totals[*other as usize];
-                left.min(right / best.scale()) >= part * change(best.key).abs()
+                let total = self.totals[*other as usize];
+                total.before.min(total.after / best.scale()) >= part * change(best.key).abs()
             };
             callers.iter().copied().find(has_room).filter(|other| self.is_specific(*other))
         };
@@ -334,8 +386,8 @@ impl Search<'_> {
             Key::Call(from, to) if from == function && change(key) / change(best.key) >= MIN_WRAPPED => Some(to),
             _ => None,
         };
-        let is_wrapper = self.totals[function as usize][0] == 0.0 && is_closure(&self.names[function as usize]);
-        let function = is_wrapper.then(|| (0..keys.all.len()).find_map(wrapped)).flatten().unwrap_or(function);
+        let is_wrapper = self.totals[function as usize].before == 0.0 && is_closure(&self.names[function as usize]);
+        let function = if is_wrapper { (0..keys.all.len()).find_map(wrapped).unwrap_or(function) } else { function };
         self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }
 
@@ -343,8 +395,16 @@ impl Search<'_> {
     fn add_own_changes(&mut self) {
         for function in self.functions() {
             if let Some(best) = self.candidate(self.keys.own(function)).filter(|c| c.is_significant(self.noise)) {
-                let (caller, rivals, leaves, within, replaced) = Default::default();
-                self.findings.push(Finding { best, function, caller, rivals, leaves, within, place: ROOT, replaced });
+                self.findings.push(Finding {
+                    best,
+                    function,
+                    caller: None,
+                    rivals: Vec::new(),
+                    leaves: Vec::new(),
+                    within: Vec::new(),
+                    place: ROOT,
+                    replaced: 0.0,
+                });
             }
         }
     }
@@ -352,7 +412,7 @@ impl Search<'_> {
     fn finish(mut self) -> Causes {
         let rest = self.whole();
         let noise = self.noise;
-        let scale = rest[1] / rest[0];
+        let scale = rest.after / rest.before;
         // Each finding was tested against stacks that still had the later ones.
         let stands = |finding: &Finding| Candidate { rest, ..finding.best }.is_significant(noise);
         let standing: Vec<usize> = (0..self.findings.len()).filter(|i| stands(&self.findings[*i])).collect();
@@ -378,22 +438,20 @@ impl Search<'_> {
             let Finding { best, function, rivals, replaced, .. } = &self.findings[i];
             let moved = moved.get(&i).copied();
             let index = *by_function.entry(*function).or_insert_with(|| {
-                let keys = Vec::new();
-                let rivals = Vec::new();
                 found.push(Cause {
                     function: *function,
-                    values: [0.0; 2],
-                    keys,
+                    values: Sides::ZERO,
+                    keys: Vec::new(),
                     dispersion: 0.0,
                     replaced: 0.0,
                     moved,
-                    rivals,
+                    rivals: Vec::new(),
                 });
                 found.len() - 1
             });
             let cause = &mut found[index];
             if cause.moved.is_some() == moved.is_some() {
-                add(&mut cause.values, best.values());
+                cause.values += best.values();
                 cause.keys.push((self.keys.all[best.key], best.values()));
                 cause.dispersion = cause.dispersion.max(best.dispersion);
                 cause.replaced += replaced;
@@ -403,7 +461,7 @@ impl Search<'_> {
         }
         // Opposite changes within a function can cancel.
         for cause in &mut found {
-            if deviance(sums_of(cause.values), rest) < noise.threshold * cause.dispersion {
+            if deviance(Sums::of(cause.values), rest) < noise.threshold * cause.dispersion {
                 cause.moved.get_or_insert(ROOT);
             }
         }
@@ -411,50 +469,52 @@ impl Search<'_> {
         let mut tests = Vec::new();
         for (function, total) in self.functions().zip(&self.totals) {
             let key = self.keys.total(function);
-            let [left, right, _] = without(*total, self.sums[key]);
-            explained.push(([left, right], self.affected[function as usize].1.and_then(|i| cause_of[i])));
-            let dispersion = noise.dispersion(key, *total, without(self.totals[0], *total));
-            tests.push((dispersion, deviance(self.sums[key], without(rest, self.sums[key])) / dispersion));
+            let cause = self.largest_changes[function as usize].finding.and_then(|i| cause_of[i]);
+            let unexplained = self.sums[key];
+            explained.push(Explained { values: total.without(unexplained).values(), cause });
+            let dispersion = noise.dispersion(key, *total, self.totals[ROOT as usize].without(*total));
+            tests.push(Test { dispersion, evidence: deviance(unexplained, rest.without(unexplained)) / dispersion });
         }
-        for (key, set) in self.sums.iter().enumerate().filter(|(_, set)| set[0] + set[1] > 0.0) {
+        for (key, set) in self.sums.iter().enumerate().filter(|(_, set)| set.size() > 0.0) {
             if let Key::Call(caller, _) | Key::Own(caller) = self.keys.all[key] {
-                let rest = without(rest, *set);
+                let rest = rest.without(*set);
                 let evidence = deviance(*set, rest) / noise.dispersion(key, *set, rest) - CALL_PENALTY;
-                tests[caller as usize].1 = tests[caller as usize].1.max(evidence);
+                let test = &mut tests[caller as usize];
+                test.evidence = test.evidence.max(evidence);
             }
         }
         let has_moved =
-            |function: u32| explained[function as usize].1.is_some_and(|cause| found[cause].moved.is_some());
-        let values_of = |node: u32| [self.own[node as usize][0], self.own[node as usize][1]];
-        let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != [0.0; 2]).collect();
+            |function: u32| explained[function as usize].cause.is_some_and(|cause| found[cause].moved.is_some());
+        let values_of = |node: u32| self.own[node as usize].values();
+        let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != Sides::ZERO).collect();
         Causes { grown: self.grown(scale, has_moved), found, scale, rest, explained, tests }
     }
 
     fn grown(&self, scale: f64, has_moved: impl Fn(u32) -> bool) -> Vec<Cause> {
         let evidence = |function: u32| {
             let total = self.totals[function as usize];
-            let has_grown = total[0] > 0.0 && excess([total[0], total[1]], scale) > 0.0 && self.is_specific(function);
-            if has_grown { deviance(total, without(self.totals[ROOT as usize], total)) } else { 0.0 }
+            let has_grown = total.before > 0.0 && excess(total.values(), scale) > 0.0 && self.is_specific(function);
+            if has_grown { deviance(total, self.totals[ROOT as usize].without(total)) } else { 0.0 }
         };
         let mut all: Vec<(f64, u32)> = self.functions().map(|function| (evidence(function), function)).collect();
         all.retain(|(evidence, function)| {
             *evidence >= self.noise.threshold * self.noise.weight && !has_moved(*function)
         });
         // Of a chain with the same stacks, the callee has the later number.
-        all.sort_by(|a, b| b.0.total_cmp(&a.0).then(b.1.cmp(&a.1)));
+        all.sort_by(|(evidence_a, a), (evidence_b, b)| evidence_b.total_cmp(evidence_a).then(b.cmp(a)));
         all.dedup_by_key(|(evidence, _)| *evidence);
         let cause = |(_, function): (f64, u32)| {
-            let [left, right, _] = self.totals[function as usize];
-            let keys = vec![(Key::Total(function), [left, right])];
+            let values = self.totals[function as usize].values();
+            let keys = vec![(Key::Total(function), values)];
             let dispersion = self.noise.weight;
-            Cause { function, values: [left, right], keys, dispersion, replaced: 0.0, moved: None, rivals: Vec::new() }
+            Cause { function, values, keys, dispersion, replaced: 0.0, moved: None, rivals: Vec::new() }
         };
         all.into_iter().take(MAX_GROWN).map(cause).collect()
     }
 
     /// Pairs the findings whose work only moved: the same functions do it, below another caller.
     fn moved(&self, findings: &[usize], scale: f64) -> BTreeMap<usize, usize> {
-        let change = |i: usize| excess(self.findings[i].best.values(), scale);
+        let change = |i: usize| self.findings[i].change(scale);
         let cancels = |a: usize, b: usize| {
             let opposite = |(function, change): &(u32, f64)| {
                 let (_, other) = self.findings[b].leaves.iter().find(|(other, _)| other == function)?;

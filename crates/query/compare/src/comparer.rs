@@ -9,21 +9,15 @@ use foldhash::HashMap;
 
 use crate::comparison::Comparison;
 use crate::keys::{Keys, Layout};
-use crate::noise::{Noise, Split};
+use crate::noise::{Noise, Split, Splits};
 use crate::sample_weight::{Values, sample_weight};
+use crate::sides::{Side, Sides};
 use crate::spread::Spread;
 use crate::stacks::{ROOT, Stacks};
 
 /// The memory that a node and a function need at the peak of a comparison. `tests/memory.rs` checks them.
 const BYTES_PER_NODE: usize = 240;
 const BYTES_PER_FUNCTION: usize = 900;
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Side {
-    /// The baseline.
-    Left = 0,
-    Right = 1,
-}
 
 /// The facts about both sides that their stacks do not show. The left side is first.
 #[derive(Debug, Clone, Copy)]
@@ -48,9 +42,9 @@ pub struct Comparer {
     functions: HashMap<Arc<str>, u32>,
     keys: Keys,
     layout: Layout,
-    values: [Vec<Values>; 2],
-    slices: [Spread; 2],
-    instances: [Spread; 2],
+    values: Sides<Vec<Values>>,
+    slices: Sides<Spread>,
+    instances: Sides<Spread>,
     free_bytes: usize,
     is_truncated: bool,
 }
@@ -68,7 +62,7 @@ impl Comparer {
             keys: Keys::default(),
             layout: Layout::default(),
             values: Default::default(),
-            slices: [over_time(), over_time()],
+            slices: Sides { before: over_time(), after: over_time() },
             instances: Default::default(),
             free_bytes: max_bytes,
             is_truncated: false,
@@ -79,37 +73,39 @@ impl Comparer {
     /// variation over time. `profiled` is the part of [`Setting::profiled`] in the slice.
     pub fn add_slice(&mut self, side: Side, tree: &Tree, profiled: f64) {
         let own = self.insert(tree);
-        for (sum, [value]) in self.stacks.own.iter_mut().zip(&own) {
-            sum[side as usize] += value;
+        for (sum, value) in self.stacks.own.iter_mut().zip(&own) {
+            sum[side] += value;
         }
-        self.values[side as usize].push(Values::of(tree.self_values()));
+        self.values[side].push(Values::of(tree.self_values()));
         let sums = self.layout.sums(&self.keys, &self.stacks, &own);
-        self.slices[side as usize].add(&sums, sums[self.keys.total(ROOT)][0], profiled);
+        self.slices[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
     /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.
     pub fn add_instance(&mut self, side: Side, tree: &Tree, profiled: f64) {
         let own = self.insert(tree);
         let sums = self.layout.sums(&self.keys, &self.stacks, &own);
-        self.instances[side as usize].add(&sums, sums[self.keys.total(ROOT)][0], profiled);
+        self.instances[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
     pub fn finish(self, setting: Setting) -> Comparison {
         let Comparer { stacks, names, functions, mut keys, layout, values, slices, instances, is_truncated, .. } = self;
         drop((functions, layout));
         let sums = keys.layout(&stacks).sums(&keys, &stacks, &stacks.own);
-        let counts = slices.each_ref().map(|slices| slices.parts() as f64);
-        let splits = [Split::new(slices, counts), Split::new(instances, setting.instances)];
-        let has_variation = splits.iter().any(Split::is_measured);
+        let counts = slices.as_ref().map(|slices| slices.parts() as f64);
+        let splits = Splits {
+            by_time: Split::new(slices, counts, setting.same_time),
+            by_instance: Split::new(instances, setting.instances.into(), setting.same_instances),
+        };
+        let has_variation = splits.by_time.is_measured() || splits.by_instance.is_measured();
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
-        let weight = weights[0].max(weights[1]);
-        let is_shared = [setting.same_time, setting.same_instances];
-        let noise = Noise::new(&stacks, &sums, weight, splits, is_shared, self.quantity);
-        Comparison::new(stacks, names, keys, sums, &noise, setting.profiled, is_truncated)
+        let weight = weights.before.max(weights.after);
+        let noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);
+        Comparison::new(stacks, names, keys, sums, &noise, setting.profiled.into(), is_truncated)
     }
 
     /// Adds the nodes of a tree. Returns its self values by joined node.
-    fn insert(&mut self, tree: &Tree) -> Vec<[f64; 1]> {
+    fn insert(&mut self, tree: &Tree) -> Vec<f64> {
         // The joined node of each node, and whether that stands for an ancestor.
         let mut nodes = vec![(ROOT, false); tree.parents().len()];
         let (mut functions, mut next) = (vec![None; tree.name_count()], 1);
@@ -128,9 +124,9 @@ impl Comparer {
             self.is_truncated |= child.is_none();
             nodes[node] = (child.unwrap_or(parent), child.is_none());
         }
-        let mut own = vec![[0.0]; self.stacks.len()];
+        let mut own = vec![0.0; self.stacks.len()];
         for ((node, _), value) in nodes.into_iter().zip(tree.self_values()) {
-            own[node as usize][0] += (*value).max(0) as f64;
+            own[node as usize] += (*value).max(0) as f64;
         }
         if self.layout.len() != self.stacks.len() {
             self.layout = self.keys.layout(&self.stacks);

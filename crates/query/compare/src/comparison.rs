@@ -4,13 +4,14 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
-use crate::causes::{self, Cause, Causes};
+use crate::causes::{self, Cause, Causes, Test};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::load::Rest;
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
-use crate::stacks::{Pair, ROOT, Stacks, add, excess};
+use crate::sides::{Side, Sides};
+use crate::stacks::{ROOT, Stacks, excess};
 use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Row, RowKind};
 
 /// A function changed like a cause if their changes differ by at most this part.
@@ -40,7 +41,15 @@ struct Ranked {
     rank: f64,
     is_folded: bool,
     /// The values of the stacks that a cause explains.
-    explained: Option<Pair>,
+    explained: Option<Sides<f64>>,
+}
+
+/// The lists of a row.
+#[derive(Default)]
+struct Details {
+    callers: Vec<(u32, Sides<f64>)>,
+    callees: Vec<(u32, Sides<f64>)>,
+    folded: Vec<u32>,
 }
 
 /// The explained difference between two sides.
@@ -59,8 +68,8 @@ pub struct Comparison {
     names: Vec<Arc<str>>,
     keys: Keys,
     /// The values of the keys as they were stored, with all moves.
-    sums: Vec<Pair>,
-    profiled: Pair,
+    sums: Vec<Sides<f64>>,
+    profiled: Sides<f64>,
     /// The ratio between the sides for code that did not change.
     scale: f64,
 }
@@ -70,31 +79,30 @@ impl Comparison {
         stacks: Stacks,
         names: Vec<Arc<str>>,
         keys: Keys,
-        sums: Vec<Pair>,
+        sums: Vec<Sides<f64>>,
         noise: &Noise,
-        profiled: Pair,
+        profiled: Sides<f64>,
         is_truncated: bool,
     ) -> Comparison {
-        let ranked = Vec::new();
         let mut this = Comparison {
             change: None,
             noise: 0.0,
             common: 0.0,
             is_truncated,
             explanation: Explanation::default(),
-            ranked,
+            ranked: Vec::new(),
             names,
             keys,
             sums,
             profiled,
             scale: 1.0,
         };
-        let [left, right] = this.total(ROOT);
-        if [left, right, profiled[0], profiled[1]].iter().all(|value| *value > 0.0) {
-            let expected = profiled[1] / profiled[0];
+        let whole = this.total(ROOT);
+        if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
+            let expected = profiled.ratio();
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
             let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
-            this.change = Some(right / left / expected - 1.0);
+            this.change = Some(whole.ratio() / expected - 1.0);
             this.noise = noise.of_cost;
             this.scale = causes.scale;
             let common = causes.scale / expected - 1.0;
@@ -103,22 +111,28 @@ impl Comparison {
                     .found
                     .iter()
                     .filter(|cause| this.is_measured(cause, causes.scale))
-                    .map(|cause| cause.values[0]);
-                let rest =
-                    Rest { stacks: &causes.rest, changed: changed.sum(), whole: left, expected, weight: noise.weight };
-                match rest.has_moved_by(1.0 + common) {
-                    true => this.common = common,
-                    false => this.scale = expected,
+                    .map(|cause| cause.values.before);
+                let rest = Rest {
+                    stacks: &causes.rest,
+                    changed: changed.sum(),
+                    whole: whole.before,
+                    expected,
+                    weight: noise.weight,
+                };
+                if rest.has_moved_by(1.0 + common) {
+                    this.common = common;
+                } else {
+                    this.scale = expected;
                 }
             }
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
-            let by_size = |function| Ranked { rank: this.total(function).iter().sum(), ..Ranked::unchanged(function) };
+            let by_size = |function| Ranked { rank: this.total(function).sum(), ..Ranked::unchanged(function) };
             this.ranked = (0..this.keys.functions() as u32).map(by_size).collect();
         }
         let mut ranked = std::mem::take(&mut this.ranked);
-        ranked.retain(|row| row.function != ROOT && this.total(row.function) != [0.0; 2]);
+        ranked.retain(|row| row.function != ROOT && this.total(row.function) != Sides::ZERO);
         let group = |row: &Ranked| (row.kind as u8).max(RowKind::Faster as u8);
         let name = |row: &Ranked| &this.names[row.function as usize];
         ranked.sort_unstable_by(|a, b| {
@@ -154,11 +168,11 @@ impl Comparison {
         let mut others = None;
         let mut rest = self.total(ROOT);
         for (row, values) in self.ranked.iter().filter_map(|row| Some((row, row.explained?))) {
-            add(&mut rest, values.map(|value| -value));
+            rest -= values;
             if causes.len() < limit {
                 causes.push(CauseCost { name: self.name(row.function), kind: row.kind, costs: self.costs(values) });
             } else {
-                add(others.get_or_insert([0.0; 2]), values);
+                *others.get_or_insert(Sides::ZERO) += values;
             }
         }
         Some(Breakdown {
@@ -176,25 +190,30 @@ impl Comparison {
             |row: &&Ranked| search.map_or(!row.is_folded, |finds| finds(&self.names[row.function as usize]));
         let listed: Vec<&Ranked> = self.ranked.iter().filter(is_listed).collect();
         let shown = &listed[..limit.min(listed.len())];
-        // The callers, the callees and the folded functions of each row.
-        type Details = ([Vec<(u32, Pair)>; 2], Vec<u32>);
         let mut details: HashMap<u32, Details> = shown.iter().map(|row| (row.function, Details::default())).collect();
-        for (key, values) in self.keys.all.iter().zip(&self.sums).filter(|(_, values)| **values != [0.0; 2]) {
+        for (key, values) in self.keys.all.iter().zip(&self.sums).filter(|(_, values)| **values != Sides::ZERO) {
             let Key::Call(caller, callee) = *key else { continue };
-            for (list, function, other) in [(0, callee, caller), (1, caller, callee)] {
-                if let Some((calls, _)) = details.get_mut(&function).filter(|_| other != ROOT && other != function) {
-                    calls[list].push((other, *values));
-                }
+            if caller == callee {
+                continue;
+            }
+            if caller != ROOT
+                && let Some(of_callee) = details.get_mut(&callee)
+            {
+                of_callee.callers.push((caller, *values));
+            }
+            if callee != ROOT
+                && let Some(of_caller) = details.get_mut(&caller)
+            {
+                of_caller.callees.push((callee, *values));
             }
         }
         for row in self.ranked.iter().filter(|row| row.is_folded) {
-            if let Some((_, folded)) = details.get_mut(&row.related) {
-                folded.push(row.function);
+            if let Some(of_cause) = details.get_mut(&row.related) {
+                of_cause.folded.push(row.function);
             }
         }
         let row = |row: &&Ranked| {
-            let (calls, folded) = details.remove(&row.function).unwrap_or_default();
-            let [callers, callees] = calls.map(|calls| self.calls(calls));
+            let Details { callers, callees, folded } = details.remove(&row.function).unwrap_or_default();
             Row {
                 name: self.name(row.function),
                 kind: row.kind,
@@ -207,8 +226,8 @@ impl Comparison {
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
                 folded_count: folded.len(),
                 growth_per_hour: None,
-                callers,
-                callees,
+                callers: self.calls(callers),
+                callees: self.calls(callees),
             }
         };
         (shown.iter().map(row).collect(), listed.len())
@@ -218,25 +237,28 @@ impl Comparison {
     fn classify(&self, moves: &Moves, causes: &Causes, noise: &Noise) -> Vec<Ranked> {
         let whole = self.total(ROOT);
         let shown = |function: u32| moves.renamed.get(&function).copied().unwrap_or(function);
-        let noise_of = |values: Pair, dispersion: f64| {
-            (noise.threshold * dispersion * (values[0] + values[1]) / self.scale).sqrt() / whole[0]
+        let noise_of = |values: Sides<f64>, dispersion: f64| {
+            (noise.threshold * dispersion * values.sum() / self.scale).sqrt() / whole.before
         };
         let classify = |function: u32| {
             let total = self.total(function);
-            let (dispersion, evidence) = causes.tests[function as usize];
+            let Test { dispersion, evidence } = causes.tests[function as usize];
             let change = self.change_of(total);
             let limit = noise_of(total, dispersion);
             let row = Ranked { change, noise: limit, rank: change.abs(), ..Ranked::unchanged(function) };
             let has_changed =
                 || noise.dispersion_if_changed(self.keys.total(function), total, noise.threshold).is_some();
-            if let Some(other) = moves.moved.get(&function).filter(|_| has_changed()) {
+            if let Some(other) = moves.moved.get(&function)
+                && has_changed()
+            {
                 let related = if shown(*other) == function { *other } else { shown(*other) };
                 return Ranked { kind: RowKind::Moved, related, noise: limit.min(change.abs()), ..row };
             }
-            if let (explained, Some(cause)) = causes.explained[function as usize]
+            let explained = causes.explained[function as usize];
+            if let Some(cause) = explained.cause
                 && self.stands(&causes.found[cause], causes.scale)
             {
-                let explained = self.change_of(explained);
+                let explained = self.change_of(explained.values);
                 let cause = &causes.found[cause];
                 let part = explained / self.change_of(cause.values);
                 let is_alike = (part - 1.0).abs() <= ALIKE;
@@ -281,7 +303,7 @@ impl Comparison {
 
     /// Returns whether the cost of a cause has changed like its share. `rest` is the ratio between the sides in the other stacks.
     fn is_measured(&self, cause: &Cause, rest: f64) -> bool {
-        excess(cause.values, self.profiled[1] / self.profiled[0]) / excess(cause.values, rest) >= MIN_MEASURED
+        excess(cause.values, self.profiled.ratio()) / excess(cause.values, rest) >= MIN_MEASURED
     }
 
     /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
@@ -293,36 +315,36 @@ impl Comparison {
     }
 
     /// Returns the calls with the largest changes.
-    fn calls(&self, mut calls: Vec<(u32, Pair)>) -> Vec<Call> {
-        let size = |values: Pair| (self.change_of(values).abs(), values[0] + values[1]);
-        calls.sort_by(|a, b| size(b.1).partial_cmp(&size(a.1)).unwrap_or(std::cmp::Ordering::Equal));
-        let call = |(function, values): (u32, Pair)| {
+    fn calls(&self, mut calls: Vec<(u32, Sides<f64>)>) -> Vec<Call> {
+        let size = |values: Sides<f64>| (self.change_of(values).abs(), values.sum());
+        calls.sort_by(|(_, a), (_, b)| size(*b).partial_cmp(&size(*a)).unwrap_or(std::cmp::Ordering::Equal));
+        let call = |(function, values): (u32, Sides<f64>)| {
             let Amounts { left, right } = self.amounts(values);
             Call { name: self.name(function), change: self.change_of(values), left, right }
         };
         calls.into_iter().take(MAX_CALLS).map(call).collect()
     }
 
-    fn change_of(&self, values: Pair) -> f64 {
-        self.change.map_or(0.0, |_| excess(values, self.scale) / self.total(ROOT)[0])
+    fn change_of(&self, values: Sides<f64>) -> f64 {
+        if self.change.is_some() { excess(values, self.scale) / self.total(ROOT).before } else { 0.0 }
     }
 
-    fn amounts(&self, values: Pair) -> Amounts {
+    fn amounts(&self, values: Sides<f64>) -> Amounts {
         let per = |value: f64, divisor: f64| if divisor > 0.0 { value / divisor } else { 0.0 };
-        let [left, right] = [0, 1].map(|side| Amount {
+        let amount = |side: Side| Amount {
             sum: values[side] as i64,
             cost: per(values[side], self.profiled[side]),
             share: per(values[side], self.total(ROOT)[side]),
-        });
-        Amounts { left, right }
+        };
+        Amounts { left: amount(Side::Left), right: amount(Side::Right) }
     }
 
-    fn costs(&self, values: Pair) -> CostChange {
+    fn costs(&self, values: Sides<f64>) -> CostChange {
         let Amounts { left, right } = self.amounts(values);
         CostChange::new(left.cost, right.cost)
     }
 
-    fn total(&self, function: u32) -> Pair {
+    fn total(&self, function: u32) -> Sides<f64> {
         self.sums[self.keys.total(function)]
     }
 

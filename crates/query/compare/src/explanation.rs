@@ -5,6 +5,7 @@ use std::sync::Arc;
 use crate::causes::{Cause, Causes};
 use crate::keys::Key;
 use crate::moves::Moves;
+use crate::sides::{Side, Sides};
 use crate::stacks::ROOT;
 
 /// A set of stacks, by the names of its functions.
@@ -22,11 +23,11 @@ pub enum StackSet {
 #[derive(Debug, Clone)]
 pub struct CauseStacks {
     /// Its names on the left and on the right side. They differ if it was renamed.
-    pub names: [Arc<str>; 2],
+    pub names: Sides<Arc<str>>,
     /// The stacks that it explains, with the names of both sides.
     pub sets: Vec<StackSet>,
     /// The values of these stacks on both sides, without those of earlier causes.
-    pub values: [f64; 2],
+    pub values: Sides<f64>,
     /// The part of the left value that is the work of other functions, which this one has replaced.
     pub replaced: f64,
     /// Those of the sets that only the right side has, and their value there.
@@ -36,8 +37,9 @@ pub struct CauseStacks {
 
 impl CauseStacks {
     /// Returns all stacks of a function that both sides have.
-    pub fn whole(name: Arc<str>, values: [f64; 2]) -> CauseStacks {
-        let (sets, names) = (vec![StackSet::Total(name.clone())], [name.clone(), name]);
+    pub fn whole(name: Arc<str>, values: Sides<f64>) -> CauseStacks {
+        let sets = vec![StackSet::Total(name.clone())];
+        let names = Sides { before: name.clone(), after: name };
         CauseStacks { names, sets, values, replaced: 0.0, new_sets: Vec::new(), new_value: 0.0 }
     }
 
@@ -45,11 +47,11 @@ impl CauseStacks {
     pub fn new_part(&self) -> Option<CauseStacks> {
         let part = || CauseStacks {
             sets: self.new_sets.clone(),
-            values: [0.0, self.new_value],
+            values: Sides { before: 0.0, after: self.new_value },
             replaced: 0.0,
             ..self.clone()
         };
-        (self.values[0] > 0.0 && self.new_value > 0.0).then(part)
+        (self.values.before > 0.0 && self.new_value > 0.0).then(part)
     }
 }
 
@@ -68,31 +70,33 @@ pub struct Explanation {
 
 impl Explanation {
     pub(crate) fn new(moves: &Moves, causes: &Causes, names: &[Arc<str>]) -> Explanation {
-        let name = |function: u32, side: usize| {
-            let renamed = moves.renamed.get(&function).filter(|_| side == 1);
+        let name = |function: u32, side: Side| {
+            let renamed = moves.renamed.get(&function).filter(|_| side == Side::Right);
             names[*renamed.unwrap_or(&function) as usize].clone()
         };
         let stacks_of = |cause: &Cause| {
-            let set = |key: Key, side: usize| match key {
+            let set = |key: Key, side: Side| match key {
                 Key::Total(function) => StackSet::Total(name(function, side)),
                 Key::Own(function) => StackSet::Own(name(function, side)),
                 Key::Call(caller, callee) => StackSet::Call(name(caller, side), name(callee, side)),
             };
-            let mut sets: Vec<StackSet> = cause.keys.iter().flat_map(|(key, _)| [set(*key, 0), set(*key, 1)]).collect();
+            let mut sets: Vec<StackSet> =
+                cause.keys.iter().flat_map(|(key, _)| [set(*key, Side::Left), set(*key, Side::Right)]).collect();
             sets.dedup();
-            let new = cause.keys.iter().filter(|(_, values)| values[0] == 0.0);
+            let new = cause.keys.iter().filter(|(_, values)| values.before == 0.0);
             CauseStacks {
-                names: [0, 1].map(|side| name(cause.function, side)),
+                names: Sides { before: name(cause.function, Side::Left), after: name(cause.function, Side::Right) },
                 sets,
                 values: cause.values,
                 replaced: cause.replaced,
-                new_sets: new.clone().map(|(key, _)| set(*key, 1)).collect(),
-                new_value: new.map(|(_, values)| values[1]).sum(),
+                new_sets: new.clone().map(|(key, _)| set(*key, Side::Right)).collect(),
+                new_value: new.map(|(_, values)| values.after).sum(),
             }
         };
         let changes = causes.found.iter().filter(|cause| cause.moved.is_none() && cause.function != ROOT);
         let moved_work = causes.found.iter().filter(|cause| cause.moved.is_some()).map(|cause| &cause.function);
-        let with_new_name = |old: &u32| (name(*old, 0), moves.renamed.contains_key(old).then(|| name(*old, 1)));
+        let with_new_name =
+            |old: &u32| (name(*old, Side::Left), moves.renamed.contains_key(old).then(|| name(*old, Side::Right)));
         Explanation {
             causes: changes.map(stacks_of).collect(),
             grown: causes.grown.iter().map(stacks_of).collect(),

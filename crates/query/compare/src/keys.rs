@@ -1,8 +1,10 @@
 //! The sets of stacks that a comparison tests: those of a function, of its own code, and of each call.
 
+use std::ops::AddAssign;
+
 use foldhash::HashMap;
 
-use crate::stacks::{ROOT, Stacks, add};
+use crate::stacks::{ROOT, Stacks};
 
 /// Marks a node that does not count for a key, because one of its ancestors has the same key.
 const RECURSIVE: u32 = u32::MAX;
@@ -110,12 +112,12 @@ impl Layout {
     }
 
     /// Sums self values by key. A stack counts once for each key. The total of the root has all stacks.
-    pub(crate) fn sums<const N: usize>(&self, keys: &Keys, stacks: &Stacks, own: &[[f64; N]]) -> Vec<[f64; N]> {
-        let mut sums = vec![[0.0; N]; keys.all.len()];
+    pub(crate) fn sums<T: Copy + Default + AddAssign>(&self, keys: &Keys, stacks: &Stacks, own: &[T]) -> Vec<T> {
+        let mut sums = vec![T::default(); keys.all.len()];
         for (node, total) in stacks.totals(own).into_iter().enumerate() {
-            add(&mut sums[keys.own(stacks.function[node])], own[node]);
+            sums[keys.own(stacks.function[node])] += own[node];
             for key in self.nodes[node].into_iter().filter(|key| *key != RECURSIVE) {
-                add(&mut sums[key as usize], total);
+                sums[key as usize] += total;
             }
         }
         sums

@@ -19,10 +19,12 @@ mod load;
 mod moves;
 mod noise;
 mod sample_weight;
+mod sides;
 mod spread;
 mod stacks;
 
-pub use comparer::{Comparer, Setting, Side};
+pub use comparer::{Comparer, Setting};
 pub use comparison::Comparison;
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use sample_weight::sample_value;
+pub use sides::{Side, Sides};

@@ -10,7 +10,8 @@ use foldhash::HashMap;
 
 use crate::keys::{Key, Keys};
 use crate::noise::Noise;
-use crate::stacks::{Pair, ROOT, Stacks, add, excess};
+use crate::sides::{Side, Sides};
+use crate::stacks::{ROOT, Stacks, excess};
 
 /// Minimum part of a function's work that the other side must have in the caller.
 const MIN_MATCHED: f64 = 0.5;
@@ -38,12 +39,12 @@ pub(crate) fn undo(
     stacks: Stacks,
     names: &[Arc<str>],
     keys: &mut Keys,
-    sums: &[Pair],
+    sums: &[Sides<f64>],
     noise: &Noise,
     expected_scale: f64,
 ) -> Moves {
     let scale = rough_scale(keys, sums, expected_scale);
-    let totals: Vec<Pair> = (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect();
+    let totals: Vec<Sides<f64>> = (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect();
     let mut undoing = Undoing {
         moves: Moves { stacks, renamed: HashMap::default(), moved: HashMap::default() },
         totals,
@@ -68,24 +69,24 @@ pub(crate) fn undo(
 
 /// Estimates the ratio between the sides for code that did not change. New code distorts the ratio of the totals, and
 /// inlining distorts the median ratio of the self values. The one that is closer to the expectation is used.
-fn rough_scale(keys: &Keys, sums: &[Pair], expected: f64) -> f64 {
+fn rough_scale(keys: &Keys, sums: &[Sides<f64>], expected: f64) -> f64 {
     let own = (0..keys.functions() as u32).map(|function| sums[keys.own(function)]);
-    let mut ratios: Vec<Pair> = own.filter(|v| v[0] > 0.0 && v[1] > 0.0).map(|v| [v[1] / v[0], v[0]]).collect();
-    ratios.sort_by(|a, b| a[0].total_cmp(&b[0]));
-    let mut above = ratios.iter().map(|[_, value]| value).sum::<f64>() / 2.0;
-    let median = ratios.iter().find(|[_, value]| {
-        above -= value;
+    let mut on_both_sides: Vec<Sides<f64>> = own.filter(|own| own.before > 0.0 && own.after > 0.0).collect();
+    on_both_sides.sort_by(|a, b| a.ratio().total_cmp(&b.ratio()));
+    let mut above = on_both_sides.iter().map(|own| own.before).sum::<f64>() / 2.0;
+    let median = on_both_sides.iter().find(|own| {
+        above -= own.before;
         above <= 0.0
     });
-    let [left, right] = sums[keys.total(ROOT)];
+    let of_totals = sums[keys.total(ROOT)].ratio();
     let distance = |ratio: f64| (ratio / expected).ln().abs();
-    median.map(|[ratio, _]| *ratio).filter(|ratio| distance(*ratio) < distance(right / left)).unwrap_or(right / left)
+    median.map(|own| own.ratio()).filter(|ratio| distance(*ratio) < distance(of_totals)).unwrap_or(of_totals)
 }
 
 struct Undoing {
     moves: Moves,
     /// The total of each function.
-    totals: Vec<Pair>,
+    totals: Vec<Sides<f64>>,
     scale: f64,
     min_value: f64,
 }
@@ -97,20 +98,24 @@ struct Landings {
     /// The value that each first function brings to a key.
     brought: BTreeMap<(u32, Key), f64>,
     /// The value of each of these keys without one-sided frames, and through them.
-    values: HashMap<Key, [Pair; 2]>,
+    values: HashMap<Key, [Sides<f64>; 2]>,
 }
 
 impl Undoing {
     /// Returns the side that has a function, if only one has it.
-    fn only_side(&self, function: u32) -> Option<usize> {
-        let [left, right] = self.totals[function as usize];
-        ((left > 0.0) != (right > 0.0)).then_some(usize::from(right > 0.0))
+    fn only_side(&self, function: u32) -> Option<Side> {
+        let total = self.totals[function as usize];
+        match (total.before > 0.0, total.after > 0.0) {
+            (true, false) => Some(Side::Left),
+            (false, true) => Some(Side::Right),
+            _ => None,
+        }
     }
 
     /// Returns the value that a one-sided function would have on the other side.
     fn expected(&self, function: u32) -> f64 {
-        let [left, right] = self.totals[function as usize];
-        left * self.scale + right / self.scale
+        let total = self.totals[function as usize];
+        total.before * self.scale + total.after / self.scale
     }
 
     /// Returns the value of a one-sided function at the scale of the left side.
@@ -120,7 +125,7 @@ impl Undoing {
 
     /// Pairs old and new names that differ only in numbers, such as hashes, line numbers and versions.
     fn pairs_by_name(&self, names: &[Arc<str>]) -> Vec<[u32; 2]> {
-        let mut groups: BTreeMap<String, [Vec<u32>; 2]> = BTreeMap::new();
+        let mut groups: BTreeMap<String, Sides<Vec<u32>>> = BTreeMap::new();
         for function in 1..self.totals.len() as u32 {
             if let Some(side) = self.only_side(function).filter(|_| self.expected(function) >= self.min_value) {
                 groups.entry(stem(&names[function as usize])).or_default()[side].push(function);
@@ -136,7 +141,7 @@ impl Undoing {
     }
 
     /// Groups the one-sided functions by the key that gets most of their work, and by side.
-    fn by_place(&self, landings: &Landings) -> BTreeMap<Key, [Vec<u32>; 2]> {
+    fn by_place(&self, landings: &Landings) -> BTreeMap<Key, Sides<Vec<u32>>> {
         let mut places: BTreeMap<u32, (Key, f64)> = BTreeMap::new();
         for ((function, key), value) in &landings.brought {
             let place = places.entry(*function).or_insert((*key, *value));
@@ -144,7 +149,7 @@ impl Undoing {
                 *place = (*key, *value);
             }
         }
-        let mut groups: BTreeMap<Key, [Vec<u32>; 2]> = BTreeMap::new();
+        let mut groups: BTreeMap<Key, Sides<Vec<u32>>> = BTreeMap::new();
         for (function, (key, _)) in places {
             if let Some(side) = self.only_side(function).filter(|_| self.expected(function) >= self.min_value) {
                 groups.entry(key).or_default()[side].push(function);
@@ -161,7 +166,7 @@ impl Undoing {
         let mut old_names: Vec<u32> = (0..self.totals.len() as u32).collect();
         for &[old, new] in pairs {
             old_names[new as usize] = old;
-            self.totals[old as usize][1] = std::mem::take(&mut self.totals[new as usize][1]);
+            self.totals[old as usize].after = std::mem::take(&mut self.totals[new as usize].after);
             renamed.insert(old, new);
             moved.extend([(old, new), (new, old)]);
         }
@@ -172,7 +177,7 @@ impl Undoing {
         let stacks = &self.moves.stacks;
         let totals = stacks.totals(&stacks.own);
         let (mut heads, mut brought) = (vec![ROOT; stacks.len()], BTreeMap::new());
-        let mut values: HashMap<Key, [Pair; 2]> = HashMap::default();
+        let mut values: HashMap<Key, [Sides<f64>; 2]> = HashMap::default();
         // The function of each node, or that of its nearest ancestor that both sides have.
         let mut shared = stacks.function.clone();
         for node in 1..stacks.len() {
@@ -184,18 +189,19 @@ impl Undoing {
             } else {
                 (heads[parent], Key::Call(shared[parent], function), totals[node])
             };
-            if head != ROOT && value != [0.0; 2] {
-                *brought.entry((head, key)).or_default() += value[0] + value[1];
-                add(&mut values.entry(key).or_default()[1], value);
+            if head != ROOT && value != Sides::ZERO {
+                *brought.entry((head, key)).or_default() += value.sum();
+                let [_, through] = values.entry(key).or_default();
+                *through += value;
             }
         }
         for node in (1..stacks.len()).filter(|node| heads[*node] == ROOT) {
             let function = stacks.function[node];
             if let Some([direct, _]) = values.get_mut(&Key::Own(function)) {
-                add(direct, stacks.own[node]);
+                *direct += stacks.own[node];
             }
             if let Some([direct, _]) = values.get_mut(&Key::Call(stacks.caller(node), function)) {
-                add(direct, totals[node]);
+                *direct += totals[node];
             }
         }
         Landings { heads, brought, values }
@@ -204,23 +210,26 @@ impl Undoing {
     /// Inlines the one-sided functions whose work the other side has at the same place.
     fn inline_functions(&mut self, landings: &Landings) {
         // The matched part is a mean over the keys. A key counts less if other stacks add their noise to it.
-        let mut matched: HashMap<u32, Pair> = HashMap::default();
+        let mut matched: HashMap<u32, (f64, f64)> = HashMap::default();
         for ((function, key), value) in &landings.brought {
             let (Some(side), [direct, through]) = (self.only_side(*function), landings.values[key]) else { continue };
-            let other = (direct[1 - side] + through[1 - side]) * if side == 1 { self.scale } else { 1.0 / self.scale };
+            let other = (direct[side.other()] + through[side.other()])
+                * if side == Side::Right { self.scale } else { 1.0 / self.scale };
             let weight = value / (direct[side] + through[side]);
-            add(matched.entry(*function).or_default(), [weight * (other - direct[side]), weight * through[side]]);
+            let (found, all) = matched.entry(*function).or_default();
+            *found += weight * (other - direct[side]);
+            *all += weight * through[side];
         }
-        let is_moved = |head: u32| matched.get(&head).is_some_and(|[found, all]| *found >= MIN_MATCHED * all);
+        let is_moved = |head: u32| matched.get(&head).is_some_and(|(found, all)| *found >= MIN_MATCHED * all);
 
         let mut found: Vec<(u32, u32)> = Vec::new();
         // Several renamed functions at one place are paired by size. These pairs only name the counterpart.
         for mut group in self.by_place(landings).into_values() {
-            for side in &mut group {
+            for side in [&mut group.before, &mut group.after] {
                 side.retain(|function| is_moved(*function));
                 side.sort_by(|a, b| self.size(*b).total_cmp(&self.size(*a)));
             }
-            found.extend(group[0].iter().zip(&group[1]).flat_map(|(old, new)| [(*old, *new), (*new, *old)]));
+            found.extend(group.before.iter().zip(&group.after).flat_map(|(old, new)| [(*old, *new), (*new, *old)]));
         }
         let Moves { stacks, moved, .. } = &mut self.moves;
         moved.extend(found);
@@ -230,7 +239,7 @@ impl Undoing {
         let mut inlined: HashMap<u32, (f64, f64, u32)> = HashMap::default();
         for node in (1..stacks.len()).filter(|node| is_moved(landings.heads[*node])) {
             callers[node] = callers[stacks.parent[node] as usize];
-            let value = totals[node][0] + totals[node][1];
+            let value = totals[node].sum();
             let (sum, largest, caller) = inlined.entry(stacks.function[node]).or_default();
             *sum += value;
             if value > *largest {
@@ -238,7 +247,7 @@ impl Undoing {
             }
         }
         for (function, (sum, _, caller)) in &inlined {
-            if *sum >= MIN_MATCHED * self.totals[*function as usize].iter().sum::<f64>() {
+            if *sum >= MIN_MATCHED * self.totals[*function as usize].sum() {
                 moved.entry(*function).or_insert(*caller);
             }
         }
@@ -253,7 +262,7 @@ impl Undoing {
         let (Moves { stacks, moved, .. }, scale) = (&mut self.moves, self.scale);
         let layout = keys.layout(stacks);
         let sums = layout.sums(keys, stacks, &stacks.own);
-        let dispersion = |(key, values): (usize, &Pair)| noise.dispersion_if_changed(key, *values, MIN_EVIDENCE);
+        let dispersion = |(key, values): (usize, &Sides<f64>)| noise.dispersion_if_changed(key, *values, MIN_EVIDENCE);
         let dispersions: Vec<Option<f64>> = sums.iter().enumerate().map(dispersion).collect();
         let changed_call = |node: usize| layout.call(node).filter(|call| dispersions[*call].is_some());
         let totals = stacks.totals(&stacks.own);
@@ -270,24 +279,23 @@ impl Undoing {
             }
         }
         // A weighted regression of the changes of these keys on what the call would bring.
-        let mut fits: BTreeMap<usize, Pair> = BTreeMap::new();
+        let mut fits: BTreeMap<usize, (f64, f64)> = BTreeMap::new();
         for ((call, key), change) in brought.into_iter().filter(|(_, change)| *change != 0.0) {
             let direct = match key {
                 Key::Call(caller, callee) => keys.call(caller, callee).filter(|key| *key != call),
                 _ => Some(keys.own(key.function())),
             };
-            let direct = direct.map_or([0.0; 2], |key| sums[key]);
-            let variance =
-                dispersions[call].unwrap_or(noise.weight) * ((direct[0] + direct[1]) / scale).max(change.abs());
-            add(
-                fits.entry(call).or_default(),
-                [-change * excess(direct, scale) / variance, change * change / variance],
-            );
+            let direct = direct.map_or(Sides::ZERO, |key| sums[key]);
+            let variance = dispersions[call].unwrap_or(noise.weight) * (direct.sum() / scale).max(change.abs());
+            let (product, squares) = fits.entry(call).or_default();
+            *product += -change * excess(direct, scale) / variance;
+            *squares += change * change / variance;
         }
         let mut is_inlined = vec![false; keys.all.len()];
-        for (call, [product, squares]) in fits {
+        for (call, (product, squares)) in fits {
             let Key::Call(caller, callee) = keys.all[call] else { continue };
-            let (matched, is_one_sided) = (product / squares, sums[call].contains(&0.0));
+            let matched = product / squares;
+            let is_one_sided = sums[call].has_empty_side();
             let is_evident = is_one_sided || matched * product >= MIN_EVIDENCE;
             if (MIN_MATCHED..=1.0 / MIN_MATCHED).contains(&matched) && is_evident {
                 is_inlined[call] = true;
@@ -301,8 +309,8 @@ impl Undoing {
     }
 }
 
-fn only_pair([old, new]: &[Vec<u32>; 2]) -> Option<[u32; 2]> {
-    match (old.as_slice(), new.as_slice()) {
+fn only_pair(group: &Sides<Vec<u32>>) -> Option<[u32; 2]> {
+    match (group.before.as_slice(), group.after.as_slice()) {
         ([old], [new]) => Some([*old, *new]),
         _ => None,
     }

@@ -3,10 +3,13 @@
 //! A set of stacks is tested against the other stacks with a G-test, so that load cancels out. The statistic is divided
 //! by a dispersion: the value of one sample, or more if instances, times or single stacks vary more than samples do.
 
+use std::ops::AddAssign;
+
 use flamestore_model::QuantityKind;
 
+use crate::sides::{Side, Sides};
 use crate::spread::{Spread, Typical};
-use crate::stacks::{Pair, Stacks};
+use crate::stacks::{ROOT, Stacks};
 
 /// The intended probability that a comparison of equal programs names any cause.
 const FALSE_ALARMS: f64 = 0.01;
@@ -35,48 +38,87 @@ const RARE_SHARE: f64 = 0.002;
 /// The median of χ² with one degree of freedom.
 const MEDIAN_CHI_SQUARED: f64 = 0.455;
 
-/// The values of a set of stacks on both sides, and the sum of the squared sizes of these stacks.
-pub(crate) type Sums = [f64; 3];
-
-pub(crate) fn sums_of([left, right]: Pair) -> Sums {
-    [left, right, (left + right).powi(2)]
+/// The values of a set of stacks on both sides.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub(crate) struct Sums {
+    pub(crate) before: f64,
+    pub(crate) after: f64,
+    /// The sum of the squared sizes of the stacks.
+    squares: f64,
 }
 
-pub(crate) fn without(whole: Sums, set: Sums) -> Sums {
-    [0, 1, 2].map(|i| (whole[i] - set[i]).max(0.0))
+impl Sums {
+    pub(crate) const ZERO: Sums = Sums { before: 0.0, after: 0.0, squares: 0.0 };
+
+    /// Returns the sums of a single stack.
+    pub(crate) fn of(values: Sides<f64>) -> Sums {
+        Sums { before: values.before, after: values.after, squares: values.sum().powi(2) }
+    }
+
+    pub(crate) fn values(self) -> Sides<f64> {
+        Sides { before: self.before, after: self.after }
+    }
+
+    pub(crate) fn size(self) -> f64 {
+        self.before + self.after
+    }
+
+    pub(crate) fn without(self, set: Sums) -> Sums {
+        Sums {
+            before: (self.before - set.before).max(0.0),
+            after: (self.after - set.after).max(0.0),
+            squares: (self.squares - set.squares).max(0.0),
+        }
+    }
+
+    pub(crate) fn times(self, factor: f64) -> Sums {
+        Sums { before: self.before * factor, after: self.after * factor, squares: self.squares * factor }
+    }
+
+    /// Returns the sum of the squared parts that single stacks have of the set: 1 for one stack.
+    pub(crate) fn concentration(self) -> f64 {
+        if self.size() > 0.0 { self.squares / self.size().powi(2) } else { 0.0 }
+    }
 }
 
-/// Returns the sum of the squared parts that single stacks have of a set: 1 for one stack.
-pub(crate) fn concentration([left, right, squares]: Sums) -> f64 {
-    if left + right > 0.0 { squares / (left + right).powi(2) } else { 0.0 }
+impl AddAssign for Sums {
+    fn add_assign(&mut self, other: Sums) {
+        self.before += other.before;
+        self.after += other.after;
+        self.squares += other.squares;
+    }
 }
 
 /// Returns the G statistic for the hypothesis that two sets of stacks changed by the same factor. It has the unit of
 /// the profile.
 pub(crate) fn deviance(set: Sums, rest: Sums) -> f64 {
-    let sides = [set[0] + rest[0], set[1] + rest[1]];
-    let cell = |row: Sums, side: usize| {
-        let expected = (row[0] + row[1]) * sides[side] / (sides[0] + sides[1]);
-        if row[side] > 0.0 { row[side] * (row[side] / expected).ln() } else { 0.0 }
+    let whole = Sides { before: set.before + rest.before, after: set.after + rest.after };
+    let cell = |row: Sums, side: Side| {
+        let observed = row.values()[side];
+        let expected = row.size() * whole[side] / whole.sum();
+        if observed > 0.0 { observed * (observed / expected).ln() } else { 0.0 }
     };
-    (2.0 * (cell(set, 0) + cell(set, 1) + cell(rest, 0) + cell(rest, 1))).max(0.0)
+    let sum = cell(set, Side::Left) + cell(set, Side::Right) + cell(rest, Side::Left) + cell(rest, Side::Right);
+    (2.0 * sum).max(0.0)
 }
 
 /// One way to divide both sides into parts.
 #[derive(Debug)]
 pub(crate) struct Split {
-    sides: [Spread; 2],
+    sides: Sides<Spread>,
     /// The number of such parts on each side, including those that were not measured.
-    counts: Pair,
+    counts: Sides<f64>,
     /// The side that shows the usual variation: the baseline, if it has enough parts.
-    usual: usize,
+    usual: Side,
     typical: Typical,
+    /// Whether both sides have the same parts.
+    is_shared: bool,
 }
 
 impl Split {
-    pub(crate) fn new(sides: [Spread; 2], counts: Pair) -> Split {
-        let usual = usize::from(sides[0].freedom() == 0.0);
-        Split { typical: sides[usual].typical(), counts: counts.map(|count| count.max(1.0)), sides, usual }
+    pub(crate) fn new(sides: Sides<Spread>, counts: Sides<f64>, is_shared: bool) -> Split {
+        let usual = if sides.before.freedom() == 0.0 { Side::Right } else { Side::Left };
+        Split { typical: sides[usual].typical(), counts: counts.map(|count| count.max(1.0)), sides, usual, is_shared }
     }
 
     pub(crate) fn is_measured(&self) -> bool {
@@ -85,20 +127,21 @@ impl Split {
 
     /// Returns the dispersion that the variation between parts adds to the comparison of a key. If its change is gross, the
     /// right side cannot raise that.
-    fn excess(&self, key: usize, share: f64, weight: f64, whole: Pair, is_gross: bool) -> f64 {
+    fn excess(&self, key: usize, share: f64, weight: f64, whole: Sides<f64>, is_gross: bool) -> f64 {
         if !self.is_measured() {
             return 0.0;
         }
         // This variation averages out with the number of parts, and not with the number of samples.
-        let part = (1.0 / self.counts[0] + 1.0 / self.counts[1]) / (1.0 / whole[0] + 1.0 / whole[1]);
+        let part = (1.0 / self.counts.before + 1.0 / self.counts.after) / (1.0 / whole.before + 1.0 / whole.after);
         let scaled =
-            |side: usize, dispersion: f64| (dispersion - weight) * (part / self.sides[side].mean_total()).max(1.0);
+            |side: Side, dispersion: f64| (dispersion - weight) * (part / self.sides[side].mean_total()).max(1.0);
         let typical = scaled(self.usual, self.typical.of(share)).max(0.0);
         let mut sum = typical * TYPICAL_FREEDOM;
         let mut freedom = TYPICAL_FREEDOM;
         let mut limit = f64::INFINITY;
         let mut most = f64::INFINITY;
-        for side in self.usual..2 {
+        let sides: &[Side] = if self.usual == Side::Left { &[Side::Left, Side::Right] } else { &[Side::Right] };
+        for &side in sides {
             let measured = self.sides[side].dispersion(key).map(|dispersion| scaled(side, dispersion).min(limit));
             if let Some(measured) = measured {
                 sum += measured * self.sides[side].freedom();
@@ -115,16 +158,25 @@ impl Split {
     /// Returns the relative change of the cost that the variation between parts causes in 1 of 20 comparisons.
     /// The right side varies like the baseline, or within a limit more if its own variation counts.
     fn cost_noise(&self, counts_right: bool) -> f64 {
-        let [left, right] = self.sides.each_ref().map(|side| {
+        let squared_errors = self.sides.as_ref().map(|side| {
             let (variance, freedom) = side.cost_variance()?;
             // The first terms of the series for the 97.5 % quantile of Student's t.
             Some((1.96 + 2.37 / freedom + 2.82 / freedom.powi(2) + 2.56 / freedom.powi(3)).powi(2) * variance)
         });
-        let usual = left.or(right).unwrap_or(0.0);
+        let usual = squared_errors.before.or(squared_errors.after).unwrap_or(0.0);
         let limit = (MAX_RIGHT_DISPERSION * usual).max(COST_NOISE_OF_NEW_INSTANCE.powi(2));
-        let right = right.filter(|_| counts_right).map_or(usual, |own| own.max(usual).min(limit));
-        (usual / self.counts[0] + right / self.counts[1]).sqrt()
+        let after = match squared_errors.after {
+            Some(own) if counts_right => own.max(usual).min(limit),
+            _ => usual,
+        };
+        (usual / self.counts.before + after / self.counts.after).sqrt()
     }
+}
+
+#[derive(Debug)]
+pub(crate) struct Splits {
+    pub(crate) by_time: Split,
+    pub(crate) by_instance: Split,
 }
 
 /// The noise of one comparison.
@@ -139,27 +191,30 @@ pub(crate) struct Noise {
     pub(crate) of_cost: f64,
     /// The variance of the logarithmic change of single stacks, beyond sampling.
     scatter: f64,
-    whole: Pair,
-    /// By time, and by instance.
-    splits: [Split; 2],
+    whole: Sides<f64>,
+    splits: Splits,
 }
 
 impl Noise {
-    /// `keys` are the values of all keys. `is_shared` says for each split whether both sides have the same parts.
+    /// `keys` are the values of all keys.
     pub(crate) fn new(
         stacks: &Stacks,
-        keys: &[Pair],
+        keys: &[Sides<f64>],
         weight: f64,
-        splits: [Split; 2],
-        is_shared: [bool; 2],
+        splits: Splits,
         quantity: QuantityKind,
     ) -> Noise {
-        let whole = stacks.totals(&stacks.own)[0];
-        let tests = keys.iter().filter(|[left, right]| left + right >= MIN_TESTED_SAMPLES * weight).count();
-        let sampling = 1.96 * (weight / whole[0] + weight / whole[1]).sqrt();
+        let whole = stacks.totals(&stacks.own)[ROOT as usize];
+        let tests = keys.iter().filter(|values| values.sum() >= MIN_TESTED_SAMPLES * weight).count();
+        let sampling = 1.96 * (weight / whole.before + weight / whole.after).sqrt();
+        let mut of_cost = sampling;
         // New instances can differ more than old ones. But a change within the time of the right side is no noise.
-        let of_parts = [splits[0].cost_noise(false), splits[1].cost_noise(true)].into_iter().zip(is_shared);
-        let of_cost = of_parts.filter(|(_, is_shared)| !is_shared).fold(sampling, |most, (noise, _)| most.max(noise));
+        if !splits.by_time.is_shared {
+            of_cost = of_cost.max(splits.by_time.cost_noise(false));
+        }
+        if !splits.by_instance.is_shared {
+            of_cost = of_cost.max(splits.by_instance.cost_noise(true));
+        }
         Noise {
             quantity,
             weight,
@@ -173,29 +228,36 @@ impl Noise {
 
     /// Returns the dispersion for the test of a key, whose stacks have the values `set`, against `rest`.
     pub(crate) fn dispersion(&self, key: usize, set: Sums, rest: Sums) -> f64 {
-        let size = |sums: Sums| sums[0] + sums[1];
-        let share = size(set) / (size(set) + size(rest));
-        let sampling = 1.0 / (set[0] + rest[0]) + 1.0 / (set[1] + rest[1]);
-        let shared = if self.splits[1].is_measured() { 0.0 } else { SHARED_SCATTER };
-        let variance = self.scatter * (concentration(set) + concentration(rest)).max(shared);
+        let share = set.size() / (set.size() + rest.size());
+        let sampling = 1.0 / (set.before + rest.before) + 1.0 / (set.after + rest.after);
+        let shared = if self.splits.by_instance.is_measured() { 0.0 } else { SHARED_SCATTER };
+        let variance = self.scatter * (set.concentration() + rest.concentration()).max(shared);
         // Scatter changes stacks by a factor, so it explains less of a change the more one side lacks them.
-        let [left, right] = [0, 1].map(|side| set[side] / (set[side] + rest[side]) + RARE_SHARE);
-        let balance = 2.0 * (left * right).sqrt() / (left + right);
+        let share_before = set.before / (set.before + rest.before) + RARE_SHARE;
+        let share_after = set.after / (set.after + rest.after) + RARE_SHARE;
+        let balance = 2.0 * (share_before * share_after).sqrt() / (share_before + share_after);
         let of_stacks = balance * variance * share * (1.0 - share) / sampling;
-        let share = size(set) / (self.whole[0] + self.whole[1]);
-        let after = set[1] * rest[0] / rest[1];
-        let is_gross = after >= GROSS_GROWTH * set[0] && after - set[0] >= LARGE_CHANGE * self.whole[0];
-        let of_parts = self.splits.iter().map(|split| split.excess(key, share, self.weight, self.whole, is_gross));
+        let share = set.size() / self.whole.sum();
+        let after = set.after * rest.before / rest.after;
+        let is_gross = after >= GROSS_GROWTH * set.before && after - set.before >= LARGE_CHANGE * self.whole.before;
+        let of_times = self.splits.by_time.excess(key, share, self.weight, self.whole, is_gross);
+        let of_instances = self.splits.by_instance.excess(key, share, self.weight, self.whole, is_gross);
         // Each estimate contains much of the others, so they are not added.
-        self.weight + MARGIN * of_parts.fold(of_stacks, f64::max)
+        self.weight + MARGIN * of_stacks.max(of_times).max(of_instances)
     }
 
     /// Returns the dispersion of a key among all stacks, if the squared z-score of its change is at least `threshold`.
-    pub(crate) fn dispersion_if_changed(&self, key: usize, [left, right]: Pair, threshold: f64) -> Option<f64> {
-        let set = [left, right, 0.0];
-        let rest = without([self.whole[0], self.whole[1], 0.0], set);
-        let deviance = Some(deviance(set, rest)).filter(|deviance| *deviance >= threshold * self.weight)?;
-        Some(self.dispersion(key, set, rest)).filter(|dispersion| deviance >= threshold * dispersion)
+    pub(crate) fn dispersion_if_changed(&self, key: usize, values: Sides<f64>, threshold: f64) -> Option<f64> {
+        let set = Sums { before: values.before, after: values.after, squares: 0.0 };
+        let whole = Sums { before: self.whole.before, after: self.whole.after, squares: 0.0 };
+        let rest = whole.without(set);
+        let deviance = deviance(set, rest);
+        if deviance >= threshold * self.weight {
+            let dispersion = self.dispersion(key, set, rest);
+            (deviance >= threshold * dispersion).then_some(dispersion)
+        } else {
+            None
+        }
     }
 }
 
@@ -209,26 +271,27 @@ fn threshold(tests: usize) -> f64 {
 /// Measures how much the changes of the largest stacks differ beyond sampling. This needs no parts, so it also works
 /// for two single profiles. Only neighbours in the tree are compared, because a real change affects them alike.
 fn scatter(stacks: &Stacks, weight: f64) -> f64 {
-    let on_both_sides = |[left, right]: &Pair| left.min(*right) >= MIN_TESTED_SAMPLES * weight;
+    let on_both_sides = |own: &Sides<f64>| own.before.min(own.after) >= MIN_TESTED_SAMPLES * weight;
     let ordered = stacks.preorder().into_iter().map(|node| stacks.own[node as usize]);
-    let mut largest: Vec<(usize, Pair)> = ordered.filter(on_both_sides).enumerate().collect();
+    let mut largest: Vec<(usize, Sides<f64>)> = ordered.filter(on_both_sides).enumerate().collect();
     if largest.len() < MIN_SCATTER_STACKS {
         return 0.0;
     }
-    largest.sort_by(|(_, a), (_, b)| (b[0] * b[1]).total_cmp(&(a[0] * a[1])));
+    largest.sort_by(|(_, a), (_, b)| (b.before * b.after).total_cmp(&(a.before * a.after)));
     largest.truncate(SCATTER_STACKS);
     largest.sort_by_key(|(position, _)| *position);
     // Each pair gives the scatter at which its difference would be the median. Twice the sampling variance is
     // subtracted, so that the error of this estimate does not look like scatter.
-    let implied = |pair: &[(usize, Pair)]| {
-        let a = pair[0].1;
-        let b = pair[1].1;
-        let sampling: f64 = a.iter().chain(&b).map(|value| weight / value).sum();
-        ((a[1] / a[0] * b[0] / b[1]).ln().powi(2) / MEDIAN_CHI_SQUARED - 2.0 * sampling) / 2.0
+    let implied = |pair: &[(usize, Sides<f64>)]| {
+        let (_, a) = pair[0];
+        let (_, b) = pair[1];
+        let sampling = weight / a.before + weight / a.after + weight / b.before + weight / b.after;
+        ((a.after / a.before * b.before / b.after).ln().powi(2) / MEDIAN_CHI_SQUARED - 2.0 * sampling) / 2.0
     };
     let mut implied: Vec<f64> = largest.windows(2).map(implied).collect();
     let middle = implied.len() / 2;
-    implied.select_nth_unstable_by(middle, f64::total_cmp).1.max(0.0)
+    let (_, median, _) = implied.select_nth_unstable_by(middle, f64::total_cmp);
+    median.max(0.0)
 }
 
 #[cfg(test)]
@@ -244,8 +307,9 @@ mod tests {
 
     #[test]
     fn deviance_ignores_load() {
-        assert!(deviance([10.0, 30.0, 0.0], [70.0, 210.0, 0.0]) < 1e-9);
+        let sums = |before, after| Sums::of(Sides { before, after });
+        assert!(deviance(sums(10.0, 30.0), sums(70.0, 210.0)) < 1e-9);
         // 2 · (200 ln(200/272.7) + 400 ln(400/327.3) + 800 ln(800/727.3) + 800 ln(800/872.7))
-        assert!((deviance([200.0, 400.0, 0.0], [800.0, 800.0, 0.0]) - 49.75).abs() < 0.01);
+        assert!((deviance(sums(200.0, 400.0), sums(800.0, 800.0)) - 49.75).abs() < 0.01);
     }
 }

@@ -3,8 +3,6 @@
 //! The measure is the dispersion: Pearson's χ² for each degree of freedom, in the unit of the profile. If there is only
 //! sampling noise, it equals the value of one sample.
 
-use crate::stacks::add;
-
 /// Maximum number of keys with their own measurement. The others are assumed to vary like keys of the same size.
 const MAX_KEYS: usize = 1 << 19;
 /// Minimum number of parts for the variance of the cost. Two are enough for keys, because there are many of these.
@@ -35,20 +33,22 @@ impl Spread {
     }
 
     /// Adds a part with the values of its keys.
-    pub(crate) fn add(&mut self, values: &[[f64; 1]], total: f64, profiled: f64) {
+    pub(crate) fn add(&mut self, values: &[f64], total: f64, profiled: f64) {
         if total <= 0.0 {
             return;
         }
         self.keys.resize(values.len().min(MAX_KEYS), [0.0; 2]);
-        for ([sum, squares], [value]) in self.keys.iter_mut().zip(values) {
+        for ([sum, squares], value) in self.keys.iter_mut().zip(values) {
             *sum += value;
             *squares += value * value / total;
         }
         if let Some(trends) = self.trends.as_mut().filter(|_| profiled > 0.0) {
             trends.resize(self.keys.len(), [0.0; 3]);
-            for (sums, [value]) in trends.iter_mut().zip(values) {
+            for ([sum, moment, squares], value) in trends.iter_mut().zip(values) {
                 let level = value / profiled;
-                add(sums, [level, level * self.parts.len() as f64, level * level]);
+                *sum += level;
+                *moment += level * self.parts.len() as f64;
+                *squares += level * level;
             }
         }
         self.parts.push((total, profiled));
@@ -145,10 +145,10 @@ mod tests {
     fn dispersion_and_cost_variance_match_a_calculation_by_hand() {
         let mut spread = Spread::default();
         for (value, profiled) in [(10.0, 1.0), (20.0, 1.0)] {
-            spread.add(&[[value]], 100.0, profiled);
+            spread.add(&[value], 100.0, profiled);
         }
         assert_eq!(spread.cost_variance(), None);
-        spread.add(&[[30.0]], 100.0, 2.0);
+        spread.add(&[30.0], 100.0, 2.0);
         // χ² is (10² + 0 + 10²) / (100 · 0.2 · 0.8) = 12.5, with two degrees of freedom.
         assert!((spread.dispersion(0).unwrap() - 6.25).abs() < 1e-9);
         // The totals differ from those at the mean cost by 25, 25 and -50 % of the mean total.

@@ -1,9 +1,10 @@
 //! One call tree with the values of both sides.
 
+use std::ops::AddAssign;
+
 use flamestore_stacks::ChildIndex;
 
-/// A value of the left side and one of the right side.
-pub(crate) type Pair = [f64; 2];
+use crate::sides::Sides;
 
 /// The root node, and its function. No other node has this function.
 pub(crate) const ROOT: u32 = 0;
@@ -14,13 +15,13 @@ pub(crate) struct Stacks {
     pub(crate) parent: Vec<u32>,
     pub(crate) function: Vec<u32>,
     /// The value of the stacks that end in the node.
-    pub(crate) own: Vec<Pair>,
+    pub(crate) own: Vec<Sides<f64>>,
     index: ChildIndex,
 }
 
 impl Default for Stacks {
     fn default() -> Self {
-        Stacks { parent: vec![ROOT], function: vec![ROOT], own: vec![[0.0; 2]], index: ChildIndex::default() }
+        Stacks { parent: vec![ROOT], function: vec![ROOT], own: vec![Sides::ZERO], index: ChildIndex::default() }
     }
 }
 
@@ -44,18 +45,18 @@ impl Stacks {
             let node = self.len() as u32;
             self.parent.push(parent);
             self.function.push(function);
-            self.own.push([0.0; 2]);
+            self.own.push(Sides::ZERO);
             self.index.insert(&self.parent, &self.function, node);
             node
         })
     }
 
     /// Converts the self values of the nodes to totals.
-    pub(crate) fn totals<const N: usize>(&self, own: &[[f64; N]]) -> Vec<[f64; N]> {
+    pub(crate) fn totals<T: Copy + AddAssign>(&self, own: &[T]) -> Vec<T> {
         let mut totals = own.to_vec();
         for node in (1..self.len()).rev() {
             let value = totals[node];
-            add(&mut totals[self.parent[node] as usize], value);
+            totals[self.parent[node] as usize] += value;
         }
         totals
     }
@@ -86,20 +87,14 @@ impl Stacks {
         for node in 1..self.len() {
             let parent = new_nodes[self.parent[node] as usize];
             new_nodes[node] = function_of(node).map_or(parent, |function| new.child(parent, function));
-            add(&mut new.own[new_nodes[node] as usize], self.own[node]);
+            new.own[new_nodes[node] as usize] += self.own[node];
         }
         new
     }
 }
 
-pub(crate) fn add<const N: usize>(sum: &mut [f64; N], value: [f64; N]) {
-    for (sum, value) in sum.iter_mut().zip(value) {
-        *sum += value;
-    }
-}
-
 /// Returns how much the right value exceeds the left one, if the right side is `scale` times as large as the left. The
 /// result has the scale of the left side.
-pub(crate) fn excess([left, right]: Pair, scale: f64) -> f64 {
-    right / scale - left
+pub(crate) fn excess(values: Sides<f64>, scale: f64) -> f64 {
+    values.after / scale - values.before
 }

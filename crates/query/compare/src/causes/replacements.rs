@@ -1,7 +1,8 @@
 //! Compares work instead of names: a function that replaces others below its caller changes only by the difference.
 
 use super::{Finding, Search};
-use crate::noise::{LARGE_CHANGE, deviance, sums_of, without};
+use crate::noise::{LARGE_CHANGE, Sums, deviance};
+use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
 /// A function with a smaller part of a change is not recorded for it.
@@ -17,51 +18,14 @@ impl Search<'_> {
     /// its place.
     pub(super) fn subtract_replaced(&mut self, findings: &[usize], scale: f64) -> Vec<(usize, u32)> {
         let rest = self.whole();
-        let change = |finding: &Finding| excess(finding.best.values(), scale);
-        let replaced_part = |i: &usize| {
-            let place = self.findings[*i].place;
-            let sign = change(&self.findings[*i]).signum();
-            let alike = findings.iter().map(|other| &self.findings[*other]).filter(|other| change(other) * sign > 0.0);
-            let mut others = self.totals[place as usize];
-            let mut together = 0.0;
-            for other in alike {
-                let part = other.within.iter().find(|(it, _)| *it == place).map_or(0.0, |(_, part)| part.min(1.0));
-                others = without(others, other.best.set.map(|sum| sum * part));
-                together += part * change(other);
-            }
-            let [left, right] = [others[0] * scale, others[1]];
-            // Work that has changed together with much more outside its place was not replaced there.
-            let has_changed_alike = |other: &Finding| {
-                let [old, new] = other.best.values();
-                let factors = (right / left) / (new / (old * scale));
-                change(other) * sign < 0.0
-                    && other.within.iter().any(|(it, part)| *it == place && *part <= MAX_REMAINING)
-                    && others[0] <= MAX_REMAINING * old
-                    && factors.min(1.0 / factors) >= MAX_REMAINING
-            };
-            // Work that has kept its cost is still done, whatever the rest does.
-            let has_other_cost = excess([others[0], others[1]], self.expected_scale) * sign < 0.0;
-            // A small change is more likely another choice of a compiler, so its share alone decides.
-            let is_small = change(&self.findings[*i]).abs() < LARGE_CHANGE * self.totals[ROOT as usize][0];
-            let has_given_way =
-                || has_other_cost && !findings.iter().any(|other| has_changed_alike(&self.findings[*other]));
-            let is_replaced = self.is_specific(place)
-                && (is_small || has_given_way())
-                && left.min(right) <= MAX_REMAINING * left.max(right)
-                && deviance(others, rest) >= MIN_EVIDENCE * self.noise.weight;
-            if is_replaced && together != 0.0 {
-                (-excess([others[0], others[1]], scale) / together).min(1.0)
-            } else {
-                0.0
-            }
-        };
-        let parts: Vec<f64> = findings.iter().map(replaced_part).collect();
+        let parts: Vec<f64> =
+            findings.iter().map(|i| self.replaced_part(&self.findings[*i], findings, scale)).collect();
         let mut moved = Vec::new();
         for (i, part) in findings.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
             let finding = &mut self.findings[*i];
-            let [left, right] = finding.best.values();
-            let replaced = part * change(finding);
-            let net = sums_of([left + replaced.max(0.0), right - replaced.min(0.0) * scale]);
+            let Sides { before, after } = finding.best.values();
+            let replaced = part * finding.change(scale);
+            let net = Sums::of(Sides { before: before + replaced.max(0.0), after: after - replaced.min(0.0) * scale });
             // Both sides have this work now, so it has the noise of such stacks.
             let dispersion = finding.best.dispersion.max(self.noise.dispersion(finding.best.key, net, rest));
             if deviance(net, rest) < self.noise.threshold * dispersion {
@@ -72,5 +36,40 @@ impl Search<'_> {
             }
         }
         moved
+    }
+
+    /// Returns the part of the change of a finding that the other stacks of its place make up for.
+    fn replaced_part(&self, finding: &Finding, findings: &[usize], scale: f64) -> f64 {
+        let findings = findings.iter().map(|i| &self.findings[*i]);
+        let place = finding.place;
+        let sign = finding.change(scale).signum();
+        // The stacks of the place without the findings of this direction, and the change of these findings there.
+        let mut others = self.totals[place as usize];
+        let mut together = 0.0;
+        for alike in findings.clone().filter(|other| other.change(scale) * sign > 0.0) {
+            let part = alike.part_within(place).map_or(0.0, |part| part.min(1.0));
+            others = others.without(alike.best.set.times(part));
+            together += part * alike.change(scale);
+        }
+        let scaled = Sides { before: others.before * scale, after: others.after };
+        // Work that has changed together with much more outside its place was not replaced there.
+        let has_changed_alike = |other: &Finding| {
+            let values = other.best.values();
+            let factors = scaled.ratio() / (values.after / (values.before * scale));
+            other.change(scale) * sign < 0.0
+                && other.part_within(place).is_some_and(|part| part <= MAX_REMAINING)
+                && others.before <= MAX_REMAINING * values.before
+                && factors.min(1.0 / factors) >= MAX_REMAINING
+        };
+        // Work that has kept its cost is still done, whatever the rest does.
+        let has_other_cost = excess(others.values(), self.expected_scale) * sign < 0.0;
+        // A small change is more likely another choice of a compiler, so its share alone decides.
+        let is_small = finding.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
+        let has_given_way = || has_other_cost && !findings.clone().any(has_changed_alike);
+        let is_replaced = self.is_specific(place)
+            && (is_small || has_given_way())
+            && scaled.before.min(scaled.after) <= MAX_REMAINING * scaled.before.max(scaled.after)
+            && deviance(others, self.whole()) >= MIN_EVIDENCE * self.noise.weight;
+        if is_replaced && together != 0.0 { (-excess(others.values(), scale) / together).min(1.0) } else { 0.0 }
     }
 }

@@ -120,7 +120,7 @@ fn a_slower_function_with_a_new_callee_is_one_cause() {
     let comparison = compare("m;f 3000, m;b 7000", "m;f 3500, m;f;malloc 500, m;b 7000");
     assert_eq!(findings(&comparison), ["f Slower +10.0%"]);
     let new = comparison.explanation.causes[0].new_part().unwrap();
-    assert_eq!((&*new.names[1], new.values), ("f", [0.0, 5e9]));
+    assert_eq!((&*new.names.after, new.values.before, new.values.after), ("f", 0.0, 5e9));
 }
 
 #[test]
