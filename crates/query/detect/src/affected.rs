@@ -14,7 +14,7 @@ const MIN_SCORE: f64 = 3.0;
 pub(crate) fn affected_part(suspect: &Suspect, instances: &[Share], variance: f64) -> f64 {
     let changed = instances.iter().filter(|share| suspect.progress(share.value) >= MAX_PROGRESS);
     let new = Share::pooled(changed.copied());
-    let old = suspect.levels[0];
+    let old = suspect.levels.before;
     let is_unaffected = |share: &&Share| {
         share.value - old < MAX_PROGRESS * (new.value - old) && new.score(**share, variance) < -MIN_SCORE
     };

@@ -1,5 +1,7 @@
 //! Finds the function whose allocations explain more garbage collection.
 
+use flamestore_compare::Sides;
+
 use crate::contrast::explain;
 use crate::detection::Detected;
 use crate::fleet::Fleet;
@@ -33,14 +35,15 @@ pub async fn allocator<H: History>(
         let Some(fleet) = Fleet::read(history, scope).await? else { return Ok(None) };
         *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
     }
-    let explanation = explain([&left, &right], profiled, measure, reader.max_bytes);
+    let trees = Sides { before: &left, after: &right };
+    let explanation = explain(trees, profiled.into(), measure, reader.max_bytes);
     let changes = explanation
         .causes
         .iter()
-        .map(|cause| (cause, (cause.values[1] / explanation.scale - cause.values[0]) / left.total() as f64));
+        .map(|cause| (cause, (cause.values.after / explanation.scale - cause.values.before) / left.total() as f64));
     let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
     let Some((cause, change)) = largest else { return Ok(None) };
-    let caller = Place::of([&left, &right], &cause.names, &Ownership::read(history, sides[1]).await?).caller;
-    Ok(Some(Allocator { function: cause.names[1].to_string(), caller, change }))
+    let caller = Place::of(trees, &cause.names, &Ownership::read(history, sides[1]).await?).caller;
+    Ok(Some(Allocator { function: cause.names.after.to_string(), caller, change }))
 }

@@ -31,7 +31,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     taken_over: f64,
 ) -> Result<Option<Detected>, H::Error> {
     let last_ms = old.until_ms.min(new.until_ms);
-    let from_ms = (new.from_ms + MIN_AGE).max(contrast.windows[1].scope.from_ms).max(last_ms - HOUR);
+    let from_ms = (new.from_ms + MIN_AGE).max(contrast.windows.after.scope.from_ms).max(last_ms - HOUR);
     let shared = HistoryScope::all(from_ms, last_ms);
     if shared.length() < MIN_SHARED || new.name().is_none() {
         return Ok(None);

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side, StackSet};
+use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side, Sides, StackSet};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 
@@ -76,7 +76,7 @@ pub(crate) struct Suspect {
     pub(crate) function: Arc<str>,
     /// The stacks that grew, and their shares on both sides.
     pub(crate) keys: Vec<Key>,
-    pub(crate) levels: [f64; 2],
+    pub(crate) levels: Sides<f64>,
     /// The relative change of the cost of an instance.
     pub(crate) change: f64,
     /// The part of the second side that the change is.
@@ -86,7 +86,7 @@ pub(crate) struct Suspect {
     /// 0 if that caller is too large to tell.
     pub(crate) caller_change: f64,
     /// The shares of the whole function. The first includes the work that it has replaced.
-    pub(crate) shares: [ShareEstimate; 2],
+    pub(crate) shares: Sides<ShareEstimate>,
     /// The part of the instances of the second side that have the change.
     pub(crate) affected: f64,
     /// The relative variance between instances that the count of the affected ones allows for.
@@ -95,30 +95,36 @@ pub(crate) struct Suspect {
 
 impl Suspect {
     pub(crate) fn rise(&self) -> f64 {
-        self.levels[1] - self.levels[0]
+        self.levels.after - self.levels.before
     }
 
     /// Returns the part of the rise that a share has: 0 at the old level, and 1 at the new one.
     pub(crate) fn progress(&self, share: f64) -> f64 {
-        (share - self.levels[0]) / self.rise()
+        (share - self.levels.before) / self.rise()
     }
 }
 
 #[derive(Debug)]
 pub(crate) struct Contrast {
-    pub(crate) windows: [Window; 2],
-    pub(crate) cells: [Arc<Cell>; 2],
+    pub(crate) windows: Sides<Window>,
+    pub(crate) cells: Sides<Arc<Cell>>,
     pub(crate) suspects: Vec<Suspect>,
     /// The functions that were renamed or inlined, with their new names.
     pub(crate) moved: Vec<(Key, Option<Key>)>,
 }
 
 /// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
-pub(crate) fn explain(trees: [&Tree; 2], profiled: [f64; 2], measure: ValueMeaning, max_bytes: usize) -> Explanation {
+pub(crate) fn explain(
+    trees: Sides<&Tree>,
+    profiled: Sides<f64>,
+    measure: ValueMeaning,
+    max_bytes: usize,
+) -> Explanation {
     let mut comparer = Comparer::new(measure.quantity, max_bytes);
     let unit_seconds = measure.unit_seconds;
-    comparer.add_slice(Side::Left, trees[0], profiled[0]);
-    comparer.add_slice(Side::Right, trees[1], profiled[1]);
+    comparer.add_slice(Side::Left, trees.before, profiled.before);
+    comparer.add_slice(Side::Right, trees.after, profiled.after);
+    let profiled = [profiled.before, profiled.after];
     let setting = Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds };
     comparer.finish(setting).explanation
 }
@@ -130,7 +136,7 @@ pub(crate) fn keys_of(cause: &CauseStacks) -> Vec<Key> {
 
 /// Returns the keys of the whole function of a cause.
 pub(crate) fn function_of(cause: &CauseStacks) -> Vec<Key> {
-    distinct(cause.names.iter().map(|name| Key::total(name)))
+    distinct([Key::total(&cause.names.before), Key::total(&cause.names.after)])
 }
 
 /// Returns the work of the runtime, if all stacks of a cause are calls of it.
@@ -139,14 +145,14 @@ fn called_work(cause: &CauseStacks) -> Option<RuntimeWork> {
     cause.sets.iter().map(work).reduce(|a, b| a.filter(|_| a == b))?
 }
 
-fn distinct(keys: impl Iterator<Item = Key>) -> Vec<Key> {
-    keys.collect::<BTreeSet<_>>().into_iter().collect()
+fn distinct(keys: impl IntoIterator<Item = Key>) -> Vec<Key> {
+    BTreeSet::from_iter(keys).into_iter().collect()
 }
 
 /// A cause under test.
 struct Trial {
     suspect: Suspect,
-    names: [Arc<str>; 2],
+    names: Sides<Arc<str>>,
     function: Vec<Key>,
     /// The share of the first side that it has replaced.
     replaced: f64,
@@ -157,7 +163,7 @@ struct Trial {
     /// The standard deviations of sampling that it needs.
     min_score: f64,
     /// The shares of its stacks among those and the unchanged ones.
-    shares: [Share; 2],
+    shares: Sides<Share>,
     /// The relative variance that is known so far.
     variance: f64,
 }
@@ -166,7 +172,7 @@ impl Trial {
     fn stands(&self) -> bool {
         let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
         let variance = (self.variance + assumed.powi(2)) * (MIN_SCORE / self.min_score).powi(2);
-        self.shares[0].score(self.shares[1], variance) >= self.min_score
+        self.shares.before.score(self.shares.after, variance) >= self.min_score
     }
 
     /// A single process can have a function that takes more than in others, by its JIT compiler or its garbage collector.
@@ -187,55 +193,60 @@ impl Contrast {
     pub(crate) async fn read<H: History>(
         reader: &mut Reader<'_, H>,
         grid: &Grid,
-        mut windows: [Window; 2],
+        mut windows: Sides<Window>,
         warmer: Vec<Window>,
     ) -> Result<Contrast, H::Error> {
-        let mut sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
+        let mut sides = reader.sides([&windows.before.scope, &windows.after.scope]).await?;
         for window in warmer {
-            if compiling(&sides[1].0) < compiling(&sides[0].0) + WARMING_UP {
+            let [(before, _), (after, _)] = &sides;
+            if compiling(after) < compiling(before) + WARMING_UP {
                 break;
             }
-            windows[1] = window;
-            sides = reader.sides([&windows[0].scope, &windows[1].scope]).await?;
+            windows.after = window;
+            sides = reader.sides([&windows.before.scope, &windows.after.scope]).await?;
         }
         let [(left, left_cell), (right, right_cell)] = sides;
-        let mut this = Contrast { windows, cells: [left_cell, right_cell], suspects: Vec::new(), moved: Vec::new() };
+        let trees = Sides { before: &left, after: &right };
+        let cells = Sides { before: left_cell, after: right_cell };
+        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new() };
         if !this.has_samples() {
             return Ok(this);
         }
         // Profiles may cover only a part of the time, so the costs come from the timeline.
-        let profiled = [0, 1].map(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
-        let explanation = explain([&left, &right], profiled, reader.measure, reader.max_bytes);
+        let profiled = Sides::from_fn(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
+        let explanation = explain(trees, profiled, reader.measure, reader.max_bytes);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
-        this.moved = moved.filter(|(old, _)| this.cells[0].share(&[*old]).value > 0.0).collect();
-        let mut trials = this.trials([&left, &right], &explanation, grid);
+        this.moved = moved.filter(|(old, _)| this.cells.before.share(&[*old]).value > 0.0).collect();
+        let mut trials = this.trials(trees, &explanation, grid);
         if !trials.is_empty() {
-            let ownership = Ownership::read(reader.history, &this.windows[1].scope).await?;
+            let ownership = Ownership::read(reader.history, &this.windows.after.scope).await?;
             for Trial { suspect, names, .. } in &mut trials {
                 // A function that only calls the runtime more often can have other growth by chance.
                 if suspect.place.work.is_none() {
-                    suspect.place = Place::of([&left, &right], names, &ownership);
+                    suspect.place = Place::of(trees, names, &ownership);
                 }
                 if let Some(key) = this.small_caller(suspect) {
-                    let [old, new] = this.cells.each_ref().map(|cell| cell.share(&[key]));
+                    let Sides { before, after } = this.shares(&[key]);
                     suspect.caller_change =
-                        (new.value - old.value - old.sampling_variance(new).sqrt()) / (1.0 - new.value);
+                        (after.value - before.value - before.sampling_variance(after).sqrt()) / (1.0 - after.value);
                 }
             }
-            trials.retain(|trial| this.is_new_work(&trial.suspect, [&left, &right], &explanation));
+            trials.retain(|trial| this.is_new_work(&trial.suspect, trees, &explanation));
         }
         drop((left, right));
         if trials.is_empty() {
             return Ok(this);
         }
-        let [before, after] = reader.instances([&this.windows[0].scope, &this.windows[1].scope], MAX_INSTANCES).await?;
+        let [before, after] =
+            reader.instances([&this.windows.before.scope, &this.windows.after.scope], MAX_INSTANCES).await?;
         let jump = largest_jump(&before);
-        let instances = this.windows[1].load.instances();
-        let [before, after] = [(0, &before), (1, &after)].map(|(side, cells)| {
-            cells.iter().map(|cell| (&**cell, usual_part(&this.cells[side], cell))).collect::<Vec<_>>()
-        });
+        let instances = this.windows.after.load.instances();
+        let instance_cells = Sides {
+            before: with_usual_parts(&this.cells.before, &before),
+            after: with_usual_parts(&this.cells.after, &after),
+        };
         for trial in &mut trials {
-            this.add_instances(trial, grid, [&before, &after]);
+            this.add_instances(trial, grid, &instance_cells);
         }
         trials.retain(Trial::stands);
         this.add_up_by_caller(&mut trials);
@@ -255,7 +266,7 @@ impl Contrast {
     /// Returns the caller of a suspect, if the first side has it and it is small enough to tell about its callees.
     fn small_caller(&self, suspect: &Suspect) -> Option<Key> {
         let key = Key::total(suspect.place.caller.as_deref()?);
-        let share = self.cells[0].share(&[key]).value;
+        let share = self.cells.before.share(&[key]).value;
         (share > 0.0 && share < MAX_CALLER_SHARE).then_some(key)
     }
 
@@ -274,16 +285,20 @@ impl Contrast {
     }
 
     pub(crate) fn has_samples(&self) -> bool {
-        self.cells.iter().all(|cell| cell.samples >= MIN_SAMPLES)
+        self.cells.before.samples >= MIN_SAMPLES && self.cells.after.samples >= MIN_SAMPLES
+    }
+
+    pub(crate) fn shares(&self, keys: &[Key]) -> Sides<Share> {
+        self.cells.as_ref().map(|cell| cell.share(keys))
     }
 
     /// Returns the change of the share of some keys.
     pub(crate) fn rise(&self, keys: &[Key]) -> f64 {
-        self.cells[1].share(keys).value - self.cells[0].share(keys).value
+        self.cells.after.share(keys).value - self.cells.before.share(keys).value
     }
 
     /// Returns the causes that stand out from sampling, from the variation over time and from the scatter.
-    fn trials(&self, trees: [&Tree; 2], explanation: &Explanation, grid: &Grid) -> Vec<Trial> {
+    fn trials(&self, trees: Sides<&Tree>, explanation: &Explanation, grid: &Grid) -> Vec<Trial> {
         let Explanation { causes, grown, scale, .. } = explanation;
         let new_parts: Vec<CauseStacks> = causes.iter().filter_map(CauseStacks::new_part).collect();
         let mut candidates: Vec<Trial> =
@@ -298,17 +313,17 @@ impl Contrast {
         let mut rewritten: Vec<Trial> = rewritten.filter(Trial::stands).collect();
         rewritten.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
         let fallbacks = fallbacks.chain(rewritten.into_iter().take(MAX_FALLBACKS));
-        let lag_ms = (self.windows[1].load.centre_ms - self.windows[0].load.centre_ms).abs();
+        let lag_ms = (self.windows.after.load.centre_ms - self.windows.before.load.centre_ms).abs();
         for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES).chain(fallbacks) {
-            trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows[1].scope.from_ms);
+            trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows.after.scope.from_ms);
             if !trial.stands() {
                 continue;
             }
             trial.variance += self.scatter_beside(&trial.suspect.keys, trees, explanation);
             // A function and its caller are one cause.
             let remains = |inner: &[Key], outer: &[Key]| {
-                let rest = Cell::without(trees[1], outer, 1.0);
-                rest.share(inner).value * rest.total / (self.cells[1].share(inner).value * self.cells[1].total)
+                let rest = Cell::without(trees.after, outer, 1.0);
+                rest.share(inner).value * rest.total / (self.cells.after.share(inner).value * self.cells.after.total)
             };
             let is_nested = |other: &Trial| {
                 remains(&trial.suspect.keys, &other.function).min(remains(&other.suspect.keys, &trial.function)) < 0.5
@@ -322,46 +337,49 @@ impl Contrast {
 
     /// Returns the trial of all work below a function of both sides, if it has grown within the share of its new code.
     fn rewritten(&self, name: &str, new_share: f64, scale: f64, grid: &Grid) -> Option<Trial> {
-        let values = self.cells.each_ref().map(|cell| cell.share(&[Key::total(name)]).value * cell.total);
+        let values = self.cells.as_ref().map(|cell| cell.share(&[Key::total(name)]).value * cell.total);
         let trial = self.trial(&CauseStacks::whole(name.into(), values), scale, grid)?;
-        let Suspect { change, part, levels: [old, _], .. } = trial.suspect;
+        let Suspect { change, part, levels, .. } = trial.suspect;
         // One that has more than doubled may only be named in more stacks.
-        let is_rewritten = change >= SMALL_CHANGE && part <= new_share && (change..MAX_CALLER_SHARE).contains(&old);
+        let is_rewritten =
+            change >= SMALL_CHANGE && part <= new_share && (change..MAX_CALLER_SHARE).contains(&levels.before);
         is_rewritten.then_some(Trial { is_fallback: true, min_score: MIN_SCORE_IF_REWRITTEN, ..trial })
     }
 
     /// Returns the relative variance of some stacks by the scatter of the other ones.
-    fn scatter_beside(&self, keys: &[Key], trees: [&Tree; 2], explanation: &Explanation) -> f64 {
+    fn scatter_beside(&self, keys: &[Key], trees: Sides<&Tree>, explanation: &Explanation) -> f64 {
         let Explanation { causes, scale, .. } = explanation;
-        let is_gross = |cause: &&CauseStacks| (cause.values[1] / scale / cause.values[0]).ln().abs() >= GROSS_CHANGE;
+        let is_gross =
+            |cause: &&CauseStacks| (cause.values.after / scale / cause.values.before).ln().abs() >= GROSS_CHANGE;
         let mut changed: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
         changed.extend(keys);
-        let rest = [0, 1].map(|side| Cell::without(trees[side], &changed, self.cells[side].sample()));
-        scatter(&rest, self.concentration(trees[0], keys))
+        let rest = Sides::from_fn(|side| Cell::without(trees[side], &changed, self.cells[side].sample()));
+        scatter(&rest, self.concentration(trees.before, keys))
     }
 
     /// Where a caller has lost code, or all functions have changed, a cause may be old work under another name. It is new
     /// work only if that caller has grown too, beyond sampling and by more than the other functions scatter.
-    fn is_new_work(&self, suspect: &Suspect, trees: [&Tree; 2], explanation: &Explanation) -> bool {
+    fn is_new_work(&self, suspect: &Suspect, trees: Sides<&Tree>, explanation: &Explanation) -> bool {
         let Some(caller) = &suspect.place.caller else { return true };
         let keys = [Key::total(caller)];
-        let [old, new] = self.cells.each_ref().map(|cell| cell.share(&keys));
+        let Sides { before: old, after: new } = self.shares(&keys);
         let scatter = self.scatter_beside(&keys, trees, explanation);
         let has_lost = || lost_share(trees, caller, &explanation.moved) >= MIN_LOST * suspect.change;
         if old.value >= MAX_CALLER_SHARE || !(scatter >= GROSS_SCATTER.powi(2) || has_lost()) {
             return true;
         }
-        let growth = new.value * self.cells[1].total / self.cells[0].total / explanation.scale - old.value;
+        let growth = new.value * self.cells.after.total / self.cells.before.total / explanation.scale - old.value;
         let grown = Share { value: (old.value + growth) / (1.0 + growth), ..new };
         growth >= suspect.change / 2.0 && old.score(grown, scatter / MIN_CALLER_SCORE.powi(2)) >= MIN_CALLER_SCORE
     }
 
     /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
     fn trial(&self, cause: &CauseStacks, scale: f64, grid: &Grid) -> Option<Trial> {
-        let [left, right] = [self.cells[0].total, self.cells[1].total];
-        let change = (cause.values[1] / scale - cause.values[0]) / left;
+        let totals = self.cells.as_ref().map(|cell| cell.total);
+        let change = (cause.values.after / scale - cause.values.before) / totals.before;
         let part_in = |keys: &[Key]| {
-            (self.cells[1].share(keys).value * right / scale / left - self.cells[0].share(keys).value) / change
+            let shares = self.shares(keys);
+            (shares.after.value * totals.after / scale / totals.before - shares.before.value) / change
         };
         let function = function_of(cause);
         let keys = keys_of(cause);
@@ -370,14 +388,14 @@ impl Contrast {
         }
         // The stored stacks differ from those of the cause if a function between was inlined.
         let keys = if (0.5..2.0).contains(&part_in(&keys)) { keys } else { function.clone() };
-        let levels = [0, 1].map(|side| self.cells[side].share(&keys).value);
-        let before = Share { value: cause.values[0] / left, samples: self.cells[0].samples };
-        let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells[1].samples };
-        let shares = [0, 1].map(|side| self.cells[side].share(&function).estimate(0.0));
-        let part = change * scale * left / right;
+        let levels = self.shares(&keys).map(|share| share.value);
+        let before = Share { value: cause.values.before / totals.before, samples: self.cells.before.samples };
+        let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells.after.samples };
+        let shares = self.shares(&function).map(|share| share.estimate(0.0));
+        let part = change * scale * totals.before / totals.after;
         let place = Place { work: called_work(cause), ..Place::default() };
         let suspect = Suspect {
-            function: cause.names[1].clone(),
+            function: cause.names.after.clone(),
             keys,
             levels,
             change,
@@ -388,13 +406,13 @@ impl Contrast {
             affected: 1.0,
             instance_variance: 0.0,
         };
-        let costs = self.windows.each_ref().map(|window| window.load.per_instance());
-        let load = scale * left / right * costs[1] / costs[0];
+        let costs = self.windows.as_ref().map(|window| window.load.per_instance());
+        let load = scale * totals.before / totals.after * costs.after / costs.before;
         let is_background = load < LOWER_LOAD
-            && cause.values[1] / scale * load < cause.values[0] / LOWER_LOAD
-            && !self.kept_share(&suspect, grid, load * costs[0]);
+            && cause.values.after / scale * load < cause.values.before / LOWER_LOAD
+            && !self.kept_share(&suspect, grid, load * costs.before);
         let is_slower = suspect.rise() > 0.0 && !is_background;
-        let replaced = cause.replaced / left;
+        let replaced = cause.replaced / totals.before;
         let extent = if replaced > 0.0 { change } else { change * part_in(&function).max(1.0) };
         is_slower.then_some(Trial {
             extent,
@@ -404,7 +422,7 @@ impl Contrast {
             replaced,
             is_fallback: false,
             min_score: MIN_SCORE,
-            shares: [before, after],
+            shares: Sides { before, after },
             variance: 0.0,
         })
     }
@@ -412,15 +430,15 @@ impl Contrast {
     /// Returns whether a suspect had its old share at earlier times with such a low cost of an instance. Its work then
     /// follows the load, and a lower load does not explain its rise.
     fn kept_share(&self, suspect: &Suspect, grid: &Grid, cost: f64) -> bool {
-        let shares = grid.shares_at_low_load(&suspect.keys, self.windows[0].scope.until_ms, SAME_LOAD * cost);
+        let shares = grid.shares_at_low_load(&suspect.keys, self.windows.before.scope.until_ms, SAME_LOAD * cost);
         // A much smaller share can be that of a version with other names.
-        let is_old = |share: &&f64| **share >= 0.7 * suspect.levels[0] && suspect.progress(**share) < 0.3;
+        let is_old = |share: &&f64| **share >= 0.7 * suspect.levels.before && suspect.progress(**share) < 0.3;
         shares.len() >= 2 && 2 * shares.iter().filter(is_old).count() > shares.len()
     }
 
     /// Returns the sum of the squared parts that the leaf functions have of some stacks: 1 for a single leaf.
     fn concentration(&self, tree: &Tree, keys: &[Key]) -> f64 {
-        let all = &self.cells[0];
+        let all = &self.cells.before;
         let rest = Cell::without(tree, keys, 1.0);
         let leaves = all.shares().filter(|(key, _)| key.is_own());
         let values = leaves.map(|(key, share)| share * all.total - rest.share(&[key]).value * rest.total);
@@ -428,38 +446,40 @@ impl Contrast {
     }
 
     /// Adds the variation between instances to a trial. Each instance comes with its [`usual_part`].
-    fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: [&[(&Cell, f64)]; 2]) {
+    fn add_instances(&self, trial: &mut Trial, grid: &Grid, instances: &Sides<Vec<(&Cell, f64)>>) {
         let shares = |keys: &[Key]| {
-            instances.map(|all| all.iter().map(|(cell, part)| cell.share(keys).of_part(*part)).collect::<Vec<_>>())
+            instances
+                .as_ref()
+                .map(|all| all.iter().map(|(cell, part)| cell.share(keys).of_part(*part)).collect::<Vec<_>>())
         };
         let groups = shares(&trial.suspect.keys);
         // New processes can differ more than old ones. But a change in some instances would hide itself, so their variation
         // does not count for a change that processes of equal code never show.
-        let [old, new] = trial.suspect.shares.map(|it| it.share);
-        let is_gross = new >= GROSS_RATIO * old || trial.suspect.levels[0] == 0.0;
-        let of_old = variance_within(&groups[..1]);
-        let variance = if is_gross { of_old } else { of_old.max(variance_within(&groups)) };
-        let counts = self.windows.each_ref().map(|window| window.load.instances().max(1.0));
-        trial.variance += variance * (1.0 / counts[0] + 1.0 / counts[1]);
+        let of_whole = trial.suspect.shares.map(|estimate| estimate.share);
+        let is_gross = of_whole.after >= GROSS_RATIO * of_whole.before || trial.suspect.levels.before == 0.0;
+        let of_old = variance_within([&groups.before]);
+        let variance = if is_gross { of_old } else { of_old.max(variance_within([&groups.before, &groups.after])) };
+        let counts = self.windows.as_ref().map(|window| window.load.instances().max(1.0));
+        trial.variance += variance * (1.0 / counts.before + 1.0 / counts.after);
 
         let of_function = shares(&trial.function);
         let over_time = grid.trace(&trial.function).variance(grid.step as f64) / 2.0;
-        for side in 0..2 {
-            let between = variance_within(&of_function[side..=side]) / counts[side];
+        for side in [Side::Left, Side::Right] {
+            let between = variance_within([&of_function[side]]) / counts[side];
             let variance = between + over_time;
             trial.suspect.shares[side] = self.cells[side].share(&trial.function).estimate(variance);
         }
-        trial.suspect.shares[0].share += trial.replaced;
+        trial.suspect.shares.before.share += trial.replaced;
         // Other causes lower its share, so that is no measure of a gross change.
-        let is_gross = is_gross || trial.shares[1].value >= GROSS_RATIO * trial.shares[0].value;
+        let is_gross = is_gross || trial.shares.after.value >= GROSS_RATIO * trial.shares.before.value;
         trial.suspect.instance_variance = if is_gross { 0.0 } else { variance };
-        trial.suspect.affected = affected_part(&trial.suspect, &groups[1], trial.suspect.instance_variance);
+        trial.suspect.affected = affected_part(&trial.suspect, &groups.after, trial.suspect.instance_variance);
     }
 
     /// Counts the affected instances among more of them than the tests have read.
     async fn count_affected<H: History>(&mut self, reader: &mut Reader<'_, H>) -> Result<(), H::Error> {
-        let [cells] = reader.instances([&self.windows[1].scope], MAX_COUNTED_INSTANCES).await?;
-        let parts: Vec<f64> = cells.iter().map(|cell| usual_part(&self.cells[1], cell)).collect();
+        let [cells] = reader.instances([&self.windows.after.scope], MAX_COUNTED_INSTANCES).await?;
+        let parts: Vec<f64> = cells.iter().map(|cell| usual_part(&self.cells.after, cell)).collect();
         for suspect in &mut self.suspects {
             let shares = cells.iter().zip(&parts).map(|(cell, part)| cell.share(&suspect.keys).of_part(*part));
             suspect.affected = affected_part(suspect, &Vec::from_iter(shares), suspect.instance_variance);
@@ -469,36 +489,43 @@ impl Contrast {
 }
 
 /// Returns the shares that the larger functions of one cell have in it and in another one.
-fn common_shares([left, right]: [&Cell; 2], is_wanted: fn(Key) -> bool) -> Vec<[Share; 2]> {
+fn common_shares(left: &Cell, right: &Cell, is_wanted: fn(Key) -> bool) -> Vec<[Share; 2]> {
     let keys = left.shares().filter(|(key, share)| is_wanted(*key) && SCATTER_SHARES.contains(share));
     let mut pairs: Vec<[Share; 2]> = keys.map(|(key, _)| [left.share(&[key]), right.share(&[key])]).collect();
     // Renamed functions have no counterpart, and a chain of functions with the same stacks counts once.
-    pairs.retain(|pair| pair[1].value > 0.0);
-    pairs.sort_by(|a, b| a[0].value.total_cmp(&b[0].value));
+    pairs.retain(|[_, other]| other.value > 0.0);
+    pairs.sort_by(|[a, _], [b, _]| a.value.total_cmp(&b.value));
     pairs.dedup();
     pairs
 }
 
 /// Returns the relative variance of the changes of the functions in two cells. The own code of functions varies more
 /// than their totals, and counts by the concentration of the tested stacks.
-fn scatter(cells: &[Cell; 2], concentration: f64) -> f64 {
-    let variance = |is_wanted: fn(Key) -> bool| excess_variance(common_shares(cells.each_ref(), is_wanted));
+fn scatter(cells: &Sides<Cell>, concentration: f64) -> f64 {
+    let variance = |is_wanted: fn(Key) -> bool| excess_variance(common_shares(&cells.before, &cells.after, is_wanted));
     variance(Key::is_total).max(variance(Key::is_own) * concentration)
+}
+
+fn with_usual_parts<'a>(side: &Cell, instances: &'a [Arc<Cell>]) -> Vec<(&'a Cell, f64)> {
+    instances.iter().map(|cell| (&**cell, usual_part(side, cell))).collect()
 }
 
 /// Returns how much of an instance is the usual work of its side. Work that only some instances have, such as the job of a
 /// leader, lowers the shares of all other functions there.
 fn usual_part(side: &Cell, instance: &Cell) -> f64 {
-    let mut pairs = common_shares([side, instance], Key::is_own);
+    let mut pairs = common_shares(side, instance, Key::is_own);
     let ratio = |[usual, own]: &[Share; 2]| own.value / usual.value;
     pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
     // The median by cost, because a single handler can have most of the functions.
-    let mut left = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;
+    let mut remaining = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;
     let median = pairs.iter().find(|[usual, _]| {
-        left -= usual.value;
-        left <= 0.0
+        remaining -= usual.value;
+        remaining <= 0.0
     });
-    median.map(ratio).filter(|it| pairs.len() >= MIN_DIFFERENCES && it.ln().abs() >= MIN_OTHER_WORK).unwrap_or(1.0)
+    match median.map(ratio) {
+        Some(part) if pairs.len() >= MIN_DIFFERENCES && part.ln().abs() >= MIN_OTHER_WORK => part,
+        _ => 1.0,
+    }
 }
 
 /// Returns the largest difference of a share between one instance and the others that is gross, and beyond sampling. Returns `None` if

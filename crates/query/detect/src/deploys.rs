@@ -1,5 +1,7 @@
 //! Compares each new version with the one that it replaces.
 
+use flamestore_compare::Sides;
+
 use crate::MINUTE;
 use crate::canary::slower_everywhere;
 use crate::cell::Key;
@@ -73,7 +75,7 @@ pub(crate) async fn compare<H: History>(
             let longest_ms = (after.scope.length() / 3).min(WARM_AGE);
             let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
             let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE as f64).collect();
-            let contrast = Contrast::read(reader, grid, [before, after], warmer).await?;
+            let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer).await?;
             let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
                 if is_taken_over(reader, windows.fleet, &deploy, &suspect).await? {
@@ -114,7 +116,7 @@ pub(crate) async fn regressions<H: History>(
                 carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
             });
             if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
-                let time_ms = locate(reader, scope, &keys, [suspect.levels[1], suspect.levels[0]]).await?;
+                let time_ms = locate(reader, scope, &keys, [suspect.levels.after, suspect.levels.before]).await?;
                 if time_ms - new.from_ms < MIN_DURATION {
                     continue;
                 }
@@ -146,10 +148,10 @@ async fn is_taken_over<H: History>(
         return Ok(false);
     }
     let former = old.scope(start_ms - FORMER, start_ms).parts(SLICES);
-    let [before, after] = &deploy.contrast.windows;
+    let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
         [fleet.load(old, start_ms - FORMER, start_ms), before.load, after.load].map(|load| load.mean());
-    let now = deploy.contrast.cells[0].share(&suspect.keys);
+    let now = deploy.contrast.cells.before.share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;
         is_given_up && then.value * former_rate - now.value * old_rate >= 0.8 * suspect.rise() * new_rate
@@ -167,11 +169,11 @@ async fn belongs_to_version<H: History>(
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
     let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
-    let [before, after] = &deploy.contrast.windows;
+    let Sides { before, after } = &deploy.contrast.windows;
     if after.load.covered_ms < WARM_AGE as f64 && suspect.change < MIN_EARLY_CHANGE {
         return Ok(false);
     }
-    let [low, high] = [0, 1].map(|side| deploy.contrast.cells[side].share(&suspect.keys));
+    let Sides { before: low, after: high } = deploy.contrast.shares(&suspect.keys);
     let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -3.0;
     let has = |share: Share| suspect.progress(share.value) > 0.6 && low.score(share, 0.0) > 3.0;
     let last_ms = before.scope.until_ms;

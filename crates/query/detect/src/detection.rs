@@ -1,5 +1,6 @@
 //! The full analysis of a time range, and its result.
 
+use flamestore_compare::Sides;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_report::regressions::{RuntimeEffect, ShareEstimate};
@@ -94,9 +95,9 @@ pub struct Detected {
 impl Detected {
     /// Returns a step that has not ended. `exposed` is the number of instances like those of the second side.
     pub(crate) fn of(suspect: &Suspect, contrast: &Contrast, since_ms: i64, exposed: f64, instances: f64) -> Detected {
-        let [before, after] = &contrast.windows;
+        let Sides { before, after } = &contrast.windows;
         let side = |scope: &HistoryScope| {
-            let has_versions = contrast.windows.iter().any(|window| window.scope.version.as_deref() != Some(""));
+            let has_versions = [before, after].iter().any(|window| window.scope.version.as_deref() != Some(""));
             HistoryScope { version: scope.version.clone().filter(|_| has_versions), ..scope.clone() }
         };
         Detected {
@@ -104,8 +105,8 @@ impl Detected {
             caller: suspect.place.caller.clone(),
             work: suspect.place.work,
             since_ms,
-            before: suspect.shares[0],
-            after: suspect.shares[1],
+            before: suspect.shares.before,
+            after: suspect.shares.after,
             change: suspect.change / suspect.affected,
             cost: after.load.per_instance() * exposed * suspect.part,
             affected_instances: ((exposed * suspect.affected).round() as u32).max(1),

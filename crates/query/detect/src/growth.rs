@@ -2,7 +2,7 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
-use flamestore_compare::CauseStacks;
+use flamestore_compare::{CauseStacks, Sides};
 
 use crate::cell::{Cell, Key};
 use crate::contrast::{MAX_INSTANCES, explain, function_of, keys_of};
@@ -73,13 +73,15 @@ pub(crate) async fn regressions<H: History>(
     let mut found: Vec<Detected> = Vec::new();
     for (index, life) in lives.iter().enumerate() {
         for leak in &leaks[index] {
-            let has_it = |other: &usize| leaks[*other].iter().any(|other| other.cause.names[1] == leak.cause.names[1]);
+            let has_it =
+                |other: &usize| leaks[*other].iter().any(|other| other.cause.names.after == leak.cause.names.after);
             if (0..index).any(|other| has_it(&other)) {
                 continue;
             }
             let last =
                 (index..lives.len()).filter(has_it).max_by_key(|other| lives[*other].scope.until_ms).unwrap_or(index);
-            let latest = leaks[last].iter().find(|other| other.cause.names[1] == leak.cause.names[1]).unwrap_or(leak);
+            let latest =
+                leaks[last].iter().find(|other| other.cause.names.after == leak.cause.names.after).unwrap_or(leak);
             let (run, last_run) = (&fleet.runs[life.run], &fleet.runs[lives[last].run]);
             let mut detected = describe(fleet, last_run, latest, affected_part(reader, last_run, latest).await?);
             trace_back(reader, fleet, life, leak, &mut detected).await?;
@@ -204,12 +206,13 @@ async fn leaks_in<H: History>(
     let Some(largest) = largest_ramp(levels, measure) else { return Ok(Vec::new()) };
     let sides = [largest.first_cell.saturating_sub(1), levels.0.len() - 1].map(|at| levels.0[at].clone());
     let [(left, _), (right, _)] = reader.sides([&sides[0].scope, &sides[1].scope]).await?;
-    let profiled = sides.each_ref().map(|side| side.cell.total / side.value);
-    let explanation = explain([&left, &right], profiled, measure, reader.max_bytes);
+    let trees = Sides { before: &left, after: &right };
+    let profiled = Sides::from(sides.each_ref()).map(|side| side.cell.total / side.value);
+    let explanation = explain(trees, profiled, measure, reader.max_bytes);
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
     let with_ramp = |cause: CauseStacks| {
         let keys = keys_of(&cause);
-        let growth = cause.values[1] / profiled[1] - cause.values[0] / profiled[0];
+        let growth = cause.values.after / profiled.after - cause.values.before / profiled.before;
         let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then_some((cause, ramp))
@@ -220,7 +223,7 @@ async fn leaks_in<H: History>(
     }
     let ownership = Ownership::read(reader.history, &sides[1].scope).await?;
     let leak = |(cause, ramp): (CauseStacks, _)| {
-        let place = Place::of([&left, &right], &cause.names, &ownership);
+        let place = Place::of(trees, &cause.names, &ownership);
         Leak { cause, ramp, sides: sides.clone(), place }
     };
     Ok(growing.into_iter().map(leak).collect())
@@ -284,7 +287,7 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak,
     });
     Detected {
         kind: DetectedKind::Growth,
-        function: cause.names[1].to_string(),
+        function: cause.names.after.to_string(),
         caller: place.caller.clone(),
         since_ms: ramp.start_ms as i64,
         before,

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::iter::successors;
 use std::sync::Arc;
 
+use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, without_position};
 use foldhash::HashSet;
@@ -46,11 +47,11 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    pub(crate) fn of(trees: [&Tree; 2], names: &[Arc<str>; 2], ownership: &Ownership<'_>) -> Place {
-        let itself = ownership.is_own(&names[1]);
+    pub(crate) fn of(trees: Sides<&Tree>, names: &Sides<Arc<str>>, ownership: &Ownership<'_>) -> Place {
+        let itself = ownership.is_own(&names.after);
         let mut callers = BTreeMap::<Option<&str>, f64>::new();
         let mut works = BTreeMap::<Option<RuntimeWork>, f64>::new();
-        for ((tree, name), sign) in trees.into_iter().zip(names).zip([-1.0, 1.0]) {
+        for (tree, name, sign) in [(trees.before, &names.before, -1.0), (trees.after, &names.after, 1.0)] {
             let totals = tree.totals();
             let mut facts = vec![None; tree.name_count()];
             // For each node: the nearest own code, the work, and whether it is within the function.
@@ -65,7 +66,7 @@ impl Place {
                 let share = |values: &[i64]| sign * values[node as usize] as f64 / totals[0] as f64;
                 if !is_inside && frame == &**name {
                     let is_unknown = |direct: &&str| itself.is_none() || ownership.is_own(direct).is_none();
-                    let direct = (parent != 0).then(|| tree.name_of(parent)).filter(is_unknown);
+                    let direct = if parent == 0 { None } else { Some(tree.name_of(parent)).filter(is_unknown) };
                     *callers.entry(caller.or(direct)).or_default() += share(&totals);
                 }
                 let is_inside = is_inside || frame == &**name;
@@ -79,9 +80,14 @@ impl Place {
         let needs_caller = itself != Some(true) && work.is_none();
         let caller = largest(callers).map(str::to_owned);
         let is_own = |name: &String| ownership.is_own(name) == Some(true);
-        let through_twin = || caller_of_async_twin(trees[1], &names[1], ownership);
-        let caller = needs_caller.then(|| caller.clone().filter(is_own).or_else(through_twin).or(caller)).flatten();
-        Place { caller, work, new_share: unknown_share(trees[1], &names[1], &functions(trees[0])) }
+        let caller = if !needs_caller {
+            None
+        } else if caller.as_ref().is_some_and(is_own) {
+            caller
+        } else {
+            caller_of_async_twin(trees.after, &names.after, ownership).or(caller)
+        };
+        Place { caller, work, new_share: unknown_share(trees.after, &names.after, &functions(trees.before)) }
     }
 }
 
@@ -109,26 +115,27 @@ fn functions(tree: &Tree) -> HashSet<&str> {
 }
 
 /// Returns the functions of both sides that call new code, each with the share of the second side that this code has.
-pub(crate) fn callers_of_new_code([old, new]: [&Tree; 2]) -> BTreeMap<&str, f64> {
-    let known = functions(old);
-    let totals = new.totals();
+pub(crate) fn callers_of_new_code(trees: Sides<&Tree>) -> BTreeMap<&str, f64> {
+    let known = functions(trees.before);
+    let tree = trees.after;
+    let totals = tree.totals();
     let mut callers = BTreeMap::new();
     let mut is_new = vec![false; totals.len()];
     for node in 1..totals.len() {
-        let parent = new.parents()[node];
-        is_new[node] = is_new[parent as usize] || !known.contains(new.name_of(node as u32));
+        let parent = tree.parents()[node];
+        is_new[node] = is_new[parent as usize] || !known.contains(tree.name_of(node as u32));
         if is_new[node] && !is_new[parent as usize] && parent != 0 {
-            *callers.entry(new.name_of(parent)).or_default() += totals[node] as f64 / totals[0] as f64;
+            *callers.entry(tree.name_of(parent)).or_default() += totals[node] as f64 / totals[0] as f64;
         }
     }
     callers
 }
 
 /// Returns the share of the first side that is within a function, in code that has neither stayed nor moved.
-pub(crate) fn lost_share([old, new]: [&Tree; 2], function: &str, moved: &[(Arc<str>, Option<Arc<str>>)]) -> f64 {
-    let mut known = functions(new);
+pub(crate) fn lost_share(trees: Sides<&Tree>, function: &str, moved: &[(Arc<str>, Option<Arc<str>>)]) -> f64 {
+    let mut known = functions(trees.after);
     known.extend(moved.iter().map(|(name, _)| &**name));
-    unknown_share(old, function, &known)
+    unknown_share(trees.before, function, &known)
 }
 
 /// Returns the share of a tree that is within a function, and there within one that is not known.
@@ -140,14 +147,18 @@ fn unknown_share(tree: &Tree, function: &str, known: &HashSet<&str>) -> f64 {
         let (is_inside, is_unknown) = above[tree.parents()[node] as usize];
         let name = tree.name_of(node as u32);
         let is_inside = is_inside || name == function;
-        above[node] = (is_inside, is_unknown || (is_inside && !known.contains(name)));
-        sum += if above[node].1 { *value as f64 } else { 0.0 };
+        let is_unknown = is_unknown || (is_inside && !known.contains(name));
+        above[node] = (is_inside, is_unknown);
+        if is_unknown {
+            sum += *value as f64;
+        }
     }
     sum / (tree.total() as f64).max(1.0)
 }
 
 fn largest<T>(growths: impl IntoIterator<Item = (Option<T>, f64)>) -> Option<T> {
-    growths.into_iter().max_by(|a, b| a.1.total_cmp(&b.1))?.0
+    let (item, _) = growths.into_iter().max_by(|(_, a), (_, b)| a.total_cmp(b))?;
+    item
 }
 
 /// Returns the share of a tree that a runtime spends on compiling.
@@ -161,7 +172,9 @@ pub(crate) fn compiling(tree: &Tree) -> f64 {
         let is_entry = || name.contains("::") && RuntimeWork::of(name) == Some(RuntimeWork::Compilation);
         is_inside[node] = is_inside[tree.parents()[node] as usize]
             || *is_compiler[tree.name_ids()[node] as usize].get_or_insert_with(is_entry);
-        sum += if is_inside[node] { *value as f64 } else { 0.0 };
+        if is_inside[node] {
+            sum += *value as f64;
+        }
     }
     sum / (tree.total() as f64).max(1.0)
 }

@@ -32,19 +32,21 @@ pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
     let noise = median(differences).unwrap_or(0.0) / MEDIAN_DIFFERENCE;
     // Returns the fall at a point in the standard deviations of one profile, if it is large enough.
     let fall_at = |at: usize| {
-        let sides = [&levels[at.saturating_sub(width)..at], &levels[at..levels.len().min(at + width)]];
-        let [before, after] = sides.map(|side| side.iter().sum::<f64>() / side.len() as f64);
-        let error = sides.iter().map(|side| lag as f64 / side.len() as f64).sum::<f64>().sqrt();
+        let earlier = &levels[at.saturating_sub(width)..at];
+        let later = &levels[at..levels.len().min(at + width)];
+        let before = earlier.iter().sum::<f64>() / earlier.len() as f64;
+        let after = later.iter().sum::<f64>() / later.len() as f64;
+        let error = (lag as f64 / earlier.len() as f64 + lag as f64 / later.len() as f64).sqrt();
         if before - after < (-MAX_REMAINING.ln()).max(MIN_SCORE * noise * error) {
             return None;
         }
         // A spike raises only the mean.
-        let remaining = (median(sides[1].iter().copied())? - median(sides[0].iter().copied())?).exp();
+        let remaining = (median(later.iter().copied())? - median(earlier.iter().copied())?).exp();
         (remaining < MAX_REMAINING).then_some((at, (before - after) / error))
     };
     let mut falls: Vec<(usize, f64)> =
         (MIN_POINTS..=levels.len().saturating_sub(MIN_POINTS)).filter_map(fall_at).collect();
-    falls.sort_by(|a, b| b.1.total_cmp(&a.1));
+    falls.sort_by(|(_, a), (_, b)| b.total_cmp(a));
     let mut kept: Vec<usize> = Vec::new();
     for (at, _) in falls {
         if kept.iter().all(|other| other.abs_diff(at) >= width) {

@@ -12,13 +12,19 @@ use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
 use crate::{DAY, HOUR, MINUTE, canary, deploys, growth, steps};
 
-/// The ages at which a new version is compared with the old one, each with the smallest rise that counts.
-const LOOKS: [(i64, f64); 5] = [
-    (deploys::MIN_AGE, 0.03),
-    (9 * MINUTE, 0.03),
-    (14 * MINUTE, 0.03),
-    (30 * MINUTE, MIN_CHANGE),
-    (2 * HOUR, MIN_CHANGE),
+/// A comparison of a new version with the old one.
+struct Look {
+    age_ms: i64,
+    /// The smallest rise that counts.
+    min_change: f64,
+}
+
+const LOOKS: [Look; 5] = [
+    Look { age_ms: deploys::MIN_AGE, min_change: 0.03 },
+    Look { age_ms: 9 * MINUTE, min_change: 0.03 },
+    Look { age_ms: 14 * MINUTE, min_change: 0.03 },
+    Look { age_ms: 30 * MINUTE, min_change: MIN_CHANGE },
+    Look { age_ms: 2 * HOUR, min_change: MIN_CHANGE },
 ];
 /// Maximum numbers of remembered versions and functions.
 const MAX_VERSIONS: usize = 16;
@@ -152,12 +158,15 @@ impl Screen {
     ) -> Result<bool, H::Error> {
         let mut is_slower = false;
         for seen in &mut self.versions {
-            let looks = LOOKS.iter().filter(|(age, _)| seen.first_ms + age <= until_ms).count();
-            let Some(previous) = seen.previous.clone().filter(|_| looks > seen.looks) else { continue };
+            let looks = LOOKS.iter().filter(|look| seen.first_ms + look.age_ms <= until_ms).count();
+            if looks <= seen.looks {
+                continue;
+            }
+            let Some(previous) = seen.previous.clone() else { continue };
             let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR, until_ms);
             let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
             let [before, after] = &cells_of(history, measure, &[before, after]).await?[..] else { continue };
-            let has_risen = |(key, _)| has_risen([before, after], key, LOOKS[looks - 1].1);
+            let has_risen = |(key, _)| has_risen(before, after, key, LOOKS[looks - 1].min_change);
             // The full analysis also finds a baseline beyond a long gap.
             is_slower |=
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
@@ -169,7 +178,9 @@ impl Screen {
                 .zip(cost(&seen.version))
                 .is_some_and(|(old, new)| new / old - 1.0 >= canary::MIN_CHANGE);
             seen.looks = looks;
-            seen.previous.take_if(|_| looks == LOOKS.len());
+            if looks == LOOKS.len() {
+                seen.previous = None;
+            }
         }
         Ok(is_slower)
     }
@@ -197,25 +208,26 @@ impl Screen {
         // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
         let earlier = HistoryScope::all(until_ms - 2 * HOUR - WINDOW, until_ms - HOUR - WINDOW);
         let earlier = cell_of(history, measure, earlier).await?;
-        Ok(risen.into_iter().any(|key| has_risen([&earlier, &cell], key, MIN_CHANGE)))
+        Ok(risen.into_iter().any(|key| has_risen(&earlier, &cell, key, MIN_CHANGE)))
     }
 
     /// Updates the usual shares. Returns the functions that have been above them for long enough.
     fn note_shares(&mut self, cell: &Cell) -> Vec<Key> {
         let mut shares: Vec<(Key, f64)> = cell.shares().filter(|(key, _)| key.is_total()).collect();
-        shares.sort_by(|a, b| b.1.total_cmp(&a.1));
+        shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
         // Of a chain of functions with the same stacks, one is enough.
-        shares.dedup_by(|a, b| a.1 == b.1);
+        shares.dedup_by(|(_, a), (_, b)| a == b);
         shares.truncate(MAX_FUNCTIONS);
         // A function that is not remembered had at most the smallest remembered share.
         let is_full = self.functions.len() == MAX_FUNCTIONS;
-        let floor = self.functions.iter().map(|usual| usual.1).min().map(|least| if is_full { least } else { 0 });
+        let floor =
+            self.functions.iter().map(|Usual(_, share, ..)| *share).min().map(|least| if is_full { least } else { 0 });
         let stored = |share: f64| (share / UNIT).round() as u16;
         let mut risen = Vec::new();
         let update = |(key, share): (Key, f64)| {
             let hash = (key.0 >> 32) as u32;
             let unknown = Usual(hash, floor.unwrap_or(stored(share)), 0, 0);
-            let known = self.functions.iter().find(|usual| usual.0 == hash).copied();
+            let known = self.functions.iter().find(|Usual(other, ..)| *other == hash).copied();
             let Usual(_, usual, deviation, above) = known.unwrap_or(unknown);
             let usual = f64::from(usual) * UNIT;
             let deviation = f64::from(deviation) * UNIT;
@@ -225,7 +237,9 @@ impl Screen {
             if is_above && above + 1 < LASTING {
                 Usual(hash, stored(usual), stored(deviation), above + 1)
             } else if is_above || known.is_none() {
-                risen.extend(is_above.then_some(key));
+                if is_above {
+                    risen.push(key);
+                }
                 Usual(hash, stored(share), stored(deviation), 0)
             } else {
                 let deviation = deviation + WEIGHT * ((share - usual).abs() - deviation);
@@ -239,12 +253,15 @@ impl Screen {
     fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
         let until_ms = fleet.whole.until_ms;
         let [early, _, late] = growth::last_levels(fleet);
-        let from = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
-        self.fast_from = growth::may_be_fast(fleet, measure).then_some(from);
-        let is_due = |(from_ms, level): &mut (i64, u64)| {
-            until_ms - *from_ms >= 2 * WINDOW && late - *level as f64 >= growth::fast_growth(*level as f64, measure)
-        };
-        self.fast_from.take_if(is_due).is_some()
+        let (from_ms, level) = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
+        if !growth::may_be_fast(fleet, measure) {
+            self.fast_from = None;
+            return false;
+        }
+        let is_due =
+            until_ms - from_ms >= 2 * WINDOW && late - level as f64 >= growth::fast_growth(level as f64, measure);
+        self.fast_from = if is_due { None } else { Some((from_ms, level)) };
+        is_due
     }
 
     fn has_grown(&mut self, fleet: &Fleet) -> bool {
@@ -255,7 +272,8 @@ impl Screen {
 }
 
 /// Returns whether the stacks of a key add at least `change` to the cost, and clearly more than noise does.
-fn has_risen(cells: [&Cell; 2], key: Key, change: f64) -> bool {
-    let [old, new] = cells.map(|cell| cell.share(&[key]));
+fn has_risen(before: &Cell, after: &Cell, key: Key, change: f64) -> bool {
+    let old = before.share(&[key]);
+    let new = after.share(&[key]);
     new.value - old.value >= change * (1.0 - new.value) && old.score(new, MIN_DEVIATION.powi(2)) >= MIN_SCORE
 }

@@ -1,5 +1,7 @@
 //! Finds the times at which a function became slower without a deploy.
 
+use flamestore_compare::Sides;
+
 use crate::cell::Key;
 use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
 use crate::course::{MIN_DURATION, follows_dip, locate, recovery};
@@ -69,8 +71,9 @@ pub(crate) async fn regressions<H: History>(
         }
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
         let Some(run) = run_around(windows.fleet, time_ms) else { continue };
-        let sides = [windows.at(run, time_ms - MARGIN, -1), windows.at(run, time_ms + MARGIN, 1)];
-        if compared.iter().any(|contrast| contrast.windows[1].scope == sides[1].scope) {
+        let sides =
+            Sides { before: windows.at(run, time_ms - MARGIN, -1), after: windows.at(run, time_ms + MARGIN, 1) };
+        if compared.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
         let contrast = Contrast::read(reader, grid, sides, Vec::new()).await?;
@@ -84,7 +87,7 @@ pub(crate) async fn regressions<H: History>(
 
 /// Returns whether a contrast has seen a rise.
 fn shows(contrast: &Contrast, rise: &Rise) -> bool {
-    let [before, after] = &contrast.windows;
+    let Sides { before, after } = &contrast.windows;
     let is_near = before.scope.from_ms < rise.scope.until_ms && rise.scope.from_ms < after.scope.until_ms;
     is_near && contrast.rise(&[rise.key]) >= 0.6 * rise.size()
 }
@@ -148,11 +151,11 @@ async fn confirm<H: History>(
     contrast: &Contrast,
     suspect: &Suspect,
 ) -> Result<Option<Detected>, H::Error> {
-    let [before, after] = &contrast.windows;
+    let Sides { before, after } = &contrast.windows;
     let (trace, end_ms) = (grid.trace(&suspect.keys), fleet.whole.until_ms);
     // The time was found for another key, which may have risen a little earlier or later.
     let around = after.scope.during(before.scope.from_ms, after.scope.until_ms);
-    let since_ms = locate(reader, around, &suspect.keys, suspect.levels).await?;
+    let since_ms = locate(reader, around, &suspect.keys, [suspect.levels.before, suspect.levels.after]).await?;
     let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
     if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
         return Ok(None);
@@ -170,7 +173,7 @@ async fn confirm<H: History>(
     let mut ended_ms = None;
     if let Some(scope) = recovery(trace.within(since_ms + grid.step / 2, end_ms), suspect) {
         let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);
-        ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels[1], suspect.levels[0]]).await?);
+        ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels.after, suspect.levels.before]).await?);
     } else if age < MIN_DURATION {
         // The grid is too coarse for the last minutes.
         let last = reader.cell(&HistoryScope::all(end_ms - MIN_AGE / 3, end_ms)).await?;
