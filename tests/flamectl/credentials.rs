@@ -44,6 +44,8 @@ fn created_and_rotated_tokens_open_the_server_for_their_roles_and_tenants() {
     run_at(&with_password, &push, b"a;b 2\n").text();
     let query = ["query", "shop", "-o", "collapsed", "--tenant", "a", "--basic-auth", &format!("me:{reader}")];
     assert_eq!(run(&server, &query).text(), "a;b 30000000\n");
+    assert_eq!(run(&server, &[&query[..], &["--token", ""]].concat()).text(), "a;b 30000000\n");
+    run(&server, &[&query[..], &["--token", &reader]].concat()).failed(2, "give only one of");
 
     run(&server, &["types"]).failed(3, "set FLAMESTORE_TOKEN");
     run(&server, &["types", "--token", "wrong"]).failed(3, "(no-credential); check --token or FLAMESTORE_TOKEN");

@@ -28,6 +28,10 @@ fn the_command_fails_if_a_condition_is_true() {
     }
     let ran = run(&server, &["diff", "after", "before", "--fail-if", "total>0", "--fail-if", "total<-10%"]);
     assert_eq!(ran.code, Some(1), "one of two conditions must be enough: {ran:?}");
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("report.txt");
+    let ran = run(&server, &["diff", "before", "after", "--fail-if", "total>20%", "--file", file.to_str().unwrap()]);
+    assert!(ran.code == Some(1) && ran.err.contains("FAIL total>20%"), "{ran:?}");
     let unknown = diff("nobody self>1%");
     assert!(String::from_utf8_lossy(&unknown.out).contains("neither side knows nobody"), "{unknown:?}");
 }

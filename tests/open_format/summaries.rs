@@ -135,6 +135,14 @@ fn python_functions_are_marked_if_their_earlier_costs_are_in_version_1() {
     assert!(!is_partial("library"));
 }
 
+#[test]
+fn a_start_without_the_retention_of_summaries_warns_and_can_be_taken_back() {
+    let bucket = bucket("1-only");
+    start(&bucket, &[EXPIRE]).wait_for_log("the only copy of their time have expired");
+    let server = start(&bucket, &[EXPIRE, KEEP_SUMMARIES]);
+    assert_eq!(until("complete costs", || costs(&server.client(), "function", START)).0, functions());
+}
+
 fn assert_samples_have_expired(client: &Client) {
     let (flame, missing) = client.found_cpu("{}", START, END).unwrap();
     assert!(flame.total == 0 && missing.is_some_and(|missing| missing.contains("only their summaries remain")));

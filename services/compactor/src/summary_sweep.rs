@@ -101,6 +101,7 @@ impl Compactor {
             self.admin.edit(index, view, edit).await?;
         }
         self.report_holes(tenant, &holes);
+        self.report_sudden_expiry(tenant, listed, ages);
         for info in expired.into_iter().filter(|info| !info.is_empty) {
             self.delete_folder(&summary_folder(tenant, info.period, info.ulid), || {}).await?;
         }
@@ -224,6 +225,23 @@ impl Compactor {
         }
         let is_it = |info: &SummaryInfo| summary_folder(index.tenant(), info.period, info.ulid) == folder;
         Ok(index.latest().await?.snapshot.is_ok_and(|latest| !latest.all_summaries().any(is_it)))
+    }
+
+    /// Summaries expire hour by hour, so a new mark on one that is a day overdue suggests a changed setting.
+    fn report_sudden_expiry(&self, tenant: &TenantId, before_marks: &Snapshot, ages: Ages) {
+        let is_sudden = |summary: &&ListedSummary| {
+            let day_later = summary.info.window().moved_back(-Period::Day.nanos() / 1_000_000);
+            let is_history = summary.info.period == Period::Hour && summary.is_evicted() && !summary.info.is_empty;
+            is_history && summary.info.expired_ms.is_none() && ages.is_expired(day_later)
+        };
+        let hours = before_marks.summaries_in(TimeRange::ALL).iter().filter(is_sudden).count();
+        if hours > 0 {
+            tracing::warn!(
+                target: "compactor", %tenant, hours,
+                "compactor: summaries that are the only copy of their time have expired, and will be deleted after \
+                 compactor.deletion_delay: to keep them, set a longer summary_retention_period"
+            );
+        }
     }
 
     pub(crate) fn report_holes(&self, tenant: &TenantId, holes: &[Hole]) {

@@ -50,14 +50,7 @@ pub(crate) struct Connection {
     pub(crate) token: Option<String>,
 
     /// Credentials, sent as `Authorization: Basic`.
-    #[arg(
-        long,
-        global = true,
-        env = "FLAMESTORE_BASIC_AUTH",
-        hide_env_values = true,
-        value_name = "USER:PASSWORD",
-        conflicts_with = "token"
-    )]
+    #[arg(long, global = true, env = "FLAMESTORE_BASIC_AUTH", hide_env_values = true, value_name = "USER:PASSWORD")]
     pub(crate) basic_auth: Option<String>,
 
     /// PEM file with the trusted CA certificates for https. Default: those of the system.
@@ -134,8 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn a_token_and_a_password_cannot_both_be_sent() {
-        assert!(Cli::try_parse_from(["flamectl", "ready", "--token", "a", "--basic-auth", "b:c"]).is_err());
+    fn a_timeout_has_a_unit() {
         let cli = Cli::try_parse_from(["flamectl", "ready", "--timeout", "1500ms"]).unwrap();
         assert_eq!(cli.connection.timeout, Duration::from_millis(1500));
     }

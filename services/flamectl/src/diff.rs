@@ -184,6 +184,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         verdict::write(&mut out, &verdicts, paint)?;
     }
     out.finish()?;
+    if args.file.is_some() {
+        verdict::write(&mut std::io::stderr(), &verdicts, Paint::OFF)?;
+    }
     if verdicts.iter().any(|verdict| verdict.holds) {
         return Ok(Exit::Tripped);
     }
@@ -208,7 +211,10 @@ impl Diff {
     fn warn_of_unequal_sums(&self) {
         const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
         for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != condition::Unit::Points) {
-            eprintln!("flamectl: warning: '{condition}' {WHY}: use 'regression>5%', 'cost>5%' or shares (pp)");
+            eprintln!(
+                "flamectl: warning: '{condition}' {WHY}: that suits a benchmark with a fixed amount of work; for a service, \
+                 use 'regression>5%', 'cost>5%' or shares (pp)"
+            );
         }
         if self.output == Form::Sums {
             eprintln!("flamectl: warning: -o sums {WHY}");

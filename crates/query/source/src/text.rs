@@ -45,6 +45,8 @@ impl Content {
                 .because(format!("{name} has more than {max_bytes} bytes, the limit source.max_file_bytes"))),
             Content::Binary => Err(AbsenceReason::Binary.because(format!("{name} is a binary file"))),
             Content::InLfs => Err(AbsenceReason::Binary.because(format!("{name} is stored in Git LFS"))),
+            Content::Text(text) if is_link_target(path, text) => Err(AbsenceReason::NotFound
+                .because(format!("{name} is a symbolic link: map it to its target in .pyroscope.yaml"))),
             Content::Text(text) => {
                 let text = with_line_feeds(path, text);
                 match text.lines().count() {
@@ -55,6 +57,12 @@ impl Content {
             }
         }
     }
+}
+
+/// Hosts send the target of a symbolic link as its content: a path without a line end.
+fn is_link_target(path: &str, text: &str) -> bool {
+    let extension = path.rfind('.').map(|at| &path[at..]);
+    !text.contains(char::is_whitespace) && extension.is_some_and(|extension| text.ends_with(extension))
 }
 
 impl Cached for Content {
@@ -165,6 +173,12 @@ mod tests {
         assert_eq!(text("a.py", b"a\rb\r\nc\r", 3).unwrap(), "a\nb\nc\n");
         assert_eq!(text("a.go", b"a\rb\r\nc\r", 3), Err(AbsenceReason::Mismatch));
         assert_eq!(text("A.kt", b"a\n", 3).unwrap(), "a\n");
+    }
+
+    #[test]
+    fn the_target_of_a_symbolic_link_is_no_source_text() {
+        assert_eq!(text("a.py", b"../b/a.py", 1), Err(AbsenceReason::NotFound));
+        assert_eq!(text("a.py", b"run()", 1).unwrap(), "run()");
     }
 
     #[test]

@@ -158,7 +158,12 @@ async fn create(bucket: &Bucket, key: &str) -> Result<Put, Fault> {
 
 /// The error for a failed call that needs a permission.
 fn needs(right: Right, e: Fault) -> Fault {
+    let cause = refusal::cause(&e);
     match e.kind {
+        // S3 answers 400 with the right region, or 301, which `object_store` explains.
+        _ if cause.contains("the region '") || cause.contains("configured region") => {
+            Fault::invalid(format!("the bucket's self-test: check storage.s3.region: {cause}"))
+        }
         // The store refused the credentials.
         Kind::Internal => Fault::invalid(format!(
             "the bucket's self-test: the store refused the credentials: check that they are valid and allowed to {}; on Azure \
@@ -167,7 +172,7 @@ fn needs(right: Right, e: Fault) -> Fault {
         )),
         kind => Fault::new(
             kind,
-            format!("the bucket's self-test: the store cannot be reached or has failed: {}", refusal::cause(&e)),
+            format!("the bucket's self-test: the store cannot be reached or has failed: {cause}"),
         ),
     }
     .caused_by(e)
@@ -175,4 +180,23 @@ fn needs(right: Right, e: Fault) -> Fault {
 
 fn broken(how: impl std::fmt::Display) -> Fault {
     Fault::invalid(format!("the bucket's self-test: the store {how}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use object_store::Error;
+
+    use super::*;
+
+    #[test]
+    fn a_wrong_region_is_a_fault_of_the_settings() {
+        for answer in [
+            "<Code>AuthorizationHeaderMalformed</Code><Message>the region 'a' is wrong; expecting 'b'</Message>",
+            "Received redirect without LOCATION, this normally indicates an incorrectly configured region",
+        ] {
+            let failed = refusal::of(Error::Generic { store: "S3", source: answer.into() }, "write", "key");
+            let fault = needs(Right::Write, failed);
+            assert!(fault.kind == Kind::Invalid && fault.message.contains("storage.s3.region"), "{fault}");
+        }
+    }
 }

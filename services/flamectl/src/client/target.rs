@@ -53,7 +53,12 @@ impl Login {
 pub(super) fn read(connection: &Connection) -> Result<(String, Option<Login>), Failure> {
     let (url, userinfo) = split_url(&connection.url)?;
     let login = match (given(connection.token.as_deref()), given(connection.basic_auth.as_deref())) {
-        (Some(token), _) => Some(Login::bearer(token.trim())?),
+        (Some(_), Some(_)) => {
+            return Err(Failure::usage(
+                "give only one of --token (FLAMESTORE_TOKEN) and --basic-auth (FLAMESTORE_BASIC_AUTH)",
+            ));
+        }
+        (Some(token), None) => Some(Login::bearer(token.trim())?),
         (None, Some(pair)) => Some(Login::basic(pair, "--basic-auth or FLAMESTORE_BASIC_AUTH")),
         (None, None) => userinfo.map(|pair| Login::basic(&pair, "the user and password in --url")),
     };
