@@ -11,7 +11,7 @@ pyroscope:
   # Pods with all roles. More than one form a cluster, which requires S3, GCS or Azure. Separate roles have their own numbers below.
   replicaCount: 1
 
-  # Built from this repository (docs/operations/install.md#images).
+  # The chart of a release names its image here. Otherwise, build one (docs/operations/install.md#images).
   image:
     # Prefix of the repository if global.imageRegistry is empty.
     registry: ""
