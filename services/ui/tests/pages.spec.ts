@@ -126,12 +126,3 @@ test('the first page loads within 150 kB', async ({ page }) => {
   expect(total).toBeGreaterThan(10_000);
   expect(total).toBeLessThan(150_000);
 });
-
-test('the flame graph draws 100,000 frames', async ({ page }) => {
-  await page.goto('bench');
-  const table = page.locator('[data-result]');
-  await expect(table).toBeVisible({ timeout: 240_000 });
-  const result = JSON.parse((await table.getAttribute('data-result')) ?? '{}');
-  expect(result.nodes).toBeGreaterThan(90_000);
-  console.log(JSON.stringify(result));
-});

@@ -5,7 +5,6 @@ import { PartialAnswers } from './components/notices';
 import { ReadAddress } from './components/query-text';
 import { TenantDialog } from './components/tenant-dialog';
 import { AdhocPage } from './pages/adhoc';
-import { Bench } from './pages/bench';
 import { Compare } from './pages/compare';
 import { CostsPage } from './pages/costs';
 import { Difference } from './pages/diff';
@@ -64,8 +63,6 @@ function Content() {
       return <Labels />;
     case 'adhoc':
       return <AdhocPage />;
-    case 'bench':
-      return <Bench />;
     case 'status':
       return <StatusPage />;
     default:

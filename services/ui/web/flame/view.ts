@@ -50,7 +50,7 @@ export class FlameView {
   /** The next drawing scrolls to the root, which is at the bottom of flames. */
   private toRoot = false;
   private animation: { from: Window; to: Window; start: number } | undefined;
-  /** Cost of the last drawing; read by the bench page and by tests. */
+  /** Cost of the last drawing; read by the benchmark and by tests. */
   readonly last = { milliseconds: 0, rectangles: 0 };
 
   constructor(

@@ -6,17 +6,7 @@ import { signal } from '@preact/signals';
 export const base = new URL('./', document.baseURI).pathname;
 
 export type Page =
-  | ''
-  | 'costs'
-  | 'explore'
-  | 'compare'
-  | 'diff'
-  | 'regression'
-  | 'request'
-  | 'label-explorer'
-  | 'adhoc'
-  | 'status'
-  | 'bench';
+  '' | 'costs' | 'explore' | 'compare' | 'diff' | 'regression' | 'request' | 'label-explorer' | 'adhoc' | 'status';
 
 export interface PageLocation {
   page: Page;

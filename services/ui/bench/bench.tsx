@@ -1,11 +1,9 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { type Arrangement, arranged } from '../flame/arrange';
-import { fromLevels } from '../flame/graph';
-import { search } from '../flame/search';
-import { sequence, synthetic } from '../flame/synthetic';
-import { type FlameState, FlameView } from '../flame/view';
-import { location } from '../state/location';
-import { scheme } from '../state/session';
+import { type Arrangement, arranged } from '../web/flame/arrange';
+import { fromLevels } from '../web/flame/graph';
+import { search } from '../web/flame/search';
+import { sequence, synthetic } from '../web/flame/synthetic';
+import { type FlameState, FlameView } from '../web/flame/view';
 
 const ROUNDS = 60;
 const FIRST_DRAWS = 15;
@@ -48,7 +46,7 @@ async function measure(
     graph,
     upwards: false,
     colorBy: 'package',
-    scheme: scheme.value,
+    scheme: 'light',
     found: undefined,
     focus: 0,
     selected: undefined,
@@ -119,11 +117,10 @@ async function measure(
   };
 }
 
-/** Measures the flame graph in this browser. `?nodes=500000` tries another size. */
-export function Bench() {
+/** Measures the flame graph in this browser. */
+export function Bench({ count }: { count: number }) {
   const host = useRef<HTMLDivElement>(null);
   const [result, setResult] = useState<{ nodes: number; timings: Timing[] }>();
-  const count = Number(location.value.params.get('nodes')) || 100_000;
   useEffect(() => {
     if (!host.current) return;
     const events = { zoom() {}, select() {}, menu() {}, describe: () => [] };
