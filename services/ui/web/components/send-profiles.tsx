@@ -44,7 +44,7 @@ function snippets(login: boolean): { name: string; title: string; text: string }
     login && 'PYROSCOPE_BASIC_AUTH_USER="$WRITER_NAME" PYROSCOPE_BASIC_AUTH_PASSWORD="$WRITER_TOKEN"',
     `PYROSCOPE_LABELS="${labels((name, variable) => `${name}=$${variable}`, ',')}"`,
     'PYROSCOPE_FORMAT=jfr PYROSCOPE_PROFILER_EVENT=itimer',
-    'PYROSCOPE_PROFILER_ALLOC=512k PYROSCOPE_ALLOC_LIVE=true',
+    'PYROSCOPE_PROFILER_ALLOC=512k',
     'java -javaagent:agent.jar -jar app.jar',
   ];
   const python = [
