@@ -112,7 +112,8 @@ async function drag(page: Page, handle: Locator, by: number) {
   await loaded(page);
   const box = await handle.boundingBox();
   if (!box) throw new Error('the handle is not visible');
-  const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
+  const x = box.x + box.width / 2;
+  const y = box.y + box.height / 2;
   await page.mouse.move(x, y);
   await page.mouse.down();
   await page.mouse.move(x + by, y, { steps: 4 });

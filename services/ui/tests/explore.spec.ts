@@ -63,7 +63,8 @@ test('an address copied into another browser shows the same', async ({ page, bro
   await expect(other.locator('.legend')).toContainText('eu-west');
   // Each part of both pages has a request of its own.
   const differences = async () => {
-    const [copy, original] = [await seen(other), await seen(page)];
+    const copy = await seen(other);
+    const original = await seen(page);
     return copy.flatMap((text, i) => (text === original[i] ? [] : [text, original[i]]));
   };
   await expect.poll(differences).toEqual([]);

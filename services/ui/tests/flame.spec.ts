@@ -178,7 +178,8 @@ test('a phone folds the controls, and its table shows the function of a long nam
       const range = new Range();
       range.setStart(text, text.length - length);
       range.setEnd(text, text.length);
-      const [part, box] = [range.getBoundingClientRect(), element.getBoundingClientRect()];
+      const part = range.getBoundingClientRect();
+      const box = element.getBoundingClientRect();
       return part.left >= box.left && part.right <= box.right + 1 ? range.toString() : undefined;
     }, own.length);
     expect(visible).toBe(own);

@@ -48,7 +48,8 @@ async function watchLabels(page: Page) {
 /** The place on the screen of the first frame whose label matches; `undefined` if no such frame is in the window. */
 async function placeOf(page: Page, label: RegExp): Promise<{ x: number; y: number } | undefined> {
   const graph = page.getByRole('application');
-  const [lines, box] = [(await graph.getAttribute('data-labels')) ?? '', await graph.boundingBox()];
+  const lines = (await graph.getAttribute('data-labels')) ?? '';
+  const box = await graph.boundingBox();
   const labels = lines
     .split('\n')
     .flatMap((line): { text: string; x: number; y: number }[] => (line ? [JSON.parse(line)] : []));
@@ -168,7 +169,8 @@ test('the rows of a deploy subtract and add up, and unchanged code is no saving'
   const all = await amounts('tbody tr');
   expect(all.length).toBeGreaterThan(50);
   for (const [before = 0, after = 0, difference] of all) expect(difference).toBeCloseTo(after - before, 6);
-  const [parts, [whole = []]] = [await amounts(':is(.slower, .rest)'), await amounts('.whole')];
+  const parts = await amounts(':is(.slower, .rest)');
+  const [whole = []] = await amounts('.whole');
   // Each part is rounded to a tenth of a millicore.
   for (const [column, total] of whole.entries())
     expect(Math.abs(parts.reduce((sum, part) => sum + (part[column] ?? 0), 0) - total)).toBeLessThan(

@@ -10,7 +10,8 @@ import type { Server } from './server';
 /** In seconds. The clock of the browser stands here. */
 const END = Math.floor(Date.now() / 1000 / (2 * MINUTE)) * 2 * MINUTE;
 const TRACED = END - 3 * HOUR;
-const [TRACE, SPAN] = ['4bf92f3577b34da6a3ce929d0e0e4736', '00f067aa0ba902b7'];
+const TRACE = '4bf92f3577b34da6a3ce929d0e0e4736';
+const SPAN = '00f067aa0ba902b7';
 const REPOSITORY = 'https://github.com/acme/shop';
 const SERVE = 'net/http.(*conn).serve;main.handle:20';
 
@@ -28,7 +29,9 @@ const VALIDATION: readonly Sample[] = [
 
 async function fleet(url: string) {
   for (let from = END - 2 * HOUR; from < END; from += 2 * MINUTE) {
-    const [version, cores] = from < END - 30 * MINUTE ? [1, CHECKOUT] : [2, [...CHECKOUT, ...VALIDATION]];
+    const deployed = from >= END - 30 * MINUTE;
+    const version = deployed ? 2 : 1;
+    const cores = deployed ? [...CHECKOUT, ...VALIDATION] : CHECKOUT;
     const samples = cores.map(([stack, value]): Sample => [stack, value * 2 * MINUTE]);
     const labels = `version=${version},service_repository=${REPOSITORY},service_git_ref=v${version}`;
     await Promise.all(

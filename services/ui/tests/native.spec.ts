@@ -162,7 +162,8 @@ test('only a graph or a side with unnamed frames asks for them', async ({ page, 
   page.on('request', (request) => {
     if (request.url().endsWith('/debuginfo/missing')) asked.push(request.postDataJSON().selection.labelSelector);
   });
-  const [before, after] = [query('mixed', 'version="1"'), query('mixed', 'version="2"')];
+  const before = query('mixed', 'version="1"');
+  const after = query('mixed', 'version="2"');
   await page.goto(at('explore', { query: after, hide: 'libz.so+0x40' }));
   await expect(page.locator('[data-total]')).toHaveText('750 ms in total');
   await expect(page.locator('.unnamed')).toHaveCount(0);

@@ -7,7 +7,8 @@ import { address, cells, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test,
 const today = (hour: number) => T0 + DAY + (6 + 2 * hour) * HOUR;
 
 test('a gap, more pods and more load are grey, and a slower function is named', async ({ page, server }) => {
-  const [now, before] = [today(0), today(0) - DAY];
+  const now = today(0);
+  const before = today(0) - DAY;
   await send(
     server,
     steady('gap.cpu', 1, before, 30 * MINUTE),

@@ -6,7 +6,9 @@ import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtu
 import { CPU, push, type Server } from './server';
 
 export const HEAP = 'memory:inuse_space:bytes::';
-export const [MINUTE, HOUR, DAY] = [60, 3600, 86400];
+export const MINUTE = 60;
+export const HOUR = 3600;
+export const DAY = 86400;
 /** A whole hour three days ago, in seconds. */
 export const T0 = Math.floor(Date.now() / 1000 / HOUR) * HOUR - 3 * DAY;
 
@@ -52,25 +54,25 @@ export async function send({ url }: Pick<Server, 'url'>, ...profiles: (Profile |
 export interface Scrape {
   /** With `__name__` and `service_name`. */
   labels: Record<string, string>;
-  /** The sample type and the period type, both in nanoseconds. The default is `cpu`. */
-  types?: readonly [string, string];
+  /** Both are in nanoseconds. The default is `cpu`. */
+  types?: { sample: string; period: string };
   from: number;
   seconds: number;
   /** The seconds that one function has used. */
   used: number;
-  function?: readonly [name: string, file: string];
+  function?: { name: string; file: string };
 }
 
 /** Sends pprof files through `push.v1`, which adds no label of a profiler. */
 export async function sendPprof({ url }: Pick<Server, 'url'>, profiles: readonly Scrape[]) {
-  const series = profiles.map(({ labels, types = ['cpu', 'cpu'], from, seconds, used, function: fn }) => {
+  const series = profiles.map(({ labels, types, from, seconds, used, function: fn }) => {
     const stringTable = new StringTable();
     const text = (value: string) => stringTable.dedup(value);
-    const [name, file] = fn ?? ['main.work', 'main.go'];
+    const { name, file } = fn ?? { name: 'main.work', file: 'main.go' };
     const encoded = new Pprof({
       stringTable,
-      sampleType: [{ type: text(types[0]), unit: text('nanoseconds') }],
-      periodType: { type: text(types[1]), unit: text('nanoseconds') },
+      sampleType: [{ type: text(types?.sample ?? 'cpu'), unit: text('nanoseconds') }],
+      periodType: { type: text(types?.period ?? 'cpu'), unit: text('nanoseconds') },
       period: 1e7,
       timeNanos: BigInt(from) * 1_000_000_000n,
       durationNanos: seconds * 1e9,

@@ -112,10 +112,15 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
   const at = hour(4);
   const labels = { __name__: 'wall', service_name: 'node', pyroscope_spy: 'nodespy' };
   // The time of these profiles is their end.
-  const node = (i: number) => ({ labels, from: at + (i + 1) * MINUTE, seconds: 60, types: ['cpu', 'wall'] as const });
+  const node = (i: number) => ({
+    labels,
+    from: at + (i + 1) * MINUTE,
+    seconds: 60,
+    types: { sample: 'cpu', period: 'wall' },
+  });
   await sendPprof(
     server,
-    times(10, (i) => ({ ...node(i), used: 30, function: ['render', 'app.js'] as const })),
+    times(10, (i) => ({ ...node(i), used: 30, function: { name: 'render', file: 'app.js' } })),
   );
   await send(
     server,
@@ -154,7 +159,12 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
 test('a comparison follows a change of the profiler between its sides', async ({ page, server }) => {
   const at = hour(5);
   const labels = { __name__: 'wall', service_name: 'moved' };
-  const before = (i: number) => ({ labels, from: at + i * MINUTE, seconds: 60, types: ['cpu', 'wall'] as const });
+  const before = (i: number) => ({
+    labels,
+    from: at + i * MINUTE,
+    seconds: 60,
+    types: { sample: 'cpu', period: 'wall' },
+  });
   await sendPprof(
     server,
     times(10, (i) => ({ ...before(i), used: 30 })),
@@ -187,7 +197,7 @@ test('costs keep Python functions of one name apart by their file', async ({ pag
       from: at + i * MINUTE,
       seconds: 60,
       used,
-      function: ['run', file] as const,
+      function: { name: 'run', file },
     }));
   await sendPprof(server, [...run('jobs', 'app/jobs.py', 30), ...run('web', 'app/web.py', 15)]);
   await page.goto(address('', at, TEN, { costs: 'function' }));

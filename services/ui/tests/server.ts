@@ -122,7 +122,7 @@ export function stacks(pricing: number): string {
 /** Profiles of the last hour and of the same hour yesterday. The server must take profiles of any age. */
 export async function fill(url: string, headers: Record<string, string> = {}) {
   const now = Math.floor(Date.now() / 1000);
-  const uploads: [Record<string, string>, string | Uint8Array<ArrayBuffer>][] = [];
+  const uploads: { parameters: Record<string, string>; body: string | Uint8Array<ArrayBuffer> }[] = [];
   for (let minute = 2; minute < 52; minute += 0.5) {
     for (const [ago, version, pricing] of [
       [0, minute < 20 ? '2.4.0' : '2.3.1', minute < 20 ? 130 : 90],
@@ -132,26 +132,29 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
       const whole = minute % 2 === 0;
       const times = { format: 'folded', from: String(from), until: String(from + 10) };
       const labels = `{version=${version},region=${minute % 1 ? 'eu-west' : 'us-east'}}`;
-      uploads.push([{ ...times, name: `checkout.cpu${labels}` }, stacks(pricing)]);
+      uploads.push({ parameters: { ...times, name: `checkout.cpu${labels}` }, body: stacks(pricing) });
       if (whole)
-        uploads.push([
-          { ...times, name: `checkout.alloc_space${labels}` },
-          'main.main;shop/cart.Load 4194304\nmain.main;bytes.grow 1048576',
-        ]);
+        uploads.push({
+          parameters: { ...times, name: `checkout.alloc_space${labels}` },
+          body: 'main.main;shop/cart.Load 4194304\nmain.main;bytes.grow 1048576',
+        });
       if (minute % 10 === 0)
-        uploads.push([
-          { ...times, name: 'search.cpu{region=eu-west}' },
-          'main;search::query;search::score 30\nmain;serde_json::to_string 8',
-        ]);
+        uploads.push({
+          parameters: { ...times, name: 'search.cpu{region=eu-west}' },
+          body: 'main;search::query;search::score 30\nmain;serde_json::to_string 8',
+        });
     }
   }
   for (const file of ['async-profiler-4.5', 'async-profiler-3.0-live']) {
     const recording = new Uint8Array(gunzipSync(readFileSync(join(RECORDINGS, `${file}.jfr.gz`))));
-    uploads.push([{ format: 'jfr', name: 'jvm', from: String(now - 600), until: String(now - 590) }, recording]);
+    uploads.push({
+      parameters: { format: 'jfr', name: 'jvm', from: String(now - 600), until: String(now - 590) },
+      body: recording,
+    });
   }
   let next = 0;
   const worker = async () => {
-    for (let one = uploads[next++]; one; one = uploads[next++]) await push(url, one[0], one[1], headers);
+    for (let one = uploads[next++]; one; one = uploads[next++]) await push(url, one.parameters, one.body, headers);
   };
   await Promise.all([worker(), worker(), worker(), worker()]);
 }

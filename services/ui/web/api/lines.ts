@@ -77,7 +77,8 @@ export function readLines(body: unknown): Lines {
   const severalServices = new Set(all.map(({ service }) => service)).size > 1;
   const uses = new Map<string, number>();
   const builds = all.map((b) => {
-    const [version, gitRef] = [string(b.version), string(b.gitRef)];
+    const version = string(b.version);
+    const gitRef = string(b.gitRef);
     const revision = [version, gitRef === `v${version}` ? '' : gitRef, list(b.buildIds, string)[0] ?? ''].map(
       shortened,
     );

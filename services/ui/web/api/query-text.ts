@@ -28,7 +28,8 @@ async function parse(client: Client, query: string, period: Period | undefined, 
 /** The meaning of the word of a query, or of a query without a type. */
 export async function resolveType(client: Client, query: string, period: Period, signal: AbortSignal) {
   const [side = {}] = await parse(client, query, period, signal);
-  const [word, id] = [string(side.shortType), string(side.profileType)];
+  const word = string(side.shortType);
+  const id = string(side.profileType);
   return { type: word ? sumOf(word, id) : profileType(id), leftOut: list(side.leftOut, readLeftOut) };
 }
 

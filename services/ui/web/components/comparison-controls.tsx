@@ -34,7 +34,8 @@ function describeSides({ left, right }: Sides): string {
     (left.choice.service === right.choice.service ? choice.matchers : allMatchers(choice))
       .map(formatMatcher)
       .join(', ');
-  const [before, after] = [filters(left), filters(right)];
+  const before = filters(left);
+  const after = filters(right);
   return before === after ? 'Edit the sides' : `Edit the sides: ${before || 'no filter'} → ${after || 'no filter'}`;
 }
 

@@ -108,6 +108,11 @@ async function loadLines(lines: readonly Line[], range: Range, signal: AbortSign
   };
 }
 
+interface BrushedSide {
+  which: Which;
+  period: Period;
+}
+
 function Stretches({ sides, selections }: { sides: Sides; selections: Record<Which, Selection> }) {
   const { left, right } = selections;
   const segments = segmentsOf(left.range, right.range, now.value, location.value.params.get('within'));
@@ -121,11 +126,11 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
   const change = (which: Which, { start, end }: Period) =>
     setSide(which, { span: { from: String(start), until: String(end) }, within });
   const same = sides.against === SAME;
-  const brushes: [Which, Period][] = same
-    ? [['right', right.range]]
+  const brushes: BrushedSide[] = same
+    ? [{ which: 'right', period: right.range }]
     : [
-        ['left', left.range],
-        ['right', right.range],
+        { which: 'left', period: left.range },
+        { which: 'right', period: right.range },
       ];
   return (
     <Answer of={charts}>
@@ -136,10 +141,10 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
           <div class={`stretches ${charts.length > 1 ? 'several' : ''}`}>
             {charts.map((chart, i) => {
               const { range } = chart;
-              const inside = brushes.filter(([, { start, end }]) => start < range.end && end > range.start);
+              const inside = brushes.filter(({ period }) => period.start < range.end && period.end > range.start);
               const nearest = (from: number, to: number): Which => {
-                const distance = ([, { start, end }]: [Which, Period]) => Math.abs(start + end - from - to);
-                return [...inside].sort((a, b) => distance(a) - distance(b))[0]?.[0] ?? 'right';
+                const distance = ({ period }: BrushedSide) => Math.abs(period.start + period.end - from - to);
+                return [...inside].sort((a, b) => distance(a) - distance(b))[0]?.which ?? 'right';
               };
               return (
                 <div class="stretch" key={range.start}>
@@ -156,12 +161,12 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
                     colors={colors.map((color) => COLORS[scheme.value][color] ?? '')}
                     onBrush={(start, end) => change(nearest(start, end), { start, end })}
                   >
-                    {inside.map(([which, value]) => (
+                    {inside.map(({ which, period }) => (
                       <Brush
                         key={which}
                         class={same ? 'both' : which}
                         title={same ? 'Both' : TITLES[which]}
-                        value={value}
+                        value={period}
                         within={range}
                         onChange={(next) => change(which, next)}
                       />

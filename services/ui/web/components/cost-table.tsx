@@ -53,7 +53,8 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       title: ofCode || by === 'service' ? by.charAt(0).toUpperCase() + by.slice(1) : by,
       key: (row) => row.name,
       cell: (row) => {
-        const [name, href] = [<FunctionName key="name" name={row.name || `without ${by}`} />, address(row)];
+        const name = <FunctionName name={row.name || `without ${by}`} />;
+        const href = address(row);
         return href ? (
           <a href={href} data-page>
             {name}

@@ -25,7 +25,8 @@ export function describeCode(code: Code | undefined): string[] {
 function describeValues(graph: FlameGraph, unit: Unit, node: number): string[] {
   const d = graph.difference;
   if (d) {
-    const [left, right] = [d.left[node] ?? 0, d.right[node] ?? 0];
+    const left = d.left[node] ?? 0;
+    const right = d.right[node] ?? 0;
     const common = columnUnit(unit, [left, right]);
     return [
       `before ${formatValue(left, common)}`,
@@ -34,7 +35,8 @@ function describeValues(graph: FlameGraph, unit: Unit, node: number): string[] {
       ...(graph.inverted ? describeInverted(graph, node) : []),
     ];
   }
-  const [value, self] = [graph.value[node] ?? 0, graph.self[node] ?? 0];
+  const value = graph.value[node] ?? 0;
+  const self = graph.self[node] ?? 0;
   return [
     `${formatValue(value, unit)}, ${formatShare(value, graph.total)} of the total`,
     ...(graph.inverted

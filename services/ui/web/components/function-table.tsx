@@ -49,7 +49,8 @@ export function FunctionTable<Row>(props: Props<Row>) {
   const key = by?.key;
   if (key) {
     fitting.sort((a, b) => {
-      const [x, y] = [key(a), key(b)];
+      const x = key(a);
+      const y = key(b);
       const order = typeof x === 'string' ? x.localeCompare(String(y)) : x - Number(y);
       return (descending ? -order : order) || name(a).localeCompare(name(b));
     });

@@ -8,7 +8,7 @@ import { look } from '../state/look';
 import { FunctionLink, FunctionName } from './function-name';
 import { FunctionTable } from './function-table';
 import { costColumns } from './functions';
-import { sideColumns } from './side-columns';
+import { type SideTitles, sideColumns } from './side-columns';
 
 interface Props {
   graph: FlameGraph;
@@ -17,7 +17,7 @@ interface Props {
   /** A graph that came from a file has none, and its functions cannot be opened. */
   kinds?: CodeOf | undefined;
   /** The titles of the sides of a difference. */
-  sides?: readonly [string, string];
+  sides?: SideTitles;
 }
 
 const ofTotal = (row: FunctionValue) => row.right - row.left;

@@ -119,7 +119,9 @@ export function GraphPanel(props: Props) {
   const focus = shownAs(wholeFocus);
   const found = useMemo(() => search(graph, text), [graph, text]);
   // The server knows no inverted or collapsed paths, so more detail is then loaded for the whole graph.
-  const [sent, sentFocus] = changesStacks(arrangement) ? [source, 0] : [whole, wholeFocus];
+  const rearranged = changesStacks(arrangement);
+  const sent = rearranged ? source : whole;
+  const sentFocus = rearranged ? 0 : wholeFocus;
   const cut = useMemo(() => truncatedBelow(sent, sentFocus), [sent, sentFocus]);
   // A node has a meaning only in its graph. It stays selected when runs are folded or opened.
   const [marked, setMarked] = useState<{ graph: FlameGraph; node: number }>();

@@ -13,7 +13,8 @@ import { colorsOf } from './timeline';
 
 /** The time of a value that lacks a part of the range, if others ran beside it. Versions that follow each other have none. */
 function sharedTime(line: Line, { lines, rest, range }: SelectionChart) {
-  const [start, end] = [Math.max(line.summary.firstTime, range.start), Math.min(line.summary.lastTime, range.end)];
+  const start = Math.max(line.summary.firstTime, range.start);
+  const end = Math.min(line.summary.lastTime, range.end);
   const isBeside = (other: Line | undefined) =>
     other &&
     other !== line &&
@@ -22,7 +23,8 @@ function sharedTime(line: Line, { lines, rest, range }: SelectionChart) {
 }
 
 function Links({ choice, chart, line }: { choice: Choice; chart: SelectionChart; line: Line }) {
-  const [name, value] = [chart.group, line.name];
+  const name = chart.group;
+  const value = line.name;
   const it = { ...carriedParams(), query: writeQuery(withLabel(choice, name, '=', value)) };
   const sides = {
     ...it,

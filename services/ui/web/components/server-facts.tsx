@@ -50,7 +50,8 @@ const CREDENTIAL_REASONS: Record<string, string> = {
 
 /** The rate of a counter since the reading before. */
 function useRate(reading: Reading, name: string): string {
-  const [before, last] = [useRef<Reading | undefined>(undefined), useRef<Reading | undefined>(undefined)];
+  const before = useRef<Reading | undefined>(undefined);
+  const last = useRef<Reading | undefined>(undefined);
   if (reading !== last.current) {
     before.current = last.current;
     last.current = reading;

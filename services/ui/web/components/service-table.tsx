@@ -195,7 +195,8 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       minor: true,
       key: (row) => versions?.get(row.service)?.deploy?.time ?? 0,
       cell: ({ service, type }) => {
-        const [version, { matchers, range }] = [versions?.get(service), overview];
+        const version = versions?.get(service);
+        const { matchers, range } = overview;
         const selector = formatSelector(allMatchers({ type: '', service, matchers }));
         return (
           version && (

@@ -2,8 +2,13 @@ import type { Amounts } from '../api/comparison';
 import { columnUnit, formatDifference, formatValue, type Unit } from '../query/units';
 import type { Column } from './function-table';
 
+export interface SideTitles {
+  before: string;
+  after: string;
+}
+
 interface Options<Row> {
-  titles?: readonly [string, string] | undefined;
+  titles?: SideTitles | undefined;
   /** The class of a row's difference. */
   tone?(row: Row): string;
 }
@@ -13,7 +18,7 @@ export function sideColumns<Row>(
   rows: readonly Row[],
   unit: Unit,
   amountsOf: (row: Row) => Amounts,
-  { titles = ['Before', 'After'], tone }: Options<Row> = {},
+  { titles = { before: 'Before', after: 'After' }, tone }: Options<Row> = {},
 ): Column<Row>[] {
   const amounts = rows.map(amountsOf).flatMap(({ before, after }) => [before, after]);
   const common = columnUnit(unit, amounts);
@@ -26,8 +31,8 @@ export function sideColumns<Row>(
     cell: (row) => formatValue(amountsOf(row)[id], common),
   });
   return [
-    side('before', titles[0]),
-    side('after', titles[1]),
+    side('before', titles.before),
+    side('after', titles.after),
     {
       id: 'change',
       title: 'Difference',

@@ -69,7 +69,7 @@ export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual 
                   unit={unit}
                   search={text}
                   kinds={kinds}
-                  sides={['Usual', 'This span']}
+                  sides={{ before: 'Usual', after: 'This span' }}
                 />
               )}
             />

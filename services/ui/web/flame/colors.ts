@@ -21,7 +21,8 @@ function rgb(red: number, green: number, blue: number): Color {
 
 /** Hue in degrees, saturation and lightness in per cent. */
 function hsl(hue: number, saturation: number, lightness: number): Color {
-  const [s, l] = [saturation / 100, lightness / 100];
+  const s = saturation / 100;
+  const l = lightness / 100;
   const channel = (n: number) => {
     const k = (n + hue / 30) % 12;
     return 255 * (l - s * Math.min(l, 1 - l) * Math.max(-1, Math.min(k - 3, 9 - k, 1)));
@@ -106,9 +107,11 @@ export function changesOf(graph: FlameGraph): (first: number, end?: number) => n
   if (!d) return () => 0;
   const [lefts, rights] = withoutLines(graph, [d.left, d.right]);
   const factors = graph.loadFactor ? [1, graph.loadFactor] : [d.rightTotal / (d.leftTotal || 1) || 1];
-  const [lowest, highest] = [Math.min(...factors), Math.max(...factors)];
+  const lowest = Math.min(...factors);
+  const highest = Math.max(...factors);
   return (first, end = first + 1) => {
-    let [left, right] = [0, 0];
+    let left = 0;
+    let right = 0;
     for (let node = first; node < end; node += 1) {
       left += lefts?.[node] ?? 0;
       right += rights?.[node] ?? 0;

@@ -55,7 +55,7 @@ function foldOf(source: FlameGraph, run: readonly number[], codeOf: CodeOf): Fol
     const library = codeOf(nameOf(source, node))?.library;
     if (library) weights.set(library, (weights.get(library) ?? 0) + (source.value[node] ?? 0));
   }
-  return { depth, libraries: [...weights].sort((a, b) => b[1] - a[1]).map(([library]) => library) };
+  return { depth, libraries: [...weights].sort(([, a], [, b]) => b - a).map(([library]) => library) };
 }
 
 /** The graph without the nodes that have another node as their host. A host gets their self values. */

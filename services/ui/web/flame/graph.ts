@@ -87,8 +87,10 @@ function readDifference({ levels }: Levels, graph: FlameGraph, sides: Difference
   for (const level of levels) {
     let end = 0;
     for (let i = 0; i + 7 <= level.length; i += 7, node += 1) {
-      const [left, right] = [level[i + 1] ?? 0, level[i + 4] ?? 0];
-      const [leftSelf, rightSelf] = [level[i + 2] ?? 0, level[i + 5] ?? 0];
+      const left = level[i + 1] ?? 0;
+      const right = level[i + 4] ?? 0;
+      const leftSelf = level[i + 2] ?? 0;
+      const rightSelf = level[i + 5] ?? 0;
       end += (level[i] ?? 0) + (level[i + 3] ?? 0);
       sides.left[node] = left;
       sides.right[node] = right;
@@ -165,7 +167,9 @@ export function weighted<G extends FlameGraph>(graph: G, left: number, right = l
   const times = (column: Float64Array, factor: number) => column.map((one) => one * factor);
   const d = graph.difference;
   if (!d) {
-    const [x, value, self] = [times(graph.x, left), times(graph.value, left), times(graph.self, left)];
+    const x = times(graph.x, left);
+    const value = times(graph.value, left);
+    const self = times(graph.self, left);
     return { ...graph, x, value, self, total: graph.total * left };
   }
   const difference: Difference = {
@@ -177,14 +181,16 @@ export function weighted<G extends FlameGraph>(graph: G, left: number, right = l
     rightTotal: d.rightTotal * right,
   };
   const sum = (a: Float64Array, b: Float64Array) => a.map((one, node) => one + (b[node] ?? 0));
-  const [value, self] = [sum(difference.left, difference.right), sum(difference.leftSelf, difference.rightSelf)];
+  const value = sum(difference.left, difference.right);
+  const self = sum(difference.leftSelf, difference.rightSelf);
   const result = { ...graph, x: new Float64Array(value.length), value, self, total: value[0] ?? 0, difference };
   placeChildren(result);
   return result;
 }
 
 export function levelOf(graph: FlameGraph, node: number): number {
-  let [low, high] = [0, graph.levels.length - 2];
+  let low = 0;
+  let high = graph.levels.length - 2;
   while (low < high) {
     const middle = (low + high + 1) >> 1;
     if ((graph.levels[middle] ?? 0) <= node) low = middle;
@@ -234,7 +240,8 @@ export function truncatedBelow(graph: FlameGraph, node: number): number {
   // The descendants on each level lie beside each other.
   for (let [first, end] = children(graph, node); id >= 0 && first < end; ) {
     for (let at = first; at < end; at += 1) if (graph.name[at] === id) sum += graph.value[at] ?? 0;
-    [first, end] = [graph.firstChild[first] ?? 0, graph.firstChild[end] ?? 0];
+    first = graph.firstChild[first] ?? 0;
+    end = graph.firstChild[end] ?? 0;
   }
   return sum;
 }

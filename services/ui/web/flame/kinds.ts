@@ -63,7 +63,8 @@ export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): M
 export function ownCode(source: Tree, codeOf: CodeOf): Tree {
   const names = [...source.names, OUTSIDE];
   const stays = source.names.map((one) => (codeOf(one)?.kind ?? 'own') === 'own');
-  const [parent, name] = [[0], [source.name[0] ?? 0]];
+  const parent = [0];
+  const name = [source.name[0] ?? 0];
   const children = new Map<number, number>();
   const childOf = (above: number, id: number) => {
     const key = above * names.length + id;
@@ -75,9 +76,11 @@ export function ownCode(source: Tree, codeOf: CodeOf): Tree {
     return children.get(key) ?? 0;
   };
   // For each node: the nearest frame that stays, and the frame that gets its value.
-  const [kept, target] = [new Uint32Array(source.count), new Uint32Array(source.count)];
+  const kept = new Uint32Array(source.count);
+  const target = new Uint32Array(source.count);
   for (let node = 1; node < source.count; node += 1) {
-    const [above, id] = [source.parent[node] ?? 0, source.name[node] ?? 0];
+    const above = source.parent[node] ?? 0;
+    const id = source.name[node] ?? 0;
     const caller = kept[above] ?? 0;
     const isForeignRest = above > 0 && caller === 0 && names[id] === TRUNCATED;
     kept[node] = stays[id] && !isForeignRest ? childOf(caller, id) : caller;

@@ -10,7 +10,8 @@ export type Stacks = Record<string, number>;
 export function graphOf(...sides: [Stacks] | [Stacks, Stacks]): FlameGraph {
   const names = new Map([['total', 0]]);
   const nodes = new Map([['', 0]]);
-  const [parent, name] = [[0], [0]];
+  const parent = [0];
+  const name = [0];
   for (const stack of sides.flatMap((side) => Object.keys(side))) {
     let path = '';
     for (const frame of stack.split(';')) {

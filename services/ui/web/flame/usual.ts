@@ -7,13 +7,16 @@ import { layOut } from './layout';
 export function againstOthers(one: FlameGraph, all: FlameGraph, count: number): FlameGraph {
   const ids = new Map([['total', 0]]);
   const children = new Map<string, number>();
-  const [parent, name] = [[0], [0]];
+  const parent = [0];
+  const name = [0];
   const most = one.self.length + all.self.length;
   const selves = (graph: FlameGraph) => {
-    const [target, sums] = [new Uint32Array(graph.self.length), new Float64Array(most)];
+    const target = new Uint32Array(graph.self.length);
+    const sums = new Float64Array(most);
     for (let node = 1; node < target.length; node += 1) {
       const text = graph.names[graph.name[node] ?? 0] ?? '';
-      const [above, id] = [target[graph.parent[node] ?? 0] ?? 0, ids.get(text) ?? ids.size];
+      const above = target[graph.parent[node] ?? 0] ?? 0;
+      const id = ids.get(text) ?? ids.size;
       const merged = children.get(`${above} ${id}`) ?? parent.length;
       if (merged === parent.length) {
         ids.set(text, id);

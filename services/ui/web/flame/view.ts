@@ -142,7 +142,8 @@ export class FlameView {
   drawNow(now = performance.now()): number {
     this.animate(now);
     const begun = performance.now();
-    const [width, height] = [this.host.clientWidth, this.host.clientHeight];
+    const width = this.host.clientWidth;
+    const height = this.host.clientHeight;
     const density = window.devicePixelRatio || 1;
     if (this.canvas.width !== Math.round(width * density) || this.canvas.height !== Math.round(height * density)) {
       this.canvas.width = Math.round(width * density);

@@ -86,12 +86,16 @@ export function Compare() {
   const { left, right } = sides;
   const services = useServices(right.resolved.range);
   const meant = useType(right.choice, services.data, right.resolved.range, left);
-  const [before, after] = [useGraph(left, meant.type), useGraph(right, meant.type)];
+  const before = useGraph(left, meant.type);
+  const after = useGraph(right, meant.type);
   const { search: text, arrangement } = look();
-  const drawn = [before, after].map(({ graph, kinds }) => graph.data && arranged(graph.data, arrangement, kinds));
+  const drawn = ({ graph, kinds }: typeof before) => graph.data && arranged(graph.data, arrangement, kinds);
+  const drawnBefore = drawn(before);
+  const drawnAfter = drawn(after);
   const found = useMemo(
-    () => drawn.flatMap((graph) => (graph ? [{ found: search(graph, text), total: graph.total }] : [])),
-    [drawn[0], drawn[1], text],
+    () =>
+      [drawnBefore, drawnAfter].flatMap((graph) => (graph ? [{ found: search(graph, text), total: graph.total }] : [])),
+    [drawnBefore, drawnAfter, text],
   );
   return (
     <>

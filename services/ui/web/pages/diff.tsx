@@ -19,7 +19,8 @@ export function Difference() {
   const meant = useType(choice, services.data, sides.right.resolved.range, sides.left);
   const { type } = meant;
   const typeId = type.id;
-  const [before, after] = [selectionOfSide(sides.left, type), selectionOfSide(sides.right, type)];
+  const before = selectionOfSide(sides.left, type);
+  const after = selectionOfSide(sides.right, type);
   const answer = useDifference(before, after, typeId);
   const labels = useLabelNames({ selector: after?.selector ?? '', range: after?.range });
   const overTime = (name: string) => overTimeAddress(sides, typeId, name, labels.data ?? []);

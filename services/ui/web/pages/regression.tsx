@@ -40,7 +40,8 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const { service, type, versionLabel, baseline, comparison } = regression;
   const side = ({ query, start, end }: QueryWindow) =>
     selectionOf(readQuery(query), type, { ...grid(start, end), start, end }, params);
-  const [left, right] = [side(baseline), side(comparison)];
+  const left = side(baseline);
+  const right = side(comparison);
   const difference = useDifference(left, right, type.id);
   const matchers = readQuery(comparison.query).matchers.filter(({ name }) => name !== versionLabel);
   const allVersions = { type: type.id, service, matchers };

@@ -21,7 +21,8 @@ export function textsOf(params: URLSearchParams): string[] {
 /** Whether both sides of an address select the same profiles, apart from their time. A text that is still to be read does not. */
 export function haveOneQuery(params: URLSearchParams): boolean {
   const right = params.get('rightQuery') || params.get('query') || '';
-  const [before, after] = [params.get('leftQuery') || right, right].map(parseQuery);
+  const before = parseQuery(params.get('leftQuery') || right);
+  const after = parseQuery(right);
   if (!before || !after) return false;
   const labels = ({ matchers }: Query) => String(matchers.map(formatMatcher).sort());
   // A side without a type takes that of the other.
@@ -50,7 +51,8 @@ export async function expandQueries(
     sidesOf(params.get('leftQuery')),
     sidesOf(params.get('filter')),
   ]);
-  const [baseline, selection] = [sides.at(-2), sides.at(-1)];
+  const baseline = sides.at(-2);
+  const selection = sides.at(-1);
   const left = baseline ?? givenLeft;
   if (idsOf(filter)) throw new Error('A label filter cannot have span_id or trace_id.');
   if (left && idsOf(left) !== idsOf(selection))
@@ -63,7 +65,8 @@ export async function expandQueries(
     ...(left && { leftQuery: plain(left) }),
     ...Object.fromEntries((selection?.matchers ?? []).filter(isId).map(({ name, value }) => [IDS.get(name), value])),
   };
-  const [leftBy, rightBy] = [left?.offset ?? 0, selection?.offset ?? 0];
+  const leftBy = left?.offset ?? 0;
+  const rightBy = selection?.offset ?? 0;
   if (!baseline && leftBy + rightBy === 0) return changes;
   const earlier = (of: Span, by: number) => (by > 0 ? shift(of, by, clock.now, clock.utc) : of);
   const right = { from: params.get('rightFrom') || span.from, until: params.get('rightUntil') || span.until };

@@ -103,9 +103,11 @@ export function outliersOf(series: readonly Series[], label: string, step: numbe
       return others.length < 2 ? [] : [{ time, own, usual: median(others) }];
     });
     const excess = steps.map(({ own, usual }) => own - usual);
-    const [above, usual] = [mean(excess), mean(steps.map((one) => one.usual))];
+    const above = mean(excess);
+    const usual = mean(steps.map((one) => one.usual));
     const error = Math.sqrt(mean(excess.map((one) => (one - above) ** 2)) / (steps.length - 1));
-    const [name, factor] = [labels[label], 1 + above / usual];
+    const name = labels[label];
+    const factor = 1 + above / usual;
     if (!name || steps.length < LEAST_STEPS || !(usual > 0 && factor >= LEAST_FACTOR && above > ERRORS * error))
       return [];
     return [{ name, factor, start: steps[0]?.time ?? 0, end: (steps.at(-1)?.time ?? 0) + step }];

@@ -172,7 +172,8 @@ const SUMS = new Map([
 export function typesWithSums(ids: readonly string[]): ProfileType[] {
   const types = ids.map(profileType).sort(compareTypes);
   return types.flatMap((type) => {
-    const [word, alike] = [SUMS.get(measureOf(type)), types.filter((one) => measureOf(one) === measureOf(type))];
+    const word = SUMS.get(measureOf(type));
+    const alike = types.filter((one) => measureOf(one) === measureOf(type));
     if (!word || alike.length < 2 || alike[0] !== type) return [type];
     const description = 'The sum of the following types, as far as they can be added';
     return [{ ...sumOf(word, type.id), title: `${measureOf(type)} (sum)`, description }, type];

@@ -124,7 +124,10 @@ test('money has cents below 10, and its currency may be empty', () => {
 test('a list shows means over the range, amounts of short runs, and a tilde before estimates', () => {
   const row = (seconds: number, measured: number, isShortRun = false) =>
     readSummary({ amount: seconds * 1e9, measuredAmount: measured * 1e9, rangeMean: seconds * 1e7, isShortRun });
-  const [steady, nearly, scraped, short] = [row(100, 100), row(100, 99.95), row(50, 12), row(3, 3, true)];
+  const steady = row(100, 100);
+  const nearly = row(100, 99.95);
+  const scraped = row(50, 12);
+  const short = row(3, 3, true);
   const lists = [[steady], [nearly], [scraped], [short], [short, short], [steady, short], [steady, scraped]];
   expect(lists.map((rows) => formatListed(rows, CPU))).toEqual([
     '1 core',
@@ -170,8 +173,11 @@ test.each([
 test('the texts of Before and After subtract to that of the Difference, for any amounts', () => {
   const random = sequence(3);
   const read = (text: string) => (/^[<±]/.test(text) ? 0 : Number.parseFloat(text.replace('−', '-')));
+  const amount = () => 10 ** (4 + 8 * random());
   for (let round = 0; round < 2000; round += 1) {
-    const [whole = 0, before = 0, after = 0] = [1, 2, 3].map(() => 10 ** (4 + 8 * random()));
+    const whole = amount();
+    const before = amount();
+    const after = amount();
     const unit = columnUnit(rateUnit(CPU), [whole, before, after]);
     const shown = read(formatValue(after, unit)) - read(formatValue(before, unit));
     expect(read(formatDifference(before, after, unit))).toBeCloseTo(shown, 9);

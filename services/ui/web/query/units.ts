@@ -187,7 +187,8 @@ export function rateUnit({ unit, cumulative, onCpu }: ProfileType): Unit {
 }
 
 export function haveOneUnit(a: ProfileType, b: ProfileType): boolean {
-  const [one, other] = [rateUnit(a), rateUnit(b)];
+  const one = rateUnit(a);
+  const other = rateUnit(b);
   return one.kind === other.kind && one.factor === other.factor && one.rate === other.rate;
 }
 

@@ -88,7 +88,8 @@ export async function loadOverview(
     const { type, series, earlier } = answer;
     for (const service of new Set([...series.keys(), ...(earlier?.keys() ?? [])])) {
       if (others.get(service) !== (answer === first ? undefined : answer.id)) continue;
-      const [today, before] = [series.get(service), earlier?.get(service)?.summary];
+      const today = series.get(service);
+      const before = earlier?.get(service)?.summary;
       const yesterday = before && !isSparse(before, range) ? before : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
       rows.set(service, { service, type, today, yesterday, trend, memory: memory.series.get(service)?.summary });

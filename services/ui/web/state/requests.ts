@@ -44,7 +44,8 @@ export async function findRequest(
   signal: AbortSignal,
 ): Promise<Spans> {
   const search = (period: Period) => loadSpans(client, { id, limit: String(MOST_ROWS) }, period, signal);
-  const [from, until] = ['idFrom', 'idUntil'].map((name) => Number(location.value.params.get(name)));
+  const from = Number(location.value.params.get('idFrom'));
+  const until = Number(location.value.params.get('idUntil'));
   // The request may have gone on since.
   const known = from && until && (await search({ start: from - LONGEST_PROFILE, end: until + LONGEST_PROFILE }));
   if (known && known.rows.length > 0) return known;

@@ -52,7 +52,8 @@ export function frameFilter(params: URLSearchParams): FrameFilter {
     plain: all.filter((one) => !regex(one)),
     patterns: all.filter(regex).map((one) => one.slice(1, -1)),
   });
-  const [keep, hide] = [split(params.getAll('keep')), split(params.getAll('hide'))];
+  const keep = split(params.getAll('keep'));
+  const hide = split(params.getAll('hide'));
   return { include: keep.plain, exclude: hide.plain, includeRegex: keep.patterns, excludeRegex: hide.patterns };
 }
 

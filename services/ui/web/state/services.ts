@@ -12,7 +12,8 @@ export function useServices(range: Range | undefined): Loaded<Services> {
     const found = new Map<string, string[]>();
     if (!range) return found;
     for (const set of await querier.labelSets(['service_name', '__profile_type__'], range, [], signal)) {
-      const [service, type] = [set.service_name ?? '', set.__profile_type__];
+      const service = set.service_name ?? '';
+      const type = set.__profile_type__;
       if (type) found.set(service, [...(found.get(service) ?? []), type]);
     }
     return new Map([...found].map(([service, types]) => [service, withoutSampleCounts(types)]));

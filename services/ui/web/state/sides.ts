@@ -64,7 +64,8 @@ export function keepEarlierSideFirst() {
   effect(() => {
     if (!['diff', 'compare'].includes(location.value.page)) return;
     const { left, right } = readSides();
-    const [before, after] = [left.resolved.range, right.resolved.range];
+    const before = left.resolved.range;
+    const after = right.resolved.range;
     const isLater = before && after && before.start > after.start && before.end > after.end;
     if (!isLater || !haveOneQuery(location.value.params)) return;
     const { from: leftFrom, until: leftUntil } = right.span;
@@ -86,11 +87,13 @@ const VERSION = /^(?:(?:service|app)[._])?(?:version|release|revision|commit|git
  * differ, or else for each version, if one of `labels` names that.
  */
 export function overTimeAddress({ left, right }: Sides, type: string, fn: string, labels: readonly string[]): string {
-  const [before, after] = [allMatchers(left.choice), allMatchers(right.choice)];
+  const before = allMatchers(left.choice);
+  const after = allMatchers(right.choice);
   const isIn = (all: readonly Matcher[], one: Matcher) => all.map(formatMatcher).includes(formatMatcher(one));
   const matchers = after.filter((one) => isIn(before, one));
   const differing = [...after, ...before].find((one) => !isIn(matchers, one));
-  const [a, b] = [left.resolved.range, right.resolved.range];
+  const a = left.resolved.range;
+  const b = right.resolved.range;
   const carried = carriedParams();
   return href('explore', {
     ...carried,
