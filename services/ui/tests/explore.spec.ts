@@ -1,5 +1,5 @@
 import type { Page } from '@playwright/test';
-import { asked, expect, test } from './fixtures';
+import { asked, expect, loaded, test } from './fixtures';
 import { CPU } from './server';
 
 const QUERY = `${CPU}{service_name="checkout"}`;
@@ -187,6 +187,8 @@ test('a long query leaves the old answer, marked, and can be cancelled and repea
   await page.goto(address());
   const graph = page.getByRole('region', { name: 'Flame graph' });
   await expect(graph.getByRole('application')).toBeVisible();
+  // The table of functions is marked too, until its own query ends.
+  await loaded(page);
   let release = () => {};
   const held = new Promise<void>((done) => {
     release = done;
