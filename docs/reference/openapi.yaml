@@ -926,7 +926,7 @@ paths:
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
   /:
-    x-aliases: [/explore, /compare, /diff, /regression, /request, /label-explorer, /adhoc, /status, /bench, /comparison, /comparison-diff, /tag-explorer]
+    x-aliases: [/explore, /compare, /diff, /regression, /request, /label-explorer, /adhoc, /status, /comparison, /comparison-diff, /tag-explorer]
     get:
       operationId: ui
       tags: [ui]

@@ -23,10 +23,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
     let is_below = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     match (method, path.strip_prefix("/pyroscope").unwrap_or(path)) {
         (_, "/ready" | "/api/v1/session" | "/" | "/ui" | "/icon.svg" | "/assets/{name}") => "none",
-        (
-            "GET",
-            "/explore" | "/compare" | "/diff" | "/label-explorer" | "/request" | "/adhoc" | "/status" | "/bench",
-        ) => "none",
+        ("GET", "/explore" | "/compare" | "/diff" | "/label-explorer" | "/request" | "/adhoc" | "/status") => "none",
         ("GET", "/regression" | "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
         ("GET", "/api/v1/login" | "/api/v1/login/callback") => "none",
         _ if is_below(&["/grpc.health."]) => "none",
