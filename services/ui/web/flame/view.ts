@@ -50,7 +50,7 @@ export class FlameView {
   /** The next drawing scrolls to the root, which is at the bottom of flames. */
   private toRoot = false;
   private animation: { from: Window; to: Window; start: number } | undefined;
-  /** Cost of the last drawing; read by the bench page and by tests. */
+  /** Cost of the last drawing; read by the benchmark and by tests. */
   readonly last = { milliseconds: 0, rectangles: 0 };
 
   constructor(
@@ -142,7 +142,8 @@ export class FlameView {
   drawNow(now = performance.now()): number {
     this.animate(now);
     const begun = performance.now();
-    const [width, height] = [this.host.clientWidth, this.host.clientHeight];
+    const width = this.host.clientWidth;
+    const height = this.host.clientHeight;
     const density = window.devicePixelRatio || 1;
     if (this.canvas.width !== Math.round(width * density) || this.canvas.height !== Math.round(height * density)) {
       this.canvas.width = Math.round(width * density);
