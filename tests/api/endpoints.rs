@@ -43,9 +43,9 @@ fn each_span_name_of_each_service_has_its_cost_its_change_and_its_slowest_spans(
     assert_eq!((Vec::from_iter(slowest), &report["matched"]), (vec![900, 600, 600], &json!(3)), "{report}");
     let [from, until] = [1, 2].map(|minute| past.time_ms(minute).to_string());
     let rows = [
-        "50.0 millicores +40.0 millicores 5 600 ms 900 ms",
-        "reports GET /report\n20.0 millicores - 120 <1 sample 10 ms",
-        "gateway GET /report\n1.0 millicores +1.0 millicores 1 60 ms 60 ms",
+        "50.0 mcores +40.0 mcores 5 600 ms 900 ms",
+        "reports GET /report\n20.0 mcores - 120 <1 sample 10 ms",
+        "gateway GET /report\n1.0 mcores +1.0 mcores 1 60 ms 60 ms",
     ];
     has(run(&server, &["endpoints", "--from", &from, "--until", &until]).text(), &rows);
     let answer = call(&client, "endpoints", json!({"from": from, "until": until}));

@@ -190,7 +190,7 @@ fn copy_manual(repository: &Path, to: &Path) -> Result<(), Failure> {
         } else if is_page(&path) {
             let page = for_archive(&fs::read_to_string(&source)?, |target| {
                 let linked = resolve(&path, target);
-                // The build context of the image lacks some folders, such as that of the Helm chart.
+                // The build context of the image lacks some folders.
                 if is_in_manual(&linked) && repository.join(&linked).exists() {
                     pending.push(linked);
                     return None;

@@ -258,7 +258,7 @@ impl IngesterRole {
 
     fn is_degraded(&self) -> bool {
         self.engine.ready().is_err()
-            || self.engine.is_bucket_failing()
+            || self.engine.is_log_copy_failing()
             || self.context.peers.local.is_waiting_for_bucket()
             || self.recorder.is_disk_slow()
     }

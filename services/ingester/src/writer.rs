@@ -107,7 +107,7 @@ impl IndexWriter {
             if is_covered() {
                 continue;
             }
-            if self.engine.is_bucket_failing() {
+            if self.engine.is_log_copy_failing() {
                 let message = "the bucket is failing, and this ingester needs it for a new tenant or for old profiles";
                 return Err(Fault::of(FaultId::BucketFailing, message));
             }
@@ -228,7 +228,7 @@ impl IndexWriter {
         profiles: Vec<PushedProfile>,
     ) -> Result<Vec<Result<Pushed, Fault>>, Fault> {
         // The others would take this ingester over without the profiles that it acknowledges from now on.
-        if self.engine.is_bucket_failing() && self.context.cluster.is_in_minority() {
+        if self.engine.is_log_copy_failing() && self.context.cluster.is_in_minority() {
             return Err(Fault::of(
                 FaultId::PartUnreachable,
                 "this ingester reaches neither the bucket nor its cluster",

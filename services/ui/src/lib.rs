@@ -24,7 +24,6 @@ const PAGES: &[&str] = &[
     "/label-explorer",
     "/adhoc",
     "/status",
-    "/bench",
     "/comparison",
     "/comparison-diff",
     "/tag-explorer",

@@ -191,8 +191,8 @@ impl Engine {
         ids.iter().copied().filter(|id| known.stored.contains(*id)).collect()
     }
 
-    /// Whether requests of this store to the bucket fail or take very long.
-    pub fn is_bucket_failing(&self) -> bool {
+    /// Whether the requests for the copy of the log fail or take very long.
+    pub fn is_log_copy_failing(&self) -> bool {
         self.store().is_some_and(|store| store.copier.as_ref().is_some_and(|copier| copier.is_failing()))
     }
 

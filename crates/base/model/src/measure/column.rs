@@ -28,7 +28,7 @@ impl Column {
             is_whole &= size.fract() == 0.0;
         }
         let (name, factor) = match gauge {
-            Gauge::Cores(seconds) if largest > 0.0 && largest * seconds < MIN_CORES => ("millicores", seconds * 1e3),
+            Gauge::Cores(seconds) if largest > 0.0 && largest * seconds < MIN_CORES => ("mcores", seconds * 1e3),
             Gauge::Cores(seconds) => ("cores", seconds),
             Gauge::Level(measure) | Gauge::Rate(measure) => unit_of(measure, largest),
         };
@@ -92,7 +92,7 @@ mod tests {
 
     #[test]
     fn a_column_has_one_unit_and_one_number_of_decimals() {
-        assert_eq!(shown(Gauge::Cores(1.0), &[0.0052, 0.000_068]), "5.20 millicores, 0.07 millicores");
+        assert_eq!(shown(Gauge::Cores(1.0), &[0.0052, 0.000_068]), "5.20 mcores, 0.07 mcores");
         assert_eq!(shown(Gauge::Cores(1e-9), &[3.2e9, 4e6, 0.0]), "3.200 cores, 0.004 cores, 0.000 cores");
         assert_eq!(shown(Gauge::Level(Measure::Time(1e-9)), &[5e8, 1e7]), "500 ms, 10 ms");
         assert_eq!(shown(Gauge::Rate(Measure::BYTES), &[2_097_152.0, 524_288.0]), "2.00 MiB/s, 0.50 MiB/s");
