@@ -4,11 +4,11 @@ groups:
   - name: flamestore-usage
     interval: 1m
     rules:
-      # CPU cores used by all processes of a service.
+      # CPU cores used by all processes of a service. The SDK for Node.js sends its CPU time in a wall profile.
       - record: service:flamestore_cpu_cores:rate5m
         expr: |
           sum by (tenant, service_name, profile_type) (
-            rate(flamestore_profile_value_total{profile_type=~"process_cpu:cpu:nanoseconds:.*", service_name!="other"}[5m])
+            rate(flamestore_profile_value_total{profile_type=~"(process_cpu|wall):cpu:nanoseconds:.*", service_name!="other"}[5m])
           ) / 1e9
       # Average memory in use per process, in bytes.
       - record: service:flamestore_memory_bytes:avg10m

@@ -7,6 +7,20 @@ evaluation_interval: 1m
 group_eval_order: [flamestore-usage, flamestore-regressions]
 
 tests:
+  - name: Node.js has its CPU time, and not its wall time
+    interval: 1m
+    input_series:
+      - series: 'flamestore_profile_value_total{tenant="a", service_name="web", profile_type="wall:cpu:nanoseconds:wall:nanoseconds"}'
+        values: '0+30000000000x10'
+      - series: 'flamestore_profile_value_total{tenant="a", service_name="web", profile_type="wall:wall:nanoseconds:wall:nanoseconds"}'
+        values: '0+60000000000x10'
+    promql_expr_test:
+      - expr: round(service:flamestore_cpu_cores:rate5m, 0.001)
+        eval_time: 10m
+        exp_samples:
+          - labels: '{tenant="a", service_name="web", profile_type="wall:cpu:nanoseconds:wall:nanoseconds"}'
+            value: 0.5
+
   # Two processes use a core together for a day, then 1.7 cores for an hour, then 3.
   - name: CPU above the average of a day
     interval: 1m

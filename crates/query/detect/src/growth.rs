@@ -2,7 +2,10 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
+use std::iter::successors;
+
 use flamestore_compare::{CauseStacks, Sides};
+use flamestore_flamegraph::Tree;
 
 use crate::cell::{Cell, Key};
 use crate::contrast::{MAX_INSTANCES, explain, function_of, keys_of};
@@ -29,6 +32,10 @@ const MIN_FLAT_CELLS: usize = 3;
 const MAX_TRACED: usize = 8;
 /// An instance has a leak if it gains this part of the growth from one third of the time to the next.
 const MIN_AFFECTED: f64 = 0.1;
+/// A share above this can hardly grow, so the bytes of such a function are compared.
+const DOMINANT_SHARE: f64 = 0.5;
+/// A function holds a leak if at most this part of the growth is outside of it.
+const MAX_OUTSIDE_HOLDER: f64 = 0.1;
 /// A fast leak has added this part of the level of its process, and this many bytes.
 const MIN_FAST_GROWTH: f64 = 0.4;
 const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
@@ -217,16 +224,54 @@ async fn leaks_in<H: History>(
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then_some((cause, ramp))
     };
-    let growing: Vec<_> = explanation.causes.into_iter().filter_map(with_ramp).collect();
+    let growing: Vec<_> = explanation.causes.into_iter().filter_map(&with_ramp).collect();
     if growing.is_empty() {
         return Ok(Vec::new());
     }
     let ownership = Ownership::read(reader.history, &sides[1].scope).await?;
-    let leak = |(cause, ramp): (CauseStacks, _)| {
-        let place = Place::of(trees, &cause.names, &ownership);
-        Leak { cause, ramp, sides: sides.clone(), place }
+    let mut leaks: Vec<Leak> = Vec::new();
+    for (cause, ramp) in growing {
+        let holder = own_holder(trees, profiled, &cause, &ownership);
+        let (cause, ramp) = holder.and_then(&with_ramp).unwrap_or((cause, ramp));
+        if leaks.iter().all(|leak| leak.cause.names.after != cause.names.after) {
+            let place = Place::of(trees, &cause.names, &ownership);
+            leaks.push(Leak { cause, ramp, sides: sides.clone(), place });
+        }
+    }
+    Ok(leaks)
+}
+
+/// Returns the innermost own function below a cause that has nearly all of its growth. A small heap has so few samples
+/// that the comparison cannot tell a leak from a common caller, such as a router.
+fn own_holder(
+    trees: Sides<&Tree>,
+    profiled: Sides<f64>,
+    cause: &CauseStacks,
+    ownership: &Ownership<'_>,
+) -> Option<CauseStacks> {
+    let values = |keys: &[Key], skipped: &[Key]| {
+        let cells = trees.map(|tree| Cell::without(tree, skipped, 1.0));
+        cells.map(|cell| cell.share(keys).value * cell.total)
     };
-    Ok(growing.into_iter().map(leak).collect())
+    let growth = |values: Sides<f64>| values.after / profiled.after - values.before / profiled.before;
+    let keys = keys_of(cause);
+    let max_rest = MAX_OUTSIDE_HOLDER * growth(values(&keys, &[]));
+    let name = heaviest_callees(trees.after, &cause.names.after)
+        .into_iter()
+        .rev()
+        .find(|name| ownership.is_own(name) == Some(true) && growth(values(&keys, &[Key::total(name)])) <= max_rest)?;
+    Some(CauseStacks::whole(name.into(), values(&[Key::total(name)], &[])))
+}
+
+/// Returns the stack below the largest call of a function that always takes the largest callee.
+fn heaviest_callees<'a>(tree: &'a Tree, function: &str) -> Vec<&'a str> {
+    let totals = tree.totals();
+    let largest = |is_wanted: &dyn Fn(usize) -> bool| {
+        (1..totals.len()).filter(|node| is_wanted(*node)).max_by_key(|node| totals[*node])
+    };
+    let start = largest(&|node| tree.name_of(node as u32) == function);
+    let path = successors(start, |caller| largest(&|node| tree.parents()[node] as usize == *caller));
+    path.skip(1).map(|node| tree.name_of(node as u32)).collect()
 }
 
 /// Returns the functions that are large enough at the end to have a leak.
@@ -264,15 +309,24 @@ fn ramp_of(levels: &Levels, keys: &[Key], measure: ValueMeaning) -> Option<Ramp>
 
 /// Returns the part of the instances of a run that have a leak.
 async fn affected_part<H: History>(reader: &mut Reader<'_, H>, run: &Run, leak: &Leak) -> Result<f64, H::Error> {
-    let (keys, [first, last]) = (keys_of(&leak.cause), &leak.sides);
+    let keys = keys_of(&leak.cause);
+    let [first, last] = &leak.sides;
     let scope = run.scope(first.scope.from_ms, last.scope.until_ms);
     let spans = reader.history.instances(std::slice::from_ref(&scope)).await?.concat();
-    let (instances, mut affected) = (some_instances(&scope, spans, MAX_INSTANCES), 0.0);
-    let share = |cell: &Cell| cell.share(&keys).value;
-    let min_gain = MIN_AFFECTED * (share(&last.cell) - share(&first.cell));
+    let instances = some_instances(&scope, spans, MAX_INSTANCES);
+    let share = |level: &Level| level.cell.share(&keys).value;
+    let bytes = |level: &Level| share(level) * level.value;
+    let has_gained = |earlier: &Level, later: &Level| {
+        let measure: &dyn Fn(&Level) -> f64 = if share(earlier) > DOMINANT_SHARE { &bytes } else { &share };
+        measure(later) - measure(earlier) >= MIN_AFFECTED * (measure(last) - measure(first))
+    };
+    let mut affected = 0.0;
     for instance in &instances {
-        let thirds = reader.cells(instance.parts(3)).await?;
-        affected += f64::from(thirds.windows(2).any(|pair| share(&pair[1].1) - share(&pair[0].1) >= min_gain));
+        let Some(timeline) = Fleet::read(reader.history, instance).await? else { continue };
+        let thirds = Levels::read_parts(reader, &timeline, instance.parts(3)).await?;
+        if thirds.0.windows(2).any(|pair| has_gained(&pair[0], &pair[1])) {
+            affected += 1.0;
+        }
     }
     Ok(if instances.is_empty() { 1.0 } else { affected / instances.len() as f64 })
 }
@@ -283,7 +337,8 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak,
     let [before, after] = sides.each_ref().map(|Level { cell, value, .. }| {
         let share = cell.share(&function_of(cause));
         let estimate = share.estimate(0.0);
-        ShareEstimate { error: estimate.error.max(1.96 * ramp.noise / value), ..estimate }
+        let largest_error = estimate.share.max(1.0 - estimate.share);
+        ShareEstimate { error: estimate.error.max(1.96 * ramp.noise / value).min(largest_error), ..estimate }
     });
     Detected {
         kind: DetectedKind::Growth,

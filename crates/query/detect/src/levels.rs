@@ -30,8 +30,16 @@ impl Levels {
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<Levels, H::Error> {
+        Levels::read_parts(reader, timeline, scope.parts(CELLS)).await
+    }
+
+    pub(crate) async fn read_parts<H: History>(
+        reader: &mut Reader<'_, H>,
+        timeline: &Fleet,
+        parts: Vec<HistoryScope>,
+    ) -> Result<Levels, H::Error> {
         let mut levels = Vec::new();
-        for (scope, cell) in reader.cells(scope.parts(CELLS)).await? {
+        for (scope, cell) in reader.cells(parts).await? {
             let load = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms);
             if load.per_instance() > 0.0 {
                 levels.push(Level { scope, cell, value: load.per_instance(), centre_ms: load.centre_ms });

@@ -44,7 +44,10 @@ pub(super) fn write(
     let notes: Vec<_> = report.services.iter().filter_map(|check| Some((check, check.reason.as_ref()?))).collect();
     for (check, reason) in notes.iter().take(MAX_NOTES) {
         let sample_type = check.profile_type.split(':').nth(1).unwrap_or_default();
-        writeln!(out, "{}", paint.faint(&plain(&format!("not judged: {} ({sample_type}): {reason}", check.service))))?;
+        let has_finding =
+            report.regressions.iter().any(|it| it.service == check.service && it.profile_type == check.profile_type);
+        let verdict = if has_finding { "judged in part" } else { "not judged" };
+        writeln!(out, "{}", paint.faint(&plain(&format!("{verdict}: {} ({sample_type}): {reason}", check.service))))?;
     }
     if notes.len() > MAX_NOTES {
         writeln!(out, "{}", paint.faint(&format!("… and {} more; -o json shows all", notes.len() - MAX_NOTES)))?;

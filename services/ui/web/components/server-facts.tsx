@@ -1,7 +1,7 @@
 /** What the metrics of the server say, in words. */
 
 import { useRef } from 'preact/hooks';
-import { quantile, type Sample, sum, sumBy } from '../api/metrics';
+import { has, quantile, type Sample, sum, sumBy } from '../api/metrics';
 import type { Build, Reading } from '../api/status';
 import { formatInstant } from '../query/time';
 import { formatBytes, formatCount, formatNanos } from '../query/units';
@@ -10,6 +10,9 @@ import { Facts, Table } from './facts';
 
 const RECEIVED = 'pyroscope_distributor_profiles_received_total';
 const DURATION = 'pyroscope_query_frontend_duration_seconds';
+
+/** In a cluster, the process that serves the page may not be one that gets the pushes. */
+const isDistributor = (samples: readonly Sample[]) => has(samples, 'pyroscope_distributor_replication_factor');
 
 /** The reasons of the metrics, with the setting that decides. */
 const REASONS: Record<string, string> = {
@@ -71,15 +74,18 @@ export function ServerFacts({ build, reading }: { build: Build; reading: Reading
   const { samples } = reading;
   const rate = useRate(reading, RECEIVED);
   const started = sum(samples, 'process_start_time_seconds') * 1000;
+  const pushes = [
+    ['Profiles coming in', rate],
+    ['Profiles since the start', formatCount(sum(samples, RECEIVED))],
+  ] as const;
   return (
     <Facts
       of={[
         ...buildFacts(build),
         ['Up since', formatInstant(started, utc.value)],
         ['Memory', formatBytes(sum(samples, 'process_resident_memory_bytes'))],
-        ['Profiles coming in', rate],
-        ['Profiles since the start', formatCount(sum(samples, RECEIVED))],
-        ['Damaged objects found', formatCount(sum(samples, 'flamestore_corrupt_objects_total'))],
+        ...(isDistributor(samples) ? pushes : []),
+        ['Damaged objects found by this process', formatCount(sum(samples, 'flamestore_corrupt_objects_total'))],
       ]}
     />
   );
@@ -113,7 +119,15 @@ export const hasRefused = (samples: readonly Sample[]) =>
   Object.values(refusedIn(samples)).some(({ length }) => length > 0);
 
 export function Refused({ samples }: { samples: readonly Sample[] }) {
-  if (!hasRefused(samples)) return <p class="quiet">Nothing was refused for a credential or a limit.</p>;
+  if (!hasRefused(samples)) {
+    return (
+      <p class="quiet">
+        {isDistributor(samples)
+          ? 'Nothing was refused for a credential or a limit.'
+          : 'Only processes with the role distributor know this: see their metrics.'}
+      </p>
+    );
+  }
   const { pushes, dropped } = refusedIn(samples);
   return (
     <>
