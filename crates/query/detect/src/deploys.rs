@@ -234,9 +234,14 @@ fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
         (carriers.iter().map(|run| instances(run)).sum::<f64>(), instances(&fleet.whole))
     };
     let all = fleet.whole.points.iter().map(|point| at(point.time_ms)).filter(|(affected, _)| *affected > 0.0);
-    // The last step is often incomplete.
-    let latest = all.rev().take(if is_open { 3 } else { usize::MAX });
-    latest.max_by(|a, b| (a.0 * a.0 / a.1).total_cmp(&(b.0 * b.0 / b.1))).unwrap_or((1.0, 1.0))
+    let mut steps: Vec<(f64, f64)> = all.rev().take(if is_open { 3 } else { usize::MAX }).collect();
+    if is_open {
+        // The last step often lacks the instances whose profiles have not arrived.
+        let most = steps.iter().map(|(affected, _)| affected.round()).fold(0.0, f64::max);
+        steps.retain(|(affected, _)| affected.round() == most);
+    }
+    let width = |(affected, all): &(f64, f64)| affected * affected / all;
+    steps.into_iter().max_by(|a, b| width(a).total_cmp(&width(b))).unwrap_or((1.0, 1.0))
 }
 
 /// Returns the start of a run to the minute.
@@ -246,4 +251,29 @@ pub(crate) async fn start_of<H: History>(reader: &Reader<'_, H>, fleet: &Fleet, 
     }
     let scope = HistoryScope::of_version(&run.version, run.from_ms, run.from_ms + fleet.step);
     Ok(Fleet::read(reader.history, &scope).await?.map_or(run.from_ms, |first| first.whole.from_ms))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::history::{LoadPoint, VersionSeries};
+
+    #[test]
+    fn an_incomplete_last_step_does_not_lower_the_instances_of_an_open_finding() {
+        let series = |version: &str, instances: &[f64]| {
+            let point = |(minute, instances): (i64, &f64)| LoadPoint {
+                time_ms: minute * MINUTE,
+                value: 1.0,
+                instances: *instances,
+            };
+            VersionSeries {
+                version: version.to_owned(),
+                points: (0..).zip(instances).map(point).collect(),
+                profile_ms: 30_000,
+            }
+        };
+        let versions = vec![series("1", &[3.0, 3.0]), series("2", &[4.0, 4.0, 3.0])];
+        let fleet = Fleet::of(versions, MINUTE, 3 * MINUTE).unwrap();
+        assert_eq!(extent(&fleet, &[&fleet.runs[1]], true), (4.0, 7.0));
+    }
 }

@@ -89,7 +89,7 @@ impl Fleet {
         Ok(Fleet::of(history.timeline(&scope, step).await?, step, scope.until_ms))
     }
 
-    fn of(mut series: Vec<VersionSeries>, step: i64, until_ms: i64) -> Option<Fleet> {
+    pub(crate) fn of(mut series: Vec<VersionSeries>, step: i64, until_ms: i64) -> Option<Fleet> {
         let mut sums: BTreeMap<i64, LoadPoint> = BTreeMap::new();
         for VersionSeries { points, .. } in &mut series {
             points.retain(|point| point.time_ms < until_ms && point.instances > 0.0 && point.value.is_finite());

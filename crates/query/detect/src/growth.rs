@@ -357,3 +357,38 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak,
         ..Detected::default()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    fn tree(stacks: &[(&str, i64)]) -> Tree {
+        let mut merger = TreeMerger::default();
+        for (stack, value) in stacks {
+            let (callers, leaf) = stack.rsplit_once(';').unwrap();
+            let caller = callers.split(';').fold(0, |node, name| merger.add_child(node, name, 0));
+            merger.add_child(caller, leaf, *value);
+        }
+        merger.finish()
+    }
+
+    /// Returns the holder of the growth of a router, whose two handlers end in these functions.
+    fn holder(ends: [&str; 2]) -> Option<String> {
+        let before = tree(&[("net/http.serve;net/http.route;main.list", 2)]);
+        let stacks = [("list", ends[0]), ("show", ends[1])]
+            .map(|(handler, end)| format!("net/http.serve;net/http.route;main.{handler};{end};bytes.Clone"));
+        let after = tree(&[(&stacks[0], 50), (&stacks[1], 45), ("net/http.serve;net/http.route;main.list", 3)]);
+        let cause = CauseStacks::whole("net/http.route".into(), Sides { before: 2.0, after: 98.0 });
+        let trees = Sides { before: &before, after: &after };
+        let holder = own_holder(trees, Sides { before: 1.0, after: 1.0 }, &cause, &Ownership::default());
+        holder.map(|holder| holder.names.after.to_string())
+    }
+
+    #[test]
+    fn a_leak_below_a_router_has_the_own_function_that_all_handlers_call() {
+        assert_eq!(holder(["main.remember"; 2]).as_deref(), Some("main.remember"));
+        assert_eq!(holder(["main.remember", "main.other"]), None);
+    }
+}

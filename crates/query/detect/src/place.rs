@@ -15,6 +15,7 @@ use crate::history::{History, HistoryScope};
 const FILES_MS: i64 = 15 * crate::MINUTE;
 
 /// Tells the own code of a service from its libraries.
+#[cfg_attr(test, derive(Default))]
 pub(crate) struct Ownership<'a> {
     by_name: OwnCode<'a>,
     by_file: BTreeMap<String, bool>,
