@@ -56,7 +56,14 @@ impl Compactor {
         let mut still_gone = None;
         for dead in view.snapshot.dead.iter().filter(|dead| dead.why.is_eviction()) {
             // The `meta.json` is deleted first, so the block is complete if it has one.
-            let Some(meta) = index.read_meta(dead.ulid).await? else { continue };
+            let meta = match index.read_meta(dead.ulid).await {
+                Err(fault) if fault.is_data_loss() => None,
+                read => read?,
+            };
+            let Some(meta) = meta else {
+                still_gone = still_gone.max(dead.evicted_before_nanos);
+                continue;
+            };
             if is_wrong(dead) && dead.why == Why::Retention && expired(slice::from_ref(&meta), &by_age).is_empty() {
                 gone_before_marks.push(dead.evicted_before_nanos);
                 restored.push(meta);

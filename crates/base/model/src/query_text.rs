@@ -346,9 +346,16 @@ mod tests {
         assert_eq!((exact.offset_ms, exact.selector.to_string()), (WEEK_MS, r#"{service="x, offset=1d"}"#.into()));
         let label = QueryText::parse(r#"{offset="7d"}"#).unwrap();
         assert_eq!((label.offset_ms, label.selector.to_string()), (0, r#"{offset="7d"}"#.into()));
-        for text in
-            ["{offset=}", "{offset=7}", "{offset=d}", "{offset=-7d}", "{offset=7d, offset=1d}", "{offset=999999y}"]
-        {
+        for text in [
+            "{offset=}",
+            "{offset=7}",
+            "{offset=d}",
+            "{offset=1M}",
+            "{offset=500us}",
+            "{offset=-7d}",
+            "{offset=7d, offset=1d}",
+            "{offset=999999y}",
+        ] {
             assert!(QueryText::parse(text).is_err(), "{text}");
         }
     }

@@ -66,8 +66,9 @@ pub fn millis(time: i64) -> i64 {
 /// Reads a duration such as `500ms`, `30s`, `1h 30m` or `1.5d`, with the units of [`parse`]. The longest is 584 years.
 pub fn parse_duration(text: &str) -> Option<Duration> {
     // Without its separator, `1,5h` would be 15 hours.
-    let is_split_number = |three: &[u8]| matches!(three, [b'0'..=b'9', b',' | b' ', b'0'..=b'9']);
-    if text.as_bytes().windows(3).any(is_split_number) {
+    let words: Vec<&str> = text.split([' ', ',']).filter(|word| !word.is_empty()).collect();
+    let is_digit = |c: char| c.is_ascii_digit();
+    if words.windows(2).any(|pair| pair[0].ends_with(is_digit) && pair[1].starts_with(is_digit)) {
         return None;
     }
     let text = without_separators(text);
@@ -75,6 +76,11 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
         return None;
     }
     Some(Duration::from_nanos(offset(&text)?.try_into().ok()?))
+}
+
+/// Like [`parse_duration`], for settings and offsets, in which `1M` is more likely a mistyped minute than a month.
+pub fn parse_duration_without_months(text: &str) -> Option<Duration> {
+    if text.contains('M') { None } else { parse_duration(text) }
 }
 
 fn clipped(text: &str) -> &str {
@@ -176,14 +182,17 @@ fn unit_nanos(unit: &str) -> Option<i64> {
     })
 }
 
-/// A number from 0 up: its whole part and billionths.
+/// A number from 0 up.
 #[derive(Debug, Clone, Copy)]
 struct Decimal {
     whole: i64,
-    billionths: i64,
+    /// In units of one [`Decimal::PARTS`]th.
+    fraction: i64,
 }
 
 impl Decimal {
+    const PARTS: i64 = SECOND * SECOND;
+
     fn parse(text: &str) -> Option<Decimal> {
         if text.contains(['e', 'E']) {
             return Decimal::parse_exponent(text);
@@ -194,8 +203,8 @@ impl Decimal {
         {
             return None;
         }
-        let digits = fraction.get(..9).unwrap_or(fraction);
-        Some(Decimal { whole: format!("0{whole}").parse().ok()?, billionths: format!("{digits:0<9}").parse().ok()? })
+        let digits = fraction.get(..18).unwrap_or(fraction);
+        Some(Decimal { whole: format!("0{whole}").parse().ok()?, fraction: format!("{digits:0<18}").parse().ok()? })
     }
 
     /// `1.795000205e+09`, as Go prints numbers with a fraction.
@@ -203,11 +212,14 @@ impl Decimal {
         let is_number = |b: u8| b.is_ascii_digit() || matches!(b, b'.' | b'e' | b'E' | b'+' | b'-');
         let value: f64 = text.bytes().all(is_number).then(|| text.parse().ok()).flatten()?;
         let fits = (0.0..9e18).contains(&value);
-        fits.then(|| Decimal { whole: value.trunc() as i64, billionths: (value.fract() * 1e9) as i64 })
+        fits.then(|| Decimal { whole: value.trunc() as i64, fraction: (value.fract() * 1e9) as i64 * SECOND })
     }
 
+    /// Rounds to a whole number.
     fn times(self, unit: i64) -> i128 {
-        i128::from(self.whole) * i128::from(unit) + i128::from(self.billionths) * i128::from(unit) / i128::from(SECOND)
+        let unit = i128::from(unit);
+        let parts = i128::from(Decimal::PARTS);
+        i128::from(self.whole) * unit + (i128::from(self.fraction) * unit + parts / 2) / parts
     }
 }
 
@@ -239,7 +251,7 @@ fn date_and_time(text: &str) -> Option<i64> {
         if skip(&mut rest, b".,") {
             let length = rest.iter().take_while(|b| b.is_ascii_digit()).count();
             let fraction = std::str::from_utf8(rest.get(..length)?).ok()?;
-            nanos = Decimal::parse(&format!("0.{fraction}")).filter(|_| length > 0)?.billionths;
+            nanos = Decimal::parse(&format!("0.{fraction}")).filter(|_| length > 0)?.fraction / SECOND;
             rest = rest.get(length..)?;
         }
     }
@@ -429,8 +441,9 @@ mod tests {
         for (text, micros) in [("1h 30m", 5_400_000_000), ("0.5s", 500_000), (".5s", 500_000), ("3µs", 3)] {
             assert_eq!(parse_duration(text), Some(Duration::from_micros(micros)), "{text}");
         }
+        assert_eq!(parse_duration("0.3333333333333333h"), Some(Duration::from_secs(1200)));
         assert_eq!(parse_duration("500y"), Some(Duration::from_secs(500 * 365 * 86_400)));
-        for text in ["", "-5s", "+5s", "5", "ms", ".s", "1h-5m", "now", "1,5h", "1 5h", "600y"] {
+        for text in ["", "-5s", "+5s", "5", "ms", ".s", "1h-5m", "now", "1,5h", "1 5h", "1, 5h", "600y"] {
             assert_eq!(parse_duration(text), None, "{text}");
         }
     }

@@ -5,7 +5,7 @@ use std::ops::Deref;
 use std::str::FromStr;
 use std::time::Duration;
 
-use flamestore_model::time_text::parse_duration;
+use flamestore_model::time_text::parse_duration_without_months;
 use serde::de::{Error as _, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -70,9 +70,7 @@ impl FromStr for HumanDuration {
             return Err(format!("{text:?} is negative: use 0 to switch off"));
         }
         let unsigned = whole.strip_prefix('+').unwrap_or(whole);
-        // In a setting, `1M` is more likely a mistyped minute than a month.
-        let duration = parse_duration(unsigned).filter(|_| !unsigned.contains('M'));
-        duration
+        parse_duration_without_months(unsigned)
             .map(HumanDuration)
             .ok_or_else(|| format!("{text:?} is not a duration: write for example 15s, 1h30m or 7d"))
     }

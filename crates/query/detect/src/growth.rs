@@ -317,7 +317,8 @@ async fn affected_part<H: History>(reader: &mut Reader<'_, H>, run: &Run, leak: 
     let share = |level: &Level| level.cell.share(&keys).value;
     let bytes = |level: &Level| share(level) * level.value;
     let has_gained = |earlier: &Level, later: &Level| {
-        let measure: &dyn Fn(&Level) -> f64 = if share(earlier) > DOMINANT_SHARE { &bytes } else { &share };
+        let is_dominant = share(earlier).max(share(first)) > DOMINANT_SHARE;
+        let measure: &dyn Fn(&Level) -> f64 = if is_dominant { &bytes } else { &share };
         measure(later) - measure(earlier) >= MIN_AFFECTED * (measure(last) - measure(first))
     };
     let mut affected = 0.0;

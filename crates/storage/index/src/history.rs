@@ -82,7 +82,7 @@ impl Snapshot {
     /// Takes [`Snapshot::record_eviction`] back for the hours after `gone_until_nanos`.
     pub(crate) fn undo_eviction(&mut self, block: &Meta, gone_until_nanos: Option<i64>) {
         let before_block = block.max_time_nanos.checked_sub(1);
-        self.evicted_until_nanos = self.evicted_until_nanos.min(before_block).max(gone_until_nanos);
+        self.evicted_until_nanos = gone_until_nanos.or(self.evicted_until_nanos.min(before_block));
         let last_gone_hour = gone_until_nanos.map(|nanos| Period::Hour.around(nanos));
         let from_nanos = last_gone_hour.map_or(i64::MIN, |hour| hour.to_nanos.saturating_add(1));
         let restored = block.range().cut(TimeRange { from_nanos, ..TimeRange::ALL });

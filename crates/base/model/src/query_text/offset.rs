@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::scan::outside_quotes;
 use crate::fault::Fault;
-use crate::time_text::parse_duration;
+use crate::time_text::parse_duration_without_months;
 
 /// The furthest that a text may move the time, in milliseconds: a hundred years.
 pub const MAX_OFFSET_MS: i64 = 100 * 365 * 86_400_000;
@@ -40,7 +40,8 @@ pub(super) fn taken_from(text: &str) -> Result<(Cow<'_, str>, i64), Fault> {
 
 /// Reads a distance in time, such as `7d`.
 pub fn parse_offset_ms(text: &str) -> Result<i64, Fault> {
-    let ms = parse_duration(text).and_then(|duration| i64::try_from(duration.as_millis()).ok());
+    let whole = parse_duration_without_months(text).filter(|duration| duration.subsec_nanos() % 1_000_000 == 0);
+    let ms = whole.and_then(|duration| i64::try_from(duration.as_millis()).ok());
     ms.filter(|ms| *ms <= MAX_OFFSET_MS).ok_or_else(|| {
         Fault::invalid(format!("offset {text:?} is no time such as 30m, 12h or 7d, of at most 100 years"))
     })

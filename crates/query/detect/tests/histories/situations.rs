@@ -396,16 +396,17 @@ fn a_leak_counts_the_pods_that_have_it() {
 }
 
 #[test]
-fn a_leak_that_dwarfs_a_heap_of_few_samples_is_one_finding_in_all_pods() {
-    for seed in 0..4 {
+fn a_leak_that_dwarfs_a_heap_of_few_samples_is_one_finding_in_the_pods_that_have_it() {
+    for (seed, pods) in [(0, 3), (1, 3), (2, 3), (3, 1)] {
         let edit = |plan: &mut Plan| {
             plan.pods = 3;
             plan.minutes = 2 * HOUR;
+            plan.extras[0].machines = 0..pods;
             plan.extras[0].times[0].start = 20;
         };
         let (service, name) = heap(|hours| 150.0 * hours, edit);
         let found = only(&Service { seed, samples: 4.0, ..service }, 0..HOUR);
-        assert_eq!((found.function, found.affected_instances), (name, 3), "seed {seed}");
+        assert_eq!((found.function, found.affected_instances), (name, pods as u32), "seed {seed}");
         assert!(found.before.error <= 1.0, "seed {seed}");
     }
 }
