@@ -59,7 +59,7 @@ pub struct Screen {
     lacks_samples: bool,
     /// The lowest level of an instance since the last analysis.
     level: u64,
-    /// The time and the level from which an instance has grown fast without a break, and without an analysis for that.
+    /// The time and the level from which an instance has grown fast without a break. An analysis moves the time forward.
     fast_from: Option<(i64, u64)>,
 }
 
@@ -260,7 +260,8 @@ impl Screen {
         }
         let is_due =
             until_ms - from_ms >= 2 * WINDOW && late - level as f64 >= growth::fast_growth(level as f64, measure);
-        self.fast_from = if is_due { None } else { Some((from_ms, level)) };
+        // The analysis may be a little too early to see the leak, so it is repeated after a window.
+        self.fast_from = Some((if is_due { until_ms - WINDOW } else { from_ms }, level));
         is_due
     }
 

@@ -157,6 +157,7 @@ export function SendProfiles() {
             )}
           </section>
         ))}
+      <p class="quiet">If the roles of a cluster have separate addresses, use that of the distributors.</p>
     </>
   );
 }

@@ -434,6 +434,14 @@ fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
 }
 
 #[test]
+fn a_fast_leak_is_analysed_again_within_15_minutes() {
+    let (service, _) = heap(|hours| 0.7 * hours, |plan| plan.daily_load = 0.0);
+    // It has added 40 % after 35 minutes.
+    let asked: Vec<usize> = screened(&service, 5..80).into_iter().filter(|minute| *minute >= 35).collect();
+    assert!(asked.len() >= 3 && asked.windows(2).all(|pair| pair[1] - pair[0] <= 15), "{asked:?}");
+}
+
+#[test]
 fn a_leak_from_shortly_before_a_deploy_has_no_version() {
     let edit = |plan: &mut Plan| {
         plan.extras[0].times[0].start = 5 * HOUR;
