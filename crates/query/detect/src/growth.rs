@@ -224,15 +224,16 @@ async fn leaks_in<H: History>(
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then_some((cause, ramp))
     };
-    let growing: Vec<_> = explanation.causes.into_iter().filter_map(&with_ramp).collect();
+    let growing: Vec<_> = explanation.causes.into_iter().filter_map(with_ramp).collect();
     if growing.is_empty() {
         return Ok(Vec::new());
     }
     let ownership = Ownership::read(reader.history, &sides[1].scope).await?;
     let mut leaks: Vec<Leak> = Vec::new();
     for (cause, ramp) in growing {
-        let holder = own_holder(trees, profiled, &cause, &ownership);
-        let (cause, ramp) = holder.and_then(&with_ramp).unwrap_or((cause, ramp));
+        let cause = own_holder(trees, profiled, &cause, &ownership).unwrap_or(cause);
+        // A caller is a little larger, so it can reach the thresholds some minutes earlier.
+        let ramp = ramp_of(levels, &keys_of(&cause), measure).unwrap_or(ramp);
         if leaks.iter().all(|leak| leak.cause.names.after != cause.names.after) {
             let place = Place::of(trees, &cause.names, &ownership);
             leaks.push(Leak { cause, ramp, sides: sides.clone(), place });
