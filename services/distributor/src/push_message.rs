@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_codec::reader::{BYTES, Reader};
+use flamestore_codec::reader::{BYTES, WireReader};
 use flamestore_formats::{Arrival, Identity, RawProfile};
 use flamestore_memory::RequestBudget;
 use flamestore_model::{Fault, Kind};
@@ -59,7 +59,7 @@ pub(crate) fn uploads(
 /// Counts the objects of a message without decoding them. Stops if there are too many or the message is malformed.
 fn objects(message: &[u8]) -> usize {
     let mut count = 0;
-    let mut request = Reader::new(message);
+    let mut request = WireReader::new(message);
     while count <= MAX_OBJECTS
         && let Some((field, mut series)) = next_message(&mut request)
     {
@@ -77,7 +77,7 @@ fn objects(message: &[u8]) -> usize {
 }
 
 /// Returns the number and content of the next length-delimited field. Other fields are skipped, groups too, as prost does.
-fn next_message<'a>(fields: &mut Reader<'a>) -> Option<(u32, Reader<'a>)> {
+fn next_message<'a>(fields: &mut WireReader<'a>) -> Option<(u32, WireReader<'a>)> {
     loop {
         match fields.key().ok()? {
             (number, BYTES) => return Some((number, fields.message().ok()?)),

@@ -1,11 +1,11 @@
 //! Iterates over the fields of a protobuf message.
 
 pub use crate::reader::Broken;
-use crate::reader::{BAD_KEY, BYTES, FIXED32, FIXED64, Reader, VARINT};
+use crate::reader::{BAD_KEY, BYTES, FIXED32, FIXED64, VARINT, WireReader};
 
 /// The value of a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Value<'a> {
+pub enum FieldValue<'a> {
     Varint(u64),
     Fixed64(u64),
     Fixed32(u32),
@@ -16,23 +16,23 @@ pub enum Value<'a> {
 /// The fields of one message, in order.
 #[derive(Debug, Clone)]
 pub struct Fields<'a> {
-    reader: Reader<'a>,
+    reader: WireReader<'a>,
 }
 
 impl<'a> Fields<'a> {
     #[inline]
     pub fn of(message: &'a [u8]) -> Self {
-        Fields { reader: Reader::new(message) }
+        Fields { reader: WireReader::new(message) }
     }
 
     #[inline]
-    fn read(&mut self) -> Result<(u32, Value<'a>), Broken> {
+    fn read(&mut self) -> Result<(u32, FieldValue<'a>), Broken> {
         let (number, wire_type) = self.reader.key()?;
         let value = match wire_type {
-            VARINT => Value::Varint(self.reader.varint()?),
-            FIXED64 => Value::Fixed64(u64::from_le_bytes(self.reader.fixed()?)),
-            BYTES => Value::Bytes(self.reader.message()?.rest()),
-            FIXED32 => Value::Fixed32(u32::from_le_bytes(self.reader.fixed()?)),
+            VARINT => FieldValue::Varint(self.reader.varint()?),
+            FIXED64 => FieldValue::Fixed64(u64::from_le_bytes(self.reader.fixed()?)),
+            BYTES => FieldValue::Bytes(self.reader.message()?.rest()),
+            FIXED32 => FieldValue::Fixed32(u32::from_le_bytes(self.reader.fixed()?)),
             // Groups are obsolete and do not occur in the supported messages.
             _ => return Err(BAD_KEY),
         };
@@ -41,7 +41,7 @@ impl<'a> Fields<'a> {
 }
 
 impl<'a> Iterator for Fields<'a> {
-    type Item = Result<(u32, Value<'a>), Broken>;
+    type Item = Result<(u32, FieldValue<'a>), Broken>;
 
     #[inline]
     fn next(&mut self) -> Option<Self::Item> {
@@ -50,28 +50,28 @@ impl<'a> Iterator for Fields<'a> {
         }
         let field = self.read();
         if field.is_err() {
-            self.reader = Reader::new(&[]);
+            self.reader = WireReader::new(&[]);
         }
         Some(field)
     }
 }
 
-impl Value<'_> {
+impl FieldValue<'_> {
     /// Returns the number of a varint field, or 0 for other fields.
     #[inline]
     pub fn number(self) -> u64 {
         match self {
-            Value::Varint(n) | Value::Fixed64(n) => n,
-            Value::Fixed32(n) => u64::from(n),
-            Value::Bytes(_) => 0,
+            FieldValue::Varint(n) | FieldValue::Fixed64(n) => n,
+            FieldValue::Fixed32(n) => u64::from(n),
+            FieldValue::Bytes(_) => 0,
         }
     }
 
     /// Appends the numbers of a repeated field, which may be packed or not.
     pub fn numbers(self, out: &mut Vec<u64>) -> Result<(), Broken> {
         match self {
-            Value::Bytes(packed) => {
-                let mut packed = Reader::new(packed);
+            FieldValue::Bytes(packed) => {
+                let mut packed = WireReader::new(packed);
                 while !packed.is_done() {
                     out.push(packed.varint()?);
                 }
@@ -86,7 +86,7 @@ impl Value<'_> {
 /// iterator, because there may be millions.
 pub fn messages(message: &[u8], number: u32) -> impl Iterator<Item = &[u8]> {
     Fields::of(message).filter_map(move |field| match field {
-        Ok((n, Value::Bytes(inside))) if n == number => Some(inside),
+        Ok((n, FieldValue::Bytes(inside))) if n == number => Some(inside),
         _ => None,
     })
 }
@@ -112,8 +112,12 @@ mod tests {
         let message =
             [&[0x08, 0xac, 2][..], &[0x11, 7, 0, 0, 0, 0, 0, 0, 0], b"\x1a\x02ab", &[0x25, 1, 0, 0, 0]].concat();
         let fields: Vec<_> = Fields::of(&message).map(Result::unwrap).collect();
-        let expected =
-            [(1, Value::Varint(300)), (2, Value::Fixed64(7)), (3, Value::Bytes(b"ab")), (4, Value::Fixed32(1))];
+        let expected = [
+            (1, FieldValue::Varint(300)),
+            (2, FieldValue::Fixed64(7)),
+            (3, FieldValue::Bytes(b"ab")),
+            (4, FieldValue::Fixed32(1)),
+        ];
         assert_eq!(fields, expected);
     }
 

@@ -23,7 +23,7 @@ const WRONG_TYPE: Broken = Broken("a field has the wrong wire type");
 
 /// Reads the fields of one message. Read a key first, then read or skip its value.
 #[derive(Debug, Clone)]
-pub struct Reader<'a> {
+pub struct WireReader<'a> {
     /// The whole file, not only this message, so that eight bytes can nearly always be read at once.
     text: &'a [u8],
     at: usize,
@@ -31,10 +31,10 @@ pub struct Reader<'a> {
     end: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> WireReader<'a> {
     #[inline]
     pub fn new(text: &'a [u8]) -> Self {
-        Reader { text, at: 0, end: text.len() }
+        WireReader { text, at: 0, end: text.len() }
     }
 
     #[inline]
@@ -113,14 +113,14 @@ impl<'a> Reader<'a> {
 
     /// Returns a reader for a length-delimited field.
     #[inline]
-    pub fn message(&mut self) -> Result<Reader<'a>, Broken> {
+    pub fn message(&mut self) -> Result<WireReader<'a>, Broken> {
         let len = self.varint()?;
         if len > (self.end - self.at) as u64 {
             return Err(TRUNCATED);
         }
         let start = self.at;
         self.at += len as usize;
-        Ok(Reader { text: self.text, at: start, end: self.at })
+        Ok(WireReader { text: self.text, at: start, end: self.at })
     }
 
     /// Skips an unknown field. `known` is a bit set of known field numbers. If the field is known, it has the wrong
@@ -191,7 +191,7 @@ mod tests {
                 for behind in [0, 20] {
                     let len = out.len();
                     out.extend(vec![0xff; behind]);
-                    let mut reader = Reader { text: &out, at: 0, end: len };
+                    let mut reader = WireReader { text: &out, at: 0, end: len };
                     assert_eq!(reader.varint(), Ok(value));
                     assert!(reader.is_done());
                 }
@@ -201,31 +201,31 @@ mod tests {
 
     #[test]
     fn an_unterminated_varint_is_rejected() {
-        assert_eq!(Reader::new(&[0x80; 3]).varint(), Err(TRUNCATED));
-        assert_eq!(Reader::new(&[0x80; 11]).varint(), Err(LONG_VARINT));
-        assert_eq!(Reader::new(&[]).varint(), Err(TRUNCATED));
+        assert_eq!(WireReader::new(&[0x80; 3]).varint(), Err(TRUNCATED));
+        assert_eq!(WireReader::new(&[0x80; 11]).varint(), Err(LONG_VARINT));
+        assert_eq!(WireReader::new(&[]).varint(), Err(TRUNCATED));
         let text = [0x80, 0x80, 1, 0, 0, 0, 0, 0, 0];
         assert_eq!(
-            Reader { text: &text, at: 0, end: 2 }.varint(),
+            WireReader { text: &text, at: 0, end: 2 }.varint(),
             Err(TRUNCATED),
             "the varint continues after the end of the message"
         );
-        assert_eq!(Reader { text: &text, at: 2, end: 2 }.key(), Err(TRUNCATED));
+        assert_eq!(WireReader { text: &text, at: 2, end: 2 }.key(), Err(TRUNCATED));
     }
 
     #[test]
     fn a_length_beyond_the_message_is_rejected() {
         let mut bytes = Vec::new();
         put_varint(&mut bytes, u64::MAX);
-        assert_eq!(Reader::new(&bytes).message().map(|r| r.range()), Err(TRUNCATED));
-        assert_eq!(Reader::new(&[2, 1]).message().map(|r| r.range()), Err(TRUNCATED));
-        let mut inner = Reader::new(&[2, 2, 0, 0, 0, 0, 0, 0, 0, 0]).message().unwrap();
+        assert_eq!(WireReader::new(&bytes).message().map(|r| r.range()), Err(TRUNCATED));
+        assert_eq!(WireReader::new(&[2, 1]).message().map(|r| r.range()), Err(TRUNCATED));
+        let mut inner = WireReader::new(&[2, 2, 0, 0, 0, 0, 0, 0, 0, 0]).message().unwrap();
         assert_eq!(inner.range(), (1, 2));
         assert_eq!(inner.message().map(|r| r.range()), Err(TRUNCATED), "the length exceeds the outer message");
     }
 
     fn skipped(bytes: &[u8]) -> Result<usize, Broken> {
-        let mut reader = Reader::new(bytes);
+        let mut reader = WireReader::new(bytes);
         let key = reader.key()?;
         reader.skip(key, 1 << 9)?;
         Ok(reader.at)

@@ -5,7 +5,7 @@ mod foreign;
 use std::io::Read;
 
 use bytes::Bytes;
-use flamestore_codec::fields::{Fields, Value};
+use flamestore_codec::fields::{FieldValue, Fields};
 use flamestore_model::Fault;
 use flate2::read::MultiGzDecoder;
 use memchr::memmem;
@@ -269,12 +269,14 @@ fn of_protobuf(head: &[u8]) -> Option<Format> {
         // The last field may be truncated.
         let Ok((number, value)) = field else { break };
         match (number, value) {
-            (1, Value::Bytes(message)) if format.is_none() => {
+            (1, FieldValue::Bytes(message)) if format.is_none() => {
                 let mut inner = Fields::of(message).peekable();
                 inner.peek()?;
-                format = Some(match inner.all(|f| matches!(f, Ok((1 | 2, Value::Varint(_))))) {
+                format = Some(match inner.all(|f| matches!(f, Ok((1 | 2, FieldValue::Varint(_))))) {
                     true => Format::Pprof,
-                    false if Fields::of(message).all(|f| matches!(f, Ok((1..=3, Value::Bytes(_))))) => Format::Otlp,
+                    false if Fields::of(message).all(|f| matches!(f, Ok((1..=3, FieldValue::Bytes(_))))) => {
+                        Format::Otlp
+                    }
                     false => return None,
                 });
             }

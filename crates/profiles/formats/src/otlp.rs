@@ -11,7 +11,7 @@ mod signal;
 
 use std::borrow::Cow;
 
-use flamestore_codec::fields::{Broken, Fields, Value, messages};
+use flamestore_codec::fields::{Broken, FieldValue, Fields, messages};
 use flamestore_model::labels::names;
 use flamestore_model::labels::names::UNKNOWN_SERVICE;
 use flamestore_model::{Fault, FaultId, Kind};
@@ -193,10 +193,10 @@ impl Reader<'_> {
 fn attributes<'a>(of: &'a [u8], number: u32, dictionary: &Dictionary<'a>) -> Result<Vec<Attribute<'a>>, Fault> {
     let mut attributes = Vec::new();
     for field in Fields::of(of) {
-        let (1, Value::Bytes(message)) = field.map_err(broken)? else { continue };
+        let (1, FieldValue::Bytes(message)) = field.map_err(broken)? else { continue };
         for field in Fields::of(message) {
             match field.map_err(broken)? {
-                (n, Value::Bytes(pair)) if n == number => {
+                (n, FieldValue::Bytes(pair)) if n == number => {
                     attributes.push(dictionary.key_value(pair).map_err(broken)?);
                 }
                 _ => {}

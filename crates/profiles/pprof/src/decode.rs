@@ -8,7 +8,7 @@
 
 mod ids;
 
-use flamestore_codec::reader::{BYTES, Broken, Reader, VARINT};
+use flamestore_codec::reader::{BYTES, Broken, VARINT, WireReader};
 use flamestore_model::{Fault, FaultId};
 
 use crate::inflate::inflate;
@@ -75,7 +75,7 @@ struct ValueCountMismatch {
 
 /// Reads a string reference, which is resolved when the string table is known.
 #[inline]
-fn string(fields: &mut Reader<'_>) -> Result<StrRef, Broken> {
+fn string(fields: &mut WireReader<'_>) -> Result<StrRef, Broken> {
     // If the number does not fit into 32 bits, it is out of range for any string table. `u32::MAX` is out of range,
     // too.
     fields.varint().map(|number| StrRef { offset: u32::try_from(number).unwrap_or(u32::MAX), len: 0 })
@@ -100,7 +100,7 @@ impl Scan {
         if text.len() <= MAX_RESERVED_FOR_BYTES {
             self.reserve(text.len());
         }
-        let mut fields = Reader::new(text);
+        let mut fields = WireReader::new(text);
         while !fields.is_done() {
             match fields.key()? {
                 (2, BYTES) => {
@@ -146,7 +146,7 @@ impl Scan {
         self.strings.reserve(bytes / 56);
     }
 
-    fn sample(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
+    fn sample(&mut self, mut fields: WireReader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3]);
         let profile = &mut self.profile;
         let first_location = profile.sample_locations.len() as u32;
@@ -190,7 +190,7 @@ impl Scan {
         Ok(())
     }
 
-    fn mapping(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
+    fn mapping(&mut self, mut fields: WireReader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
         let mut id = 0;
         let mut found = Mapping {
@@ -224,7 +224,7 @@ impl Scan {
         Ok(())
     }
 
-    fn location(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
+    fn location(&mut self, mut fields: WireReader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5]);
         let mut id = 0;
         let mut mapping = 0;
@@ -254,7 +254,7 @@ impl Scan {
         Ok(())
     }
 
-    fn line(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
+    fn line(&mut self, mut fields: WireReader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2]);
         let mut function = 0;
         let mut line = 0;
@@ -269,7 +269,7 @@ impl Scan {
         Ok(())
     }
 
-    fn function(&mut self, mut fields: Reader<'_>) -> Result<(), Broken> {
+    fn function(&mut self, mut fields: WireReader<'_>) -> Result<(), Broken> {
         const KNOWN: u32 = known(&[1, 2, 3, 4, 5]);
         let mut id = 0;
         let mut found = Function {
@@ -298,7 +298,7 @@ impl Scan {
 }
 
 /// Updates `found`, because protobuf merges repeated occurrences of a message field.
-fn value_type(mut fields: Reader<'_>, found: &mut ValueType) -> Result<(), Broken> {
+fn value_type(mut fields: WireReader<'_>, found: &mut ValueType) -> Result<(), Broken> {
     const KNOWN: u32 = known(&[1, 2]);
     while !fields.is_done() {
         match fields.key()? {
@@ -310,7 +310,7 @@ fn value_type(mut fields: Reader<'_>, found: &mut ValueType) -> Result<(), Broke
     Ok(())
 }
 
-fn sample_label(mut fields: Reader<'_>) -> Result<SampleLabel, Broken> {
+fn sample_label(mut fields: WireReader<'_>) -> Result<SampleLabel, Broken> {
     const KNOWN: u32 = known(&[1, 2, 3, 4]);
     let mut found =
         SampleLabel { key: StrRef::default(), text: StrRef::default(), num: 0, num_unit: StrRef::default() };

@@ -5,7 +5,7 @@
 //! | LabelsSnapshot | contexts 1: map of int64 to Context; strings 2: map of int64 to text |
 //! | Context | labels 1: map of int64 to int64, indexes of strings |
 
-use flamestore_codec::fields::{Broken, Fields, Value};
+use flamestore_codec::fields::{Broken, FieldValue, Fields};
 use hashbrown::HashMap;
 
 /// Maximum number of labels that are read per context. This exceeds all limits for labels of a sample, so such samples
@@ -25,13 +25,13 @@ impl LabelsSnapshot {
     pub(super) fn read(message: &[u8]) -> Result<Self, Broken> {
         let mut snapshot = LabelsSnapshot::default();
         for field in Fields::of(message) {
-            let (number, Value::Bytes(entry)) = field? else { continue };
+            let (number, FieldValue::Bytes(entry)) = field? else { continue };
             let (key, value) = entry_of(entry)?;
             match (number, value) {
-                (1, Value::Bytes(context)) => {
+                (1, FieldValue::Bytes(context)) => {
                     let mut labels = Vec::new();
                     for field in Fields::of(context) {
-                        let (1, Value::Bytes(entry)) = field? else { continue };
+                        let (1, FieldValue::Bytes(entry)) = field? else { continue };
                         let (key, value) = entry_of(entry)?;
                         if labels.len() < MAX_LABELS {
                             labels.push((key, value.number()));
@@ -39,7 +39,7 @@ impl LabelsSnapshot {
                     }
                     snapshot.contexts.insert(key, labels);
                 }
-                (2, Value::Bytes(text)) => {
+                (2, FieldValue::Bytes(text)) => {
                     snapshot.strings.insert(key, String::from_utf8_lossy(text).into_owned());
                 }
                 _ => {}
@@ -61,9 +61,9 @@ impl LabelsSnapshot {
 }
 
 /// Returns the key and value of a map entry.
-fn entry_of(message: &[u8]) -> Result<(u64, Value<'_>), Broken> {
+fn entry_of(message: &[u8]) -> Result<(u64, FieldValue<'_>), Broken> {
     let mut key = 0;
-    let mut value = Value::Bytes(&[]);
+    let mut value = FieldValue::Bytes(&[]);
     for field in Fields::of(message) {
         match field? {
             (1, k) => key = k.number(),

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use flamestore_codec::fields::{Fields, Value};
+use flamestore_codec::fields::{FieldValue, Fields};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Unit};
 use flamestore_pprof::decode::MAX_SAMPLE_TYPES;
@@ -341,8 +341,8 @@ impl<'d, 'a> Builder<'d, 'a> {
         let mut span_id = None;
         for field in Fields::of(at(&self.dictionary.links, index, "link_table")?) {
             match field.map_err(broken)? {
-                (1, Value::Bytes(id)) => trace_id = hex(id, 16),
-                (2, Value::Bytes(id)) => span_id = hex(id, 8),
+                (1, FieldValue::Bytes(id)) => trace_id = hex(id, 16),
+                (2, FieldValue::Bytes(id)) => span_id = hex(id, 8),
                 _ => {}
             }
         }

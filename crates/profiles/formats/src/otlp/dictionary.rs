@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use flamestore_codec::fields::{Broken, Fields, Value};
+use flamestore_codec::fields::{Broken, FieldValue, Fields};
 use flamestore_model::{Fault, FaultId};
 
 use crate::otlp::revision::Revision;
@@ -75,7 +75,7 @@ impl<'a> Dictionary<'a> {
         let mut attributes = Vec::new();
         for message in messages {
             for field in Fields::of(message) {
-                let (number, Value::Bytes(entry)) = field.map_err(super::broken)? else { continue };
+                let (number, FieldValue::Bytes(entry)) = field.map_err(super::broken)? else { continue };
                 let table = match table(number, revision) {
                     Some(Table::Mappings) => &mut dictionary.mappings,
                     Some(Table::Locations) => &mut dictionary.locations,
@@ -133,7 +133,7 @@ impl<'a> Dictionary<'a> {
         for field in Fields::of(entry) {
             match field? {
                 (1, key) => attribute.key = self.string(key.number()).unwrap_or_default(),
-                (2, Value::Bytes(value)) => attribute.value = self.scalar(value)?,
+                (2, FieldValue::Bytes(value)) => attribute.value = self.scalar(value)?,
                 _ => {}
             }
         }
@@ -145,9 +145,9 @@ impl<'a> Dictionary<'a> {
         let mut attribute = Attribute::default();
         for field in Fields::of(message) {
             match field? {
-                (1, Value::Bytes(key)) => attribute.key = key,
+                (1, FieldValue::Bytes(key)) => attribute.key = key,
                 (3, key) if attribute.key.is_empty() => attribute.key = self.string(key.number()).unwrap_or_default(),
-                (2, Value::Bytes(value)) => attribute.value = self.scalar(value)?,
+                (2, FieldValue::Bytes(value)) => attribute.value = self.scalar(value)?,
                 _ => {}
             }
         }
@@ -159,9 +159,9 @@ impl<'a> Dictionary<'a> {
         let mut scalar = Scalar::Other;
         for field in Fields::of(message) {
             scalar = match field? {
-                (1, Value::Bytes(text)) => Scalar::Text(text),
-                (3, Value::Varint(number)) => Scalar::Int(number as i64),
-                (5, Value::Bytes(list)) => self.only_element(list)?,
+                (1, FieldValue::Bytes(text)) => Scalar::Text(text),
+                (3, FieldValue::Varint(number)) => Scalar::Int(number as i64),
+                (5, FieldValue::Bytes(list)) => self.only_element(list)?,
                 (8, index) => self.string(index.number()).map_or(Scalar::Other, Scalar::Text),
                 (2 | 4 | 6 | 7, _) => Scalar::Other,
                 _ => scalar,
@@ -174,12 +174,12 @@ impl<'a> Dictionary<'a> {
         let mut elements = Fields::of(list).filter(|f| !matches!(f, Ok((2.., _))));
         let first = elements.next().transpose()?;
         let second = elements.next();
-        let (Some((1, Value::Bytes(element))), None) = (first, second) else { return Ok(Scalar::Other) };
+        let (Some((1, FieldValue::Bytes(element))), None) = (first, second) else { return Ok(Scalar::Other) };
         let mut scalar = Scalar::Other;
         for field in Fields::of(element) {
             scalar = match field? {
-                (1, Value::Bytes(text)) => Scalar::Text(text),
-                (3, Value::Varint(number)) => Scalar::Int(number as i64),
+                (1, FieldValue::Bytes(text)) => Scalar::Text(text),
+                (3, FieldValue::Varint(number)) => Scalar::Int(number as i64),
                 (8, index) => self.string(index.number()).map_or(Scalar::Other, Scalar::Text),
                 _ => Scalar::Other,
             };
@@ -251,7 +251,7 @@ fn location(entry: &[u8], is_new: bool) -> Result<Location, Broken> {
         match field? {
             (1, index) => location.mapping = index.number(),
             (2, address) => location.address = address.number(),
-            (3, Value::Bytes(line)) => {
+            (3, FieldValue::Bytes(line)) => {
                 let mut function = 0;
                 let mut number = 0;
                 for field in Fields::of(line) {
@@ -264,7 +264,7 @@ fn location(entry: &[u8], is_new: bool) -> Result<Location, Broken> {
                 location.lines.push((function, number));
             }
             (4, value) if is_new => value.numbers(&mut location.attributes)?,
-            (4, Value::Varint(is_folded)) => location.is_folded = is_folded != 0,
+            (4, FieldValue::Varint(is_folded)) => location.is_folded = is_folded != 0,
             _ => {}
         }
     }

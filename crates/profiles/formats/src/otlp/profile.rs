@@ -1,6 +1,6 @@
 //! Decodes a profile and its samples according to the revision.
 
-use flamestore_codec::fields::{Broken, Fields, Value, messages, numbers_of_field_1};
+use flamestore_codec::fields::{Broken, FieldValue, Fields, messages, numbers_of_field_1};
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::decode::MAX_SAMPLE_TYPES;
 
@@ -49,14 +49,14 @@ impl<'a> Head<'a> {
         for field in Fields::of(message) {
             match field? {
                 // One more than the limit is sufficient to detect that it is exceeded.
-                (1, Value::Bytes(_)) if head.sample_types.len() > MAX_SAMPLE_TYPES => {}
-                (1, Value::Bytes(value_type)) => head.sample_types.push(read_type(value_type)?),
+                (1, FieldValue::Bytes(_)) if head.sample_types.len() > MAX_SAMPLE_TYPES => {}
+                (1, FieldValue::Bytes(value_type)) => head.sample_types.push(read_type(value_type)?),
                 (n, value) if n == locations => value.numbers(&mut head.location_indices)?,
                 (n, value) if n == time => head.time_nanos = i64::try_from(value.number()).unwrap_or(i64::MAX),
                 (n, value) if n == duration => head.duration_nanos = value.number() as i64,
-                (n, Value::Bytes(value_type)) if n == period_type => head.period_type = read_type(value_type)?,
+                (n, FieldValue::Bytes(value_type)) if n == period_type => head.period_type = read_type(value_type)?,
                 (n, value) if n == period => head.period = value.number() as i64,
-                (n, Value::Bytes(profile_id)) if n == id => head.profile_id = profile_id,
+                (n, FieldValue::Bytes(profile_id)) if n == id => head.profile_id = profile_id,
                 (11, value) if revision.has_stack_table() => value.numbers(&mut head.attributes)?,
                 _ => {}
             }
@@ -93,8 +93,10 @@ impl<'a> Head<'a> {
                 (n, value) if n == attributes => value.numbers(&mut out.attributes).map_err(broken)?,
                 (n, value) if n == link => out.link = Some(value.number()),
                 // Fixed-size numbers since 1.8, varints before. Only their number is needed.
-                (n, Value::Bytes(packed)) if n == times && revision.has_stack_table() => out.times += packed.len() / 8,
-                (n, Value::Bytes(packed)) if n == times => {
+                (n, FieldValue::Bytes(packed)) if n == times && revision.has_stack_table() => {
+                    out.times += packed.len() / 8
+                }
+                (n, FieldValue::Bytes(packed)) if n == times => {
                     out.times += packed.iter().filter(|byte| **byte & 0x80 == 0).count();
                 }
                 (n, _) if n == times => out.times += 1,

@@ -12,7 +12,7 @@
 //! | Sample, stack | start 1, length 2 | start 1, length 2 | start 1, length 2 | index 1 | index 1 |
 //! | … values, attributes, link, times | 3 4 5 6 | 3 4 5 6 | 3 4 5 6 | 2 3 4 5 | 4 2 3 5 |
 
-use flamestore_codec::fields::{Broken, Fields, Value, messages};
+use flamestore_codec::fields::{Broken, FieldValue, Fields, messages};
 
 /// See the table above. Later revisions are greater.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -41,11 +41,11 @@ impl<'a> Request<'a> {
         let mut request = Request { body, dictionaries: Vec::new(), has_own_tables: false };
         for field in Fields::of(body) {
             match field? {
-                (2, Value::Bytes(_)) if request.dictionaries.len() == MAX_DICTIONARIES => {
+                (2, FieldValue::Bytes(_)) if request.dictionaries.len() == MAX_DICTIONARIES => {
                     return Err(Broken("it has too many dictionaries"));
                 }
-                (2, Value::Bytes(message)) => request.dictionaries.push(message),
-                (3..=8, Value::Bytes(_)) => request.has_own_tables = true,
+                (2, FieldValue::Bytes(message)) => request.dictionaries.push(message),
+                (3..=8, FieldValue::Bytes(_)) => request.has_own_tables = true,
                 _ => {}
             }
         }
@@ -138,9 +138,9 @@ impl Evidence {
 
     fn examine_resource(&mut self, message: &[u8]) -> Result<(), Broken> {
         for field in Fields::of(message) {
-            let (2, Value::Bytes(scope)) = field? else { continue };
+            let (2, FieldValue::Bytes(scope)) = field? else { continue };
             for field in Fields::of(scope) {
-                let (2, Value::Bytes(profile)) = field? else { continue };
+                let (2, FieldValue::Bytes(profile)) = field? else { continue };
                 self.examine_profile(profile)?;
                 if self.decided() {
                     return Ok(());
@@ -153,9 +153,13 @@ impl Evidence {
     fn examine_profile(&mut self, message: &[u8]) -> Result<(), Broken> {
         for field in Fields::of(message) {
             match field? {
-                (4, Value::Bytes(_)) => self.has_tables_in_profile = true,
-                (3, Value::Fixed64(_)) | (5, Value::Bytes(_)) | (6, Value::Varint(_)) => self.is_old = Some(false),
-                (3, _) | (5, Value::Varint(_)) | (6, Value::Bytes(_)) => self.is_old = self.is_old.or(Some(true)),
+                (4, FieldValue::Bytes(_)) => self.has_tables_in_profile = true,
+                (3, FieldValue::Fixed64(_)) | (5, FieldValue::Bytes(_)) | (6, FieldValue::Varint(_)) => {
+                    self.is_old = Some(false)
+                }
+                (3, _) | (5, FieldValue::Varint(_)) | (6, FieldValue::Bytes(_)) => {
+                    self.is_old = self.is_old.or(Some(true))
+                }
                 _ => {}
             }
         }
@@ -163,7 +167,7 @@ impl Evidence {
             return Ok(());
         }
         for field in Fields::of(message) {
-            let (2, Value::Bytes(sample)) = field? else { continue };
+            let (2, FieldValue::Bytes(sample)) = field? else { continue };
             let shape = Shape::of(sample)?;
             self.against_1_9 += self.against(&shape.numbers[0], &shape.numbers[1], &shape.numbers[2], shape.times);
             self.against_1_10 += self.against(&shape.numbers[2], &shape.numbers[0], &shape.numbers[1], shape.times);
@@ -208,11 +212,11 @@ impl Shape {
         let mut shape = Shape::default();
         for field in Fields::of(sample) {
             match field? {
-                (5, Value::Bytes(packed)) => shape.times += packed.len() / 8,
+                (5, FieldValue::Bytes(packed)) => shape.times += packed.len() / 8,
                 (5, _) => shape.times += 1,
                 (number @ 2..=4, value) => {
                     let Some(field) = shape.numbers.get_mut(number as usize - 2) else { continue };
-                    field.is_packed |= matches!(value, Value::Bytes(_));
+                    field.is_packed |= matches!(value, FieldValue::Bytes(_));
                     value.numbers(&mut field.numbers)?;
                 }
                 _ => {}
@@ -226,10 +230,10 @@ impl Shape {
 fn has_text_keys(dictionaries: &[&[u8]]) -> Result<bool, Broken> {
     for dictionary in dictionaries {
         for field in Fields::of(dictionary) {
-            let (6, Value::Bytes(attribute)) = field? else { continue };
+            let (6, FieldValue::Bytes(attribute)) = field? else { continue };
             for field in Fields::of(attribute) {
                 if let (1, key) = field? {
-                    return Ok(matches!(key, Value::Bytes(_)));
+                    return Ok(matches!(key, FieldValue::Bytes(_)));
                 }
             }
         }

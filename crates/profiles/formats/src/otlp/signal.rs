@@ -3,7 +3,7 @@
 //! All requests of OpenTelemetry have resources in field 1, scopes in their field 2 and records in the field 2 of those.
 //! The fields of the records tell the signals apart. Only requests without a dictionary can be of other signals.
 
-use flamestore_codec::fields::{Fields, Value, messages};
+use flamestore_codec::fields::{FieldValue, Fields, messages};
 use flamestore_model::{Fault, FaultId};
 use serde::Deserialize;
 use serde::de::IgnoredAny;
@@ -31,13 +31,13 @@ fn signal_of(record: &[u8]) -> Option<&'static str> {
     for field in Fields::of(record) {
         match field.ok()? {
             // Start and end of a span.
-            (7 | 8, Value::Fixed64(_)) => return Some("traces"),
+            (7 | 8, FieldValue::Fixed64(_)) => return Some("traces"),
             // Time and time of observation of a log record.
-            (1 | 11, Value::Fixed64(_)) => return Some("logs"),
+            (1 | 11, FieldValue::Fixed64(_)) => return Some("logs"),
             // The name of a metric. Profiles have messages in this field.
-            (1, Value::Bytes(name)) => is_named = !name.is_empty() && name.iter().all(u8::is_ascii_graphic),
+            (1, FieldValue::Bytes(name)) => is_named = !name.is_empty() && name.iter().all(u8::is_ascii_graphic),
             // The data of a metric: a gauge, a sum, a histogram or a summary.
-            (5 | 7 | 9 | 10 | 11, Value::Bytes(_)) if is_named => return Some("metrics"),
+            (5 | 7 | 9 | 10 | 11, FieldValue::Bytes(_)) if is_named => return Some("metrics"),
             _ => {}
         }
     }

@@ -156,7 +156,7 @@ fn all_revisions_give_the_same_result() {
     let moved = |map: &dyn Fn(u32) -> u64| -> Vec<u8> {
         let tables = tables(false);
         let fields = Fields::of(&tables).map(Result::unwrap);
-        fields.flat_map(|(n, value)| if let Value::Bytes(b) = value { bytes(map(n), b) } else { vec![] }).collect()
+        fields.flat_map(|(n, value)| if let FieldValue::Bytes(b) = value { bytes(map(n), b) } else { vec![] }).collect()
     };
     let of_1_5 = [
         value_type(1, 1, 2),
