@@ -29,8 +29,8 @@ fuzz_target!(|bytes: &[u8]| CHECK(bytes));
 /// Log records. A decoded record must be the same after it is encoded and decoded again.
 fn log_record(bytes: &[u8]) {
     let Ok(logged) = Logged::decode(Bytes::copy_from_slice(bytes)) else { return };
-let epoch = logged.epoch;
-let tenant = logged.tenant.clone();
+    let epoch = logged.epoch;
+    let tenant = logged.tenant.clone();
     let Ok(profile) = logged.into_profile() else { return };
     let written = Bytes::from(record::encode(epoch, &tenant, &profile).concat());
     let Ok(again) = Logged::decode(written) else { panic!("cannot decode an encoded record") };
