@@ -58,6 +58,7 @@ pub const PROCESS_LABELS: [&str; 10] = [
 const SCOPE: &str = "otel.scope.name";
 /// The same label for tenants whose label names are sanitised.
 const SANITISED_SCOPE: &str = "otel_scope_name";
+const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
 /// In a condition: any value.
 const ANY: &str = "*";
 
@@ -150,13 +151,22 @@ const SENDERS: &[Sender] = &[
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
     },
     Sender {
-        name: "Scrapes of Alloy or Grafana Agent",
+        name: "Scrapes: memory, mutex, block",
         labels: &[
-            &[(SCOPE, "com.grafana.alloy/pyroscope.scrape")],
-            &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, "")],
+            &[(SCOPE, ALLOY_SCRAPE), (names::PERIOD_TYPE, "space")],
+            &[(SCOPE, ALLOY_SCRAPE), (names::PERIOD_TYPE, "contentions")],
+            &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, ""), (names::PERIOD_TYPE, "space")],
+            &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, ""), (names::PERIOD_TYPE, "contentions")],
         ],
+        timing: Timing { time: Time::EndOfDifferences, ..CONTINUOUS },
+        types: "The types of the Go SDK. Differences of counters miss nothing. Allocations appear at the next garbage \
+                collection, so the scrapes before it have none.",
+    },
+    Sender {
+        name: "Scrapes of Alloy or Grafana Agent",
+        labels: &[&[(SCOPE, ALLOY_SCRAPE)], &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, "")]],
         timing: Timing { pauses: true, time: Time::EndOfDifferences, ..CONTINUOUS },
-        types: "`cpu` is the CPU time in a part of each interval, 14 s by default. The other types are those of the Go SDK.",
+        types: "`cpu` is the CPU time in a part of each interval, 14 s by default.",
     },
 ];
 
@@ -263,6 +273,15 @@ mod tests {
         assert!(timing(&[(SANITISED_SCOPE, "com.grafana.alloy/pyroscope.scrape")]).pauses);
         for other in [(names::SPY, "unknown"), (SCOPE, "com.grafana.pyroscope/dotnet"), (names::OTEL, "true")] {
             assert!(!timing(&[target[0], target[1], other]).pauses, "{other:?}");
+        }
+    }
+
+    #[test]
+    fn scraped_counters_do_not_pause() {
+        for (period_type, pauses) in [("cpu", true), ("space", false), ("contentions", false)] {
+            let timing = timing(&[("job", "pprof"), ("instance", "shop:6060"), (names::PERIOD_TYPE, period_type)]);
+            assert_eq!(timing.pauses, pauses, "{period_type}");
+            assert!(timing.time_is_end(false) && !timing.time_is_end(true), "{period_type}");
         }
     }
 
