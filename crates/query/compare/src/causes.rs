@@ -4,6 +4,7 @@
 //! stacks. A caller of the cause has the same change in more stacks, and a callee has only a part of it, so both are
 //! less likely. The stacks that remain show the change that all functions share.
 
+mod dominant;
 mod replacements;
 
 use std::collections::BTreeMap;
@@ -201,7 +202,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
     for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
         let candidates: Vec<Candidate> = (0..keys.all.len()).filter_map(|key| search.candidate(key)).collect();
         let best = search.choose(&candidates).or_else(|| search.growth_beside_constants(&candidates));
-        let Some(best) = best else { return search.finish() };
+        let Some(best) = best.or_else(|| search.dominant_change()) else { return search.finish() };
         search.remove(best, &candidates);
     }
     search.add_own_changes();

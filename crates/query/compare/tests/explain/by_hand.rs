@@ -362,3 +362,45 @@ fn new_code_has_not_replaced_work_that_has_kept_its_cost() {
     let comparison = compare(&before, &(stacks(2000) + "m;checkout;write 1050, m;checkout;validate 950"));
     assert_eq!(row(&comparison, "validate").kind, RowKind::Slower, "{:?}", findings(&comparison));
 }
+
+/// Compares two profiles of a level.
+fn compare_levels(left: &str, right: &str) -> Comparison {
+    let mut comparer = Comparer::new(QuantityKind::Level, usize::MAX);
+    comparer.add_slice(Side::Left, &tree(left), SETTING.profiled[0]);
+    comparer.add_slice(Side::Right, &tree(right), SETTING.profiled[1]);
+    comparer.finish(SETTING)
+}
+
+#[test]
+fn a_leak_that_has_nearly_all_of_a_heap_is_no_load() {
+    let heap = |leak: u32, requests: u32| {
+        let handlers =
+            ["list", "show"].map(|name| format!("serve;{name};remember {leak}, serve;{name};remember;copy {leak}"));
+        format!("{}, serve;list;render {requests}, start;table 4", handlers.join(", "))
+    };
+    // 196 of 200 samples grow by 140, whatever the few others do.
+    for requests in [0, 1, 5] {
+        let comparison = compare_levels(&heap(49, 0), &heap(84, requests));
+        assert_eq!((findings(&comparison), comparison.common), (vec!["remember Slower +70.0%".to_owned()], 0.0));
+    }
+    assert_eq!(findings(&compare_levels(&heap(99, 0), &heap(49, 0))), ["remember Faster -50.0%"]);
+    assert_eq!(findings(&compare_levels("m;leak 200", "m;leak 400")), ["leak Slower +100.0%"]);
+    assert_eq!(compare_levels(&heap(49, 0), &heap(52, 1)).verdict(), Conclusion::Unchanged);
+}
+
+#[test]
+fn leaked_goroutines_are_named_by_the_code_that_waits() {
+    let goroutines = |leaked: u32, serving: u32| {
+        format!(
+            "main.watch;runtime.chanrecv;runtime.gopark {leaked}, main.serve;runtime.netpollblock;runtime.gopark {serving}"
+        )
+    };
+    assert_eq!(findings(&compare_levels(&goroutines(980, 20), &goroutines(1480, 20))), ["main.watch Slower +50.0%"]);
+    assert_eq!(compare_levels(&goroutines(600, 400), &goroutines(1200, 800)).verdict(), Conclusion::GrewAlike);
+}
+
+#[test]
+fn a_level_has_more_load_if_its_other_stacks_have_grown_too() {
+    assert_eq!(compare_levels("m;a 9500, m;b 500", "m;a 19000, m;b 1000").verdict(), Conclusion::GrewAlike);
+    assert_eq!(compare_levels("m;a 300, m;b 700", "m;a 600, m;b 1400").verdict(), Conclusion::GrewAlike);
+}
