@@ -88,10 +88,11 @@ fn a_new_service_is_not_judged_yet() {
     let server = Server::start(&[&FLAGS[..], &["-regressions.evaluation-interval=1s"]].concat());
     let client = server.client();
     let past = Past::start();
-    past.push_each(&client, "old.cpu", "", END - 90..END, |_| "main;work 3000".to_owned());
+    past.push_each(&client, "old.cpu", "", END - 100..END, |_| "main;work 3000".to_owned());
     past.push_each(&client, "new.cpu", "", END - 10..END, |_| "main;work 3000".to_owned());
-    let expected = json!({"judged": 1, "notJudged": 1, "notJudgedNames": ["new"]});
-    until("an evaluation of both services", || {
+    past.push_each(&client, "young.cpu", "", END - 60..END, |_| "main;work 3000".to_owned());
+    let expected = json!({"judged": 1, "notJudged": 2, "notJudgedNames": ["new", "young"]});
+    until("an evaluation of all services", || {
         let current: Value =
             serde_json::from_str(&client.get("/api/v1/regressions/current").expect("an answer")).expect("JSON");
         if current["services"] == expected { Ok(()) } else { Err(current.to_string()) }

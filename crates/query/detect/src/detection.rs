@@ -11,6 +11,7 @@ use crate::fleet::Fleet;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::Reader;
+use crate::screen::Screen;
 use crate::statistics::median;
 use crate::window::Windows;
 use crate::{DAY, HOUR, deploys, growth, steps};
@@ -186,7 +187,7 @@ async fn of_rate<H: History>(
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);
     let sufficiency = if deploys.iter().any(|deploy| deploy.contrast.has_samples()) {
         Sufficiency::Enough
-    } else if covered_ms < 2.0 * steps::MIN_AGE as f64 {
+    } else if covered_ms < Screen::JUDGED_HISTORY_MS as f64 {
         Sufficiency::TooShort
     } else if samples * (HOUR as f64 / grid.step as f64) < MIN_SAMPLES {
         Sufficiency::TooFewSamples

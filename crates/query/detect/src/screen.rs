@@ -81,6 +81,8 @@ struct Usual(u32, u16, u16, u8);
 impl Screen {
     /// A shorter history can only have regressions of deploys, which the screen finds without earlier state.
     pub const SHORT_HISTORY_MS: i64 = steps::MIN_AGE;
+    /// A history of this length has room for a step and its baseline, so the absence of regressions means something.
+    pub const JUDGED_HISTORY_MS: i64 = 2 * steps::MIN_AGE;
 
     pub fn lacks_samples(&self) -> bool {
         self.lacks_samples

@@ -285,16 +285,23 @@ impl<'a> Evaluation<'a> {
         if new.is_empty() {
             return;
         }
-        let caller = self.caller();
-        let from_ms = self.until_ms - ANALYSED_MS - BASELINE_MS;
-        let old = caller.services_between(from_ms, self.until_ms - Screen::SHORT_HISTORY_MS).await;
-        let old = old.ok().filter(|_| !caller.report.lacks_data());
+        let with_history = self.services_older_than(Screen::SHORT_HISTORY_MS).await;
+        let with_baseline = self.services_older_than(Screen::JUDGED_HISTORY_MS).await;
         for key in new {
-            let has_history = old.as_ref().is_none_or(|old| old.contains(&key.service));
-            let judged_from_ms = (!has_history).then_some(self.until_ms + Screen::SHORT_HISTORY_MS);
+            let has_history = with_history.as_ref().is_none_or(|old| old.contains(&key.service));
+            let has_baseline = with_baseline.as_ref().is_none_or(|old| old.contains(&key.service));
+            let age_ms = if has_history { Screen::SHORT_HISTORY_MS } else { 0 };
+            let judged_from_ms = (!has_baseline).then_some(self.until_ms + Screen::JUDGED_HISTORY_MS - age_ms);
             let due = has_history.then_some(Due::CatchUp);
             screens.insert(key.clone(), Screened { due, judged_from_ms, ..Screened::default() });
         }
+    }
+
+    /// Returns `None` if some services may be missing.
+    async fn services_older_than(&self, age_ms: i64) -> Option<BTreeSet<String>> {
+        let caller = self.caller();
+        let old = caller.services_between(self.until_ms - ANALYSED_MS - BASELINE_MS, self.until_ms - age_ms).await;
+        old.ok().filter(|_| !caller.report.lacks_data())
     }
 
     /// Screens some batches at the same time. The subjects of a batch have the same profile type. Returns those that
