@@ -101,7 +101,9 @@ impl Compactor {
             self.admin.edit(index, view, edit).await?;
         }
         self.report_holes(tenant, &holes);
-        self.report_sudden_expiry(tenant, listed, ages);
+        if has_new_marks {
+            self.report_sudden_expiry(tenant, listed, ages);
+        }
         for info in expired.into_iter().filter(|info| !info.is_empty) {
             self.delete_folder(&summary_folder(tenant, info.period, info.ulid), || {}).await?;
         }

@@ -219,7 +219,7 @@ async fn leaks_in<H: History>(
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
     let with_ramp = |cause: CauseStacks| {
         let keys = keys_of(&cause);
-        let growth = cause.values.after / profiled.after - cause.values.before / profiled.before;
+        let growth = growth_of(cause.values, profiled);
         let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then_some((cause, ramp))
@@ -242,6 +242,11 @@ async fn leaks_in<H: History>(
     Ok(leaks)
 }
 
+/// Returns by how much a level has grown, for its sums on both sides.
+fn growth_of(values: Sides<f64>, profiled: Sides<f64>) -> f64 {
+    values.after / profiled.after - values.before / profiled.before
+}
+
 /// Returns the innermost own function below a cause that has nearly all of its growth. A small heap has so few samples
 /// that the comparison cannot tell a leak from a common caller, such as a router.
 fn own_holder(
@@ -254,7 +259,7 @@ fn own_holder(
         let cells = trees.map(|tree| Cell::without(tree, skipped, 1.0));
         cells.map(|cell| cell.share(keys).value * cell.total)
     };
-    let growth = |values: Sides<f64>| values.after / profiled.after - values.before / profiled.before;
+    let growth = |values: Sides<f64>| growth_of(values, profiled);
     let keys = keys_of(cause);
     let max_rest = MAX_OUTSIDE_HOLDER * growth(values(&keys, &[]));
     let name = heaviest_callees(trees.after, &cause.names.after)

@@ -5,12 +5,12 @@ use std::io::{self, Write};
 
 use flamestore_import::{Dataset, ObjectParts, Source, SourceObject};
 use flamestore_model::measure::Measure;
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, MillisRange, TimeRange};
 
 use super::Pyroscope;
 use super::unread::Unread;
-use crate::failure::Failure;
 use crate::{columns, times};
+use crate::failure::Failure;
 
 pub(super) struct Selection<'a> {
     /// Each with its new name. Empty for all.
@@ -128,5 +128,5 @@ impl Plan {
 }
 
 pub(super) fn shown(range: TimeRange) -> String {
-    format!("{} to {}", times::shown(range.from_nanos / 1_000_000), times::shown(range.to_nanos / 1_000_000))
+    MillisRange { from_ms: range.from_nanos / 1_000_000, until_ms: range.to_nanos / 1_000_000 }.to_string()
 }
