@@ -344,10 +344,11 @@ impl Search<'_> {
         let mut rivals: Vec<&Candidate> = candidates.iter().filter(is_rival).collect();
         rivals.sort_by(|a, b| b.score.total_cmp(&a.score));
         let mut rivals: Vec<u32> = rivals.iter().map(|c| keys.all[c.key].function()).collect();
+        // The constant reference of a dominant function is no part of the baseline.
+        let baseline = previous[keys.total(ROOT)].before.min(self.totals[ROOT as usize].before);
+        let is_specific = |caller: &u32| previous[keys.total(*caller)].before <= MAX_CALLER_SHARE * baseline;
         // Samples do not show whether a function is called more often or takes longer. So the caller may be the cause
         // of a new function, of one without callees, and of one that has all its stacks.
-        let is_specific =
-            |caller: &u32| previous[keys.total(*caller)].before <= MAX_CALLER_SHARE * previous[keys.total(ROOT)].before;
         let other_end = match keys.all[best.key] {
             Key::Call(_, callee) => Some(callee),
             _ if best.set.before == 0.0 || previous[keys.own(function)] == best.set => caller.filter(is_specific),

@@ -385,6 +385,8 @@ fn a_leak_that_has_nearly_all_of_a_heap_is_no_load() {
     }
     assert_eq!(findings(&compare_levels(&heap(99, 0), &heap(49, 0))), ["remember Faster -50.0%"]);
     assert_eq!(findings(&compare_levels("m;leak 200", "m;leak 400")), ["leak Slower +100.0%"]);
+    let alone = |leak: u32| heap(leak, 0).replace(", start;table 4", "");
+    assert_eq!(findings(&compare_levels(&alone(50), &alone(85))), ["remember Slower +70.0%"]);
     assert_eq!(compare_levels(&heap(49, 0), &heap(52, 1)).verdict(), Conclusion::Unchanged);
 }
 
@@ -403,4 +405,7 @@ fn leaked_goroutines_are_named_by_the_code_that_waits() {
 fn a_level_has_more_load_if_its_other_stacks_have_grown_too() {
     assert_eq!(compare_levels("m;a 9500, m;b 500", "m;a 19000, m;b 1000").verdict(), Conclusion::GrewAlike);
     assert_eq!(compare_levels("m;a 300, m;b 700", "m;a 600, m;b 1400").verdict(), Conclusion::GrewAlike);
+    let spread = "m;a 300, m;b 700, other;x 1";
+    assert_eq!(compare_levels(spread, "m;a 600, m;b 1400, other;x 2").verdict(), Conclusion::GrewAlike);
+    assert_eq!(findings(&compare_levels(spread, "m;a 600, m;b 1400, other;x 1")), ["m Slower +99.9%"]);
 }
