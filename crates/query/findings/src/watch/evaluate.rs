@@ -66,7 +66,7 @@ pub(super) struct Screened {
     state: ScreenState,
     due: Option<Due>,
     analysed_ms: i64,
-    /// The time from which the service has a baseline. `None` if it has a history that was not analysed yet.
+    /// The time from which the service has a baseline. `None` if it has one, but was not analysed yet.
     judged_from_ms: Option<i64>,
 }
 
@@ -289,7 +289,7 @@ impl<'a> Evaluation<'a> {
         let with_baseline = self.services_older_than(Screen::JUDGED_HISTORY_MS).await;
         for key in new {
             let has_history = with_history.as_ref().is_none_or(|old| old.contains(&key.service));
-            let has_baseline = with_baseline.as_ref().is_none_or(|old| old.contains(&key.service));
+            let has_baseline = with_baseline.as_ref().is_some_and(|old| old.contains(&key.service));
             let age_ms = if has_history { Screen::SHORT_HISTORY_MS } else { 0 };
             let judged_from_ms = (!has_baseline).then_some(self.until_ms + Screen::JUDGED_HISTORY_MS - age_ms);
             let due = has_history.then_some(Due::CatchUp);
