@@ -183,13 +183,17 @@ fn a_tenant_without_blocks_is_evaluated() {
     assert!(!server.bucket().join("new/blocks").exists());
 }
 
-fn finding_in_sample(name: &str) -> Value {
+fn server_with_sample(name: &str) -> Server {
     let server = Server::start(&[]);
     let settings = server.bucket().join("anonymous/settings");
     fs::create_dir_all(&settings).unwrap();
     let sample = Path::new(env!("CARGO_MANIFEST_DIR")).join("golden/findings").join(name);
     fs::copy(sample, settings.join("regressions.00000000000000000001.json")).unwrap();
-    only_finding(&server.client(), "accepted")
+    server
+}
+
+fn finding_in_sample(name: &str) -> Value {
+    only_finding(&server_with_sample(name).client(), "accepted")
 }
 
 #[test]
@@ -204,6 +208,13 @@ fn stored_findings_keep_the_fields_that_version_0_3_adds() {
     let added = ["group", "caller", "runtimeWork", "allocations", "effects"].map(|field| &finding[field]);
     let effects = json!([{ "work": "preemption", "cost": 0.02 }]);
     assert_eq!(json!(added), json!(["ce97ec503e2c8314", "main.handle", "garbage-collection", 0.3, effects]));
+}
+
+#[test]
+fn stored_findings_keep_the_judged_services_that_version_0_4_adds() {
+    let server = server_with_sample("1-with-services.json");
+    let current: Value = server.client().get("/api/v1/regressions/current").unwrap().parse().unwrap();
+    assert_eq!(current["services"], json!({"judged": 1, "notJudged": 1, "notJudgedNames": ["new"]}));
 }
 
 #[test]

@@ -182,6 +182,15 @@ mod tests {
     }
 
     #[test]
+    fn a_stored_request_keeps_the_history_that_it_deletes() {
+        let stored = include_bytes!("../../../../tests/golden/index/deletion-1-with-summaries.json");
+        let request: Request = sealed::open(stored).unwrap();
+        let services = BTreeSet::from(["cart".to_owned()]);
+        let history = DeletedHistory { hours: 2, inexact_hours: 1, services, has_more_services: false };
+        assert_eq!(request.over(&[]).summaries, Some(history));
+    }
+
+    #[test]
     fn a_request_of_an_old_version_applies_only_to_retired_ingesters() {
         assert_eq!(deleted(|snapshot| snapshot.deletions[0].before_epoch = 0), [0; 0]);
         let retire = |snapshot: &mut Snapshot| {

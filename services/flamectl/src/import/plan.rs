@@ -9,8 +9,8 @@ use flamestore_model::{Fault, MillisRange, TimeRange};
 
 use super::Pyroscope;
 use super::unread::Unread;
-use crate::{columns, times};
 use crate::failure::Failure;
+use crate::{columns, times};
 
 pub(super) struct Selection<'a> {
     /// Each with its new name. Empty for all.
