@@ -206,7 +206,8 @@ async fn remove_tenant(
         }
         if tenant.as_str() != name {
             return Err(Fault::invalid(format!(
-                "the path names the tenant {name:?}, but the request belongs to {tenant}: send the same name in X-Scope-OrgID"
+                "the path names the tenant {name:?}, but the request belongs to {tenant}: with multitenancy_enabled, \
+                 send the same name in X-Scope-OrgID"
             )));
         }
         admin.remove_tenant(tenant).await
