@@ -309,6 +309,7 @@ pub(crate) mod tests {
             same_time: false,
             same_instances: false,
             unit_seconds: Some(1e-9),
+            unit_bytes: None,
         };
         let comparison = comparer.finish(setting);
         let side = |Amount { sum, cost, .. }| SideSummary {

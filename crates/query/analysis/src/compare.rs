@@ -100,15 +100,14 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
     let lengths = [left, right].map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
     let shared = left.last_ms.min(right.last_ms).saturating_sub(left.first_ms.max(right.first_ms)) as f64;
+    let unit = Unit::parse(&profile_type.sample_unit);
     let comparison = comparer.finish(Setting {
         profiled,
         instances: sides.each_ref().map(|side| side.instances),
         same_instances: sides[0].has_instances_of(&sides[1]),
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
-        unit_seconds: match Unit::parse(&profile_type.sample_unit) {
-            Unit::Time(nanos) => Some(nanos as f64 / 1e9),
-            Unit::Bytes(_) | Unit::Count => None,
-        },
+        unit_seconds: if let Unit::Time(nanos) = unit { Some(nanos as f64 / 1e9) } else { None },
+        unit_bytes: if let Unit::Bytes(bytes) = unit { Some(bytes as f64) } else { None },
     });
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
@@ -117,7 +116,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     if QuantityKind::of(profile_type) == QuantityKind::Level && !concurrent && is_same {
         let hours = ((right.first_ms + right.last_ms) - (left.first_ms + left.last_ms)) as f64 / 2.0 / 3_600_000.0;
         for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && hours > 0.0) {
-            row.growth_per_hour = Some((row.total.right.cost - row.total.left.cost) / hours);
+            row.growth_per_hour = row.costs.map(|costs| costs.difference / hours).filter(|growth| *growth > 0.0);
         }
     }
     let is_unequal = profiled[0].max(profiled[1]) > MAX_PROFILED_RATIO * profiled[0].min(profiled[1]);

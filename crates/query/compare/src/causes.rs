@@ -199,10 +199,13 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         largest_changes: vec![LargestChange::default(); keys.functions()],
         findings: Vec::new(),
     };
+    if search.remove_dominant() {
+        return search.finish();
+    }
     for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
         let candidates: Vec<Candidate> = (0..keys.all.len()).filter_map(|key| search.candidate(key)).collect();
         let best = search.choose(&candidates).or_else(|| search.growth_beside_constants(&candidates));
-        let Some(best) = best.or_else(|| search.dominant_change()) else { return search.finish() };
+        let Some(best) = best else { return search.finish() };
         search.remove(best, &candidates);
     }
     search.add_own_changes();

@@ -10,7 +10,7 @@ use foldhash::HashMap;
 use crate::comparison::Comparison;
 use crate::keys::{Keys, Layout};
 use crate::noise::{Noise, Split, Splits};
-use crate::sample_weight::{Values, sample_weight};
+use crate::sample_weight::{Values, heap_sample, sample_weight};
 use crate::sides::{Side, Sides};
 use crate::spread::Spread;
 use crate::stacks::{ROOT, Stacks};
@@ -31,6 +31,19 @@ pub struct Setting {
     pub same_instances: bool,
     /// The length of the unit in seconds, if the values are times.
     pub unit_seconds: Option<f64>,
+    /// The size of the unit in bytes, if the values are memory.
+    pub unit_bytes: Option<f64>,
+}
+
+impl Setting {
+    /// Returns the relative change that the sampling of a heap causes in 1 of 20 comparisons. Successive profiles have
+    /// the same sampled objects, so more of them do not reduce it.
+    fn heap_noise(&self, whole: Sides<f64>, sample: f64) -> f64 {
+        let profiled = Sides::from(self.profiled);
+        let instances = Sides::from(self.instances);
+        let samples = |side: Side| whole[side] / profiled[side] * instances[side].max(1.0) / sample;
+        1.96 * (1.0 / samples(Side::Left) + 1.0 / samples(Side::Right)).sqrt()
+    }
 }
 
 /// Joins the trees of both sides, one at a time. The lines of a [function](function_of) count as one frame.
@@ -98,9 +111,14 @@ impl Comparer {
             by_instance: Split::new(instances, setting.instances.into(), setting.same_instances),
         };
         let has_variation = splits.by_time.is_measured() || splits.by_instance.is_measured();
+        let heap_unit = setting.unit_bytes.filter(|_| self.quantity == QuantityKind::Level);
+        let heap_sample = heap_unit.map(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
-        let weight = weights.before.max(weights.after);
-        let noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);
+        let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
+        let mut noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);
+        if let Some(sample) = heap_sample {
+            noise.of_cost = noise.of_cost.max(setting.heap_noise(sums[keys.total(ROOT)], sample));
+        }
         Comparison::new(stacks, names, keys, sums, &noise, setting.profiled.into(), is_truncated)
     }
 

@@ -35,6 +35,7 @@ fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, RowKind), b
         same_time: false,
         same_instances: false,
         unit_seconds: None,
+        unit_bytes: None,
     });
     assert_eq!((comparison.whole().left.sum, comparison.whole().right.sum), (left.total(), right.total()));
     let first = comparison.rows(None, 100).0.remove(0);

@@ -121,11 +121,12 @@ pub(crate) fn explain(
     max_bytes: usize,
 ) -> Explanation {
     let mut comparer = Comparer::new(measure.quantity, max_bytes);
-    let unit_seconds = measure.unit_seconds;
+    let ValueMeaning { unit_seconds, unit_bytes, .. } = measure;
     comparer.add_slice(Side::Left, trees.before, profiled.before);
     comparer.add_slice(Side::Right, trees.after, profiled.after);
     let profiled = [profiled.before, profiled.after];
-    let setting = Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds };
+    let setting =
+        Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds, unit_bytes };
     comparer.finish(setting).explanation
 }
 

@@ -45,7 +45,7 @@ impl Toolbox {
         let shown = &listed[..listed.len().min(arguments.max_rows())];
         let causes = shown.iter().filter(|row| row.kind.is_cause()).count();
         let breakdown = report.breakdown.as_ref().filter(|_| filter.is_none());
-        let sums = breakdown.map_or(Vec::new(), |breakdown| breakdown.lines_after(causes));
+        let sums = breakdown.map_or(Vec::new(), |breakdown| breakdown.lines_after(causes, report.quantity));
         let all_costs = shown.iter().map(|row| row.cost_change()).chain(sums.iter().map(|line| line.costs));
         let column = Column::of(right.gauge(), all_costs.flat_map(|costs| [costs.before, costs.after]));
         let of_function =

@@ -2,7 +2,7 @@
 
 use chrono::DateTime;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Labels, ProfileType};
+use flamestore_model::{Labels, ProfileType, QuantityKind};
 
 use crate::comparison::{Breakdown, CostChange, RowKind};
 use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
@@ -28,14 +28,17 @@ pub struct SumLine {
 
 impl Breakdown {
     /// Returns the lines below the first `listed` causes. With these causes, they add up to the last line.
-    pub fn lines_after(&self, listed: usize) -> Vec<SumLine> {
+    pub fn lines_after(&self, listed: usize, quantity: QuantityKind) -> Vec<SumLine> {
         let unlisted = self.causes.iter().skip(listed).map(|cause| cause.costs).chain(self.other_causes);
         let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
         let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
-        let words = match self.is_load {
-            true if self.rest.difference > 0.0 => "(more load, or a slower machine: most functions grew alike)",
-            true => "(less load, or a faster machine: most functions shrank alike)",
-            false => "(everything else)",
+        let has_grown = self.rest.difference > 0.0;
+        let words = match quantity {
+            _ if !self.is_load => "(everything else)",
+            QuantityKind::Rate if has_grown => "(more load, or a slower machine: most functions grew alike)",
+            QuantityKind::Rate => "(less load, or a faster machine: most functions shrank alike)",
+            QuantityKind::Level if has_grown => "(more load, or a leak in many places: most functions grew alike)",
+            QuantityKind::Level => "(less load, or a restart: most functions shrank alike)",
         };
         if self.is_load || !self.causes.is_empty() || self.other_causes.is_some() {
             lines.push(SumLine { kind: if self.is_load { "load" } else { "" }, words, costs: self.rest });

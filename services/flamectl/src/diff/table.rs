@@ -121,7 +121,7 @@ fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
         }
     };
     causes.iter().for_each(|row| add_function(&mut entries, row));
-    for line in report.breakdown.iter().flat_map(|breakdown| breakdown.lines_after(causes.len())) {
+    for line in report.breakdown.iter().flat_map(|breakdown| breakdown.lines_after(causes.len(), report.quantity)) {
         entries.push(Entry {
             costs: Some(line.costs),
             kind: line.kind,

@@ -11,6 +11,7 @@ const SETTING: Setting = Setting {
     same_time: false,
     same_instances: false,
     unit_seconds: Some(1e-9),
+    unit_bytes: None,
 };
 
 /// Parses stacks such as `main;work 80, main;idle 20`.
@@ -374,8 +375,8 @@ fn compare_levels(left: &str, right: &str) -> Comparison {
 #[test]
 fn a_leak_that_has_nearly_all_of_a_heap_is_no_load() {
     let heap = |leak: u32, requests: u32| {
-        let handlers =
-            ["list", "show"].map(|name| format!("serve;{name};remember {leak}, serve;{name};remember;copy {leak}"));
+        let handlers = ["list", "show"]
+            .map(|name| format!("serve;{name};remember {leak}, serve;{name};remember;bytes.Clone {leak}"));
         format!("{}, serve;list;render {requests}, start;table 4", handlers.join(", "))
     };
     // 196 of 200 samples grow by 140, whatever the few others do.
@@ -392,20 +393,43 @@ fn a_leak_that_has_nearly_all_of_a_heap_is_no_load() {
 
 #[test]
 fn leaked_goroutines_are_named_by_the_code_that_waits() {
-    let goroutines = |leaked: u32, serving: u32| {
+    let goroutines = |leaked: u32| {
         format!(
-            "main.watch;runtime.chanrecv;runtime.gopark {leaked}, main.serve;runtime.netpollblock;runtime.gopark {serving}"
+            "main.watch;runtime.chanrecv;runtime.gopark {leaked}, main.serve;runtime.netpollblock;runtime.gopark 20"
         )
     };
-    assert_eq!(findings(&compare_levels(&goroutines(980, 20), &goroutines(1480, 20))), ["main.watch Slower +50.0%"]);
-    assert_eq!(compare_levels(&goroutines(600, 400), &goroutines(1200, 800)).verdict(), Conclusion::GrewAlike);
+    assert_eq!(findings(&compare_levels(&goroutines(980), &goroutines(1480))), ["main.watch Slower +50.0%"]);
 }
 
 #[test]
-fn a_level_has_more_load_if_its_other_stacks_have_grown_too() {
-    assert_eq!(compare_levels("m;a 9500, m;b 500", "m;a 19000, m;b 1000").verdict(), Conclusion::GrewAlike);
-    assert_eq!(compare_levels("m;a 300, m;b 700", "m;a 600, m;b 1400").verdict(), Conclusion::GrewAlike);
-    let spread = "m;a 300, m;b 700, other;x 1";
-    assert_eq!(compare_levels(spread, "m;a 600, m;b 1400, other;x 2").verdict(), Conclusion::GrewAlike);
-    assert_eq!(findings(&compare_levels(spread, "m;a 600, m;b 1400, other;x 1")), ["m Slower +99.9%"]);
+fn two_leaks_below_a_router_are_named_by_the_own_code_that_holds_them() {
+    let heap = |carts: u32, logins: u32| {
+        let decode = "net/http.serve;main.cart;main.keep;encoding/json.Unmarshal";
+        format!("{decode};reflect.New {carts}, {decode};reflect.growslice {carts}, net/http.serve;main.login {logins}")
+    };
+    let comparison = compare_levels(&heap(300, 400), &heap(600, 800));
+    assert_eq!(findings(&comparison), ["main.keep Slower +60.0%", "main.login Slower +40.0%"]);
+}
+
+#[test]
+fn a_level_has_more_load_if_many_functions_grow_alike() {
+    let heap = |size: u32| (0..5).map(|n| format!("m;f{n} {size}, ")).collect::<String>() + "other;x 1";
+    assert_eq!(compare_levels(&heap(200), &heap(400)).verdict(), Conclusion::GrewAlike);
+}
+
+#[test]
+fn more_profiles_of_the_same_sampled_objects_do_not_reduce_the_noise_of_a_heap() {
+    let verdict = |samples: [i64; 2]| {
+        let mut comparer = Comparer::new(QuantityKind::Level, usize::MAX);
+        for (side, samples) in [Side::Left, Side::Right].into_iter().zip(samples) {
+            let mut merger = TreeMerger::default();
+            merger.add_child(0, "cache", 100 * samples * (512 << 10));
+            comparer.add_slice(side, &merger.finish(), 100.0);
+        }
+        comparer
+            .finish(Setting { profiled: [100.0; 2], unit_seconds: None, unit_bytes: Some(1.0), ..SETTING })
+            .verdict()
+    };
+    // 1.96 · √(1/90 + 1/105) is 28 %.
+    assert_eq!([[90, 105], [90, 130]].map(verdict), [Conclusion::Unchanged, Conclusion::Changed]);
 }

@@ -102,5 +102,6 @@ pub(crate) fn compare(sides: [(&Program, Fleet); 2], random: &mut Random) -> Com
         same_time: false,
         same_instances: false,
         unit_seconds: Some(1e-9),
+        unit_bytes: None,
     })
 }
