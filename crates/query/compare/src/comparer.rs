@@ -38,11 +38,10 @@ pub struct Setting {
 impl Setting {
     /// Returns the relative change that the sampling of a heap causes in 1 of 20 comparisons. Successive profiles have
     /// the same sampled objects, so more of them do not reduce it.
-    fn heap_noise(&self, whole: Sides<f64>, sample: f64) -> f64 {
-        let profiled = Sides::from(self.profiled);
-        let instances = Sides::from(self.instances);
-        let samples = |side: Side| whole[side] / profiled[side] * instances[side].max(1.0) / sample;
-        1.96 * (1.0 / samples(Side::Left) + 1.0 / samples(Side::Right)).sqrt()
+    fn heap_noise(&self, baseline: f64, sample: f64) -> f64 {
+        let samples_of_instance = baseline / Sides::from(self.profiled).before / sample;
+        let variance_of_side = |instances: f64| 1.0 / (samples_of_instance * instances.max(1.0));
+        1.96 * Sides::from(self.instances).map(variance_of_side).sum().sqrt()
     }
 }
 
@@ -117,7 +116,7 @@ impl Comparer {
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
         let mut noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);
         if let Some(sample) = heap_sample {
-            noise.of_cost = noise.of_cost.max(setting.heap_noise(sums[keys.total(ROOT)], sample));
+            noise.of_cost = noise.of_cost.max(setting.heap_noise(sums[keys.total(ROOT)].before, sample));
         }
         Comparison::new(stacks, names, keys, sums, &noise, setting.profiled.into(), is_truncated)
     }

@@ -430,6 +430,6 @@ fn more_profiles_of_the_same_sampled_objects_do_not_reduce_the_noise_of_a_heap()
             .finish(Setting { profiled: [100.0; 2], unit_seconds: None, unit_bytes: Some(1.0), ..SETTING })
             .verdict()
     };
-    // 1.96 · √(1/90 + 1/105) is 28 %.
+    // 1.96 · √(2/90) is 29 %.
     assert_eq!([[90, 105], [90, 130]].map(verdict), [Conclusion::Unchanged, Conclusion::Changed]);
 }
