@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -53,13 +54,17 @@ type storage struct {
 // storage reads the folder of the bucket, so it requires a server that the benchmark has started.
 func (s *server) storage() storage {
 	tenant := s.tenantDir()
-	st := storage{blocks: must(s.blocks()), profiles: float64(s.ledger.totals().profiles), bytesByKindOfFile: map[string]float64{}}
+	blocks, folder := s.liveBlocks()
+	st := storage{blocks: blocks, profiles: float64(s.ledger.totals().profiles), bytesByKindOfFile: map[string]float64{}}
 	for _, b := range st.blocks {
-		for _, file := range must(os.ReadDir(filepath.Join(tenant, "blocks", b.Block))) {
-			size := float64(must(file.Info()).Size())
-			st.bytes += size
-			st.bytesByKindOfFile[kindOfFile(file.Name())] += size
-		}
+		check(filepath.WalkDir(filepath.Join(folder, b.Block), func(_ string, file fs.DirEntry, err error) error {
+			if err == nil && !file.IsDir() {
+				size := float64(must(file.Info()).Size())
+				st.bytes += size
+				st.bytesByKindOfFile[kindOfFile(file.Name())] += size
+			}
+			return err
+		}))
 	}
 	for _, snapshot := range must(filepath.Glob(filepath.Join(tenant, "index", "*.json.zst"))) {
 		if info, err := os.Stat(snapshot); err == nil {
@@ -67,6 +72,19 @@ func (s *server) storage() storage {
 		}
 	}
 	return st
+}
+
+// liveBlocks also returns the folder of the blocks. Pyroscope has no list of them, and marks a dead one with a file.
+func (s *server) liveBlocks() (blocks []block, folder string) {
+	if len(s.filesOf("phlaredb")) == 0 {
+		return must(s.blocks()), filepath.Join(s.tenantDir(), "blocks")
+	}
+	for _, meta := range s.filesOf("phlaredb/*/meta.json") {
+		if id := filepath.Base(filepath.Dir(meta)); len(s.filesOf("phlaredb/"+id+"/deletion-mark.json")) == 0 {
+			blocks = append(blocks, block{Block: id})
+		}
+	}
+	return blocks, filepath.Join(s.tenantDir(), "phlaredb")
 }
 
 // filesOf returns the paths in the tenant's folder that match a pattern.

@@ -25,6 +25,7 @@ func declareQuery(flags *flag.FlagSet) func(*bench) {
 type turns struct {
 	data                                  *dataset
 	connections, profilesPerTurn, repeats int
+	flushCount                            int
 	rate                                  float64
 	servers                               []*server
 	figures                               comparison
@@ -38,6 +39,7 @@ func declareTurns(flags *flag.FlagSet, defaults steps) func(*bench) {
 	connections := countFlag(flags, "c", 64, "connections for pushes")
 	rate := flags.Float64("rate", 0, "profiles a second; 0 = as fast as the server answers")
 	profilesPerTurn := countFlag(flags, "turn", 500, "profiles of a turn in a comparison")
+	flushes := countFlag(flags, "flushes", 1, "parts of the profiles, each of which a restart flushes")
 	repeats := countFlag(flags, "n", 10, "repetitions of each query")
 	runs := countFlag(flags, "runs", 1, "runs with new servers, of which the median is printed")
 	steps := stepsFlag(flags, steps{"heads", "flush", "blocks", "compact", "compacted"}, defaults)
@@ -52,7 +54,7 @@ func declareTurns(flags *flag.FlagSet, defaults steps) func(*bench) {
 		// The data set is most of the heap and has few pointers, so frequent collections are cheap.
 		defer debug.SetGCPercent(debug.SetGCPercent(50))
 		t := &turns{data: generate(openCorpus(b.corpus), size, b.seed, b.dataEnd(targets...)),
-			connections: *connections, profilesPerTurn: *profilesPerTurn, repeats: *repeats, rate: *rate}
+			connections: *connections, profilesPerTurn: *profilesPerTurn, repeats: *repeats, flushCount: *flushes, rate: *rate}
 		b.say("# %v", t.data)
 		var names []string
 		for range *runs {
@@ -164,9 +166,19 @@ func (t *turns) push() (cpuMS [2]float64) {
 		}
 		cpuMS[side] = -s.cpuMS()
 	}
-	for turn, uploads := range slices.Collect(slices.Chunk(t.data.uploads, perTurn)) {
-		for side, s := range t.order(turn) {
-			spent[side] = spent[side].plus(s.measure(func() { t.pushTurn(s, uploads) }))
+	perFlush := (len(t.data.uploads)-1)/max(t.flushCount, 1) + 1
+	for flush, part := range slices.Collect(slices.Chunk(t.data.uploads, perFlush)) {
+		if flush > 0 {
+			// The flush counts as background work, and the start does not count.
+			t.eachOwn(func(side int, s *server) {
+				s.stop(syscall.SIGTERM)
+				cpuMS[side] -= s.measure(func() { s.start(withoutCompaction) }).cpuMS
+			})
+		}
+		for turn, uploads := range slices.Collect(slices.Chunk(part, perTurn)) {
+			for side, s := range t.order(flush + turn) {
+				spent[side] = spent[side].plus(s.measure(func() { t.pushTurn(s, uploads) }))
+			}
 		}
 	}
 	for side, s := range t.servers {
