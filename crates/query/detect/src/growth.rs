@@ -2,12 +2,9 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
-use std::iter::successors;
-
 use flamestore_compare::{CauseStacks, Sides};
-use flamestore_flamegraph::Tree;
 
-use crate::cell::{Cell, Key};
+use crate::cell::Key;
 use crate::contrast::{MAX_INSTANCES, explain, function_of, keys_of};
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
@@ -34,8 +31,6 @@ const MAX_TRACED: usize = 8;
 const MIN_AFFECTED: f64 = 0.1;
 /// A share above this can hardly grow, so the bytes of such a function are compared.
 const DOMINANT_SHARE: f64 = 0.5;
-/// A function holds a leak if at most this part of the growth is outside of it.
-const MAX_OUTSIDE_HOLDER: f64 = 0.1;
 /// A fast leak has added this part of the level of its process, and this many bytes.
 const MIN_FAST_GROWTH: f64 = 0.4;
 const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
@@ -219,7 +214,7 @@ async fn leaks_in<H: History>(
     let service = Levels::read(reader, fleet, &HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms)).await?;
     let with_ramp = |cause: CauseStacks| {
         let keys = keys_of(&cause);
-        let growth = growth_of(cause.values, profiled);
+        let growth = cause.values.after / profiled.after - cause.values.before / profiled.before;
         let ramp = ramp_of(levels, &keys, measure).filter(|_| growth >= MIN_GROWTH / 2.0 * sides[0].value)?;
         let follows_load = [levels, &service].into_iter().any(|levels| gives_back(&levels.of(&keys), ramp.growth()));
         (!follows_load).then_some((cause, ramp))
@@ -229,55 +224,11 @@ async fn leaks_in<H: History>(
         return Ok(Vec::new());
     }
     let ownership = Ownership::read(reader.history, &sides[1].scope).await?;
-    let mut leaks: Vec<Leak> = Vec::new();
-    for (cause, ramp) in growing {
-        let cause = own_holder(trees, profiled, &cause, &ownership).unwrap_or(cause);
-        // A caller is a little larger, so it can reach the thresholds some minutes earlier.
-        let ramp = ramp_of(levels, &keys_of(&cause), measure).unwrap_or(ramp);
-        if leaks.iter().all(|leak| leak.cause.names.after != cause.names.after) {
-            let place = Place::of(trees, &cause.names, &ownership);
-            leaks.push(Leak { cause, ramp, sides: sides.clone(), place });
-        }
-    }
-    Ok(leaks)
-}
-
-/// Returns by how much a level has grown, for its sums on both sides.
-fn growth_of(values: Sides<f64>, profiled: Sides<f64>) -> f64 {
-    values.after / profiled.after - values.before / profiled.before
-}
-
-/// Returns the innermost own function below a cause that has nearly all of its growth. A small heap has so few samples
-/// that the comparison cannot tell a leak from a common caller, such as a router.
-fn own_holder(
-    trees: Sides<&Tree>,
-    profiled: Sides<f64>,
-    cause: &CauseStacks,
-    ownership: &Ownership<'_>,
-) -> Option<CauseStacks> {
-    let values = |keys: &[Key], skipped: &[Key]| {
-        let cells = trees.map(|tree| Cell::without(tree, skipped, 1.0));
-        cells.map(|cell| cell.share(keys).value * cell.total)
+    let leak = |(cause, ramp): (CauseStacks, Ramp)| {
+        let place = Place::of(trees, &cause.names, &ownership);
+        Leak { cause, ramp, sides: sides.clone(), place }
     };
-    let growth = |values: Sides<f64>| growth_of(values, profiled);
-    let keys = keys_of(cause);
-    let max_rest = MAX_OUTSIDE_HOLDER * growth(values(&keys, &[]));
-    let name = heaviest_callees(trees.after, &cause.names.after)
-        .into_iter()
-        .rev()
-        .find(|name| ownership.is_own(name) == Some(true) && growth(values(&keys, &[Key::total(name)])) <= max_rest)?;
-    Some(CauseStacks::whole(name.into(), values(&[Key::total(name)], &[])))
-}
-
-/// Returns the stack below the largest call of a function that always takes the largest callee.
-fn heaviest_callees<'a>(tree: &'a Tree, function: &str) -> Vec<&'a str> {
-    let totals = tree.totals();
-    let largest = |is_wanted: &dyn Fn(usize) -> bool| {
-        (1..totals.len()).filter(|node| is_wanted(*node)).max_by_key(|node| totals[*node])
-    };
-    let start = largest(&|node| tree.name_of(node as u32) == function);
-    let path = successors(start, |caller| largest(&|node| tree.parents()[node] as usize == *caller));
-    path.skip(1).map(|node| tree.name_of(node as u32)).collect()
+    Ok(growing.into_iter().map(leak).collect())
 }
 
 /// Returns the functions that are large enough at the end to have a leak.
@@ -362,40 +313,5 @@ fn describe(fleet: &Fleet, run: &Run, Leak { cause, ramp, sides, place }: &Leak,
         baseline: sides[0].scope.clone(),
         regressed: sides[1].scope.clone(),
         ..Detected::default()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use flamestore_flamegraph::TreeMerger;
-
-    use super::*;
-
-    fn tree(stacks: &[(&str, i64)]) -> Tree {
-        let mut merger = TreeMerger::default();
-        for (stack, value) in stacks {
-            let (callers, leaf) = stack.rsplit_once(';').unwrap();
-            let caller = callers.split(';').fold(0, |node, name| merger.add_child(node, name, 0));
-            merger.add_child(caller, leaf, *value);
-        }
-        merger.finish()
-    }
-
-    /// Returns the holder of the growth of a router, whose two handlers end in these functions.
-    fn holder(ends: [&str; 2]) -> Option<String> {
-        let before = tree(&[("net/http.serve;net/http.route;main.list", 2)]);
-        let stacks = [("list", ends[0]), ("show", ends[1])]
-            .map(|(handler, end)| format!("net/http.serve;net/http.route;main.{handler};{end};bytes.Clone"));
-        let after = tree(&[(&stacks[0], 50), (&stacks[1], 45), ("net/http.serve;net/http.route;main.list", 3)]);
-        let cause = CauseStacks::whole("net/http.route".into(), Sides { before: 2.0, after: 98.0 });
-        let trees = Sides { before: &before, after: &after };
-        let holder = own_holder(trees, Sides { before: 1.0, after: 1.0 }, &cause, &Ownership::default());
-        holder.map(|holder| holder.names.after.to_string())
-    }
-
-    #[test]
-    fn a_leak_below_a_router_has_the_own_function_that_all_handlers_call() {
-        assert_eq!(holder(["main.remember"; 2]).as_deref(), Some("main.remember"));
-        assert_eq!(holder(["main.remember", "main.other"]), None);
     }
 }

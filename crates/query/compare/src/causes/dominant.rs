@@ -10,10 +10,13 @@ use crate::noise::{Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
-/// At most this many functions are dominant, if they hold these parts of the baseline and of the change together.
+/// At most this many functions are dominant, if they hold this part of the change together.
 const MAX_DOMINANT: usize = 3;
-const MIN_PART_OF_BASELINE: f64 = 0.5;
 const MIN_PART_OF_CHANGE: f64 = 0.9;
+/// A stack has changed with the level if its relative change is at least this part of that of the level.
+const MIN_FOLLOWED: f64 = 0.25;
+/// Fewer samples that have not followed cannot tell a function from its callers.
+const MIN_STEADY_SAMPLES: f64 = 100.0;
 /// The size of the constant reference, in baselines. The real stacks then hardly move its ratio.
 const REFERENCE: f64 = 100.0;
 
@@ -21,12 +24,10 @@ impl Search<'_> {
     /// Records the dominant functions of a level that has changed, and returns whether it has some. They are compared
     /// with a constant level, which is added to the root.
     pub(super) fn remove_dominant(&mut self) -> bool {
-        let whole = self.whole();
-        let has_changed = self.change_of(whole).abs() > self.noise.of_cost.max(STEADY_COST) * whole.before;
-        if self.noise.quantity != QuantityKind::Level || !has_changed {
+        if self.noise.quantity != QuantityKind::Level || !self.lacks_reference() {
             return false;
         }
-        let before = REFERENCE * whole.before;
+        let before = REFERENCE * self.whole().before;
         let constant = Sums::of(Sides { before, after: before * self.expected_scale });
         let candidate = |search: &Self, function: u32| {
             let key = search.keys.total(function);
@@ -48,7 +49,17 @@ impl Search<'_> {
         true
     }
 
-    /// Returns the fewest functions that hold nearly all of the change, or none if these are not dominant.
+    /// Returns whether the level has changed, and too little of its baseline has not. Otherwise the shares show the cause.
+    fn lacks_reference(&self) -> bool {
+        let whole = self.whole();
+        let change = self.change_of(whole) / whole.before;
+        let has_followed = |stack: &&Sums| self.change_of(**stack) / change >= MIN_FOLLOWED * stack.before;
+        let steady = whole.before - self.own.iter().filter(has_followed).map(|stack| stack.before).sum::<f64>();
+        let is_too_little = steady <= whole.before / 2.0 || steady < MIN_STEADY_SAMPLES * self.noise.weight;
+        change.abs() > self.noise.of_cost.max(STEADY_COST) && is_too_little
+    }
+
+    /// Returns the fewest functions that hold nearly all of the change, or none if there are too many.
     fn dominant(&self) -> Vec<u32> {
         let whole = self.whole();
         let part_of_change = |set: Sums| self.change_of(set) / self.change_of(whole);
@@ -59,8 +70,7 @@ impl Search<'_> {
         for (index, holder) in holders.iter().enumerate().take(MAX_DOMINANT) {
             together += held[*holder as usize];
             if part_of_change(together) >= MIN_PART_OF_CHANGE {
-                let is_dominant = together.before >= MIN_PART_OF_BASELINE * whole.before;
-                return if is_dominant { holders[..=index].to_vec() } else { Vec::new() };
+                return holders[..=index].to_vec();
             }
         }
         Vec::new()

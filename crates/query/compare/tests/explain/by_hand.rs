@@ -412,6 +412,12 @@ fn two_leaks_below_a_router_are_named_by_the_own_code_that_holds_them() {
 }
 
 #[test]
+fn a_leak_beside_constant_memory_of_the_same_holder_is_named_by_its_share() {
+    let heap = |leak: u32| format!("main.main;os.ReadFile 900, main.main;bufio.NewReader {leak}");
+    assert_eq!(findings(&compare_levels(&heap(100), &heap(900))), ["bufio.NewReader Slower +80.0%"]);
+}
+
+#[test]
 fn a_level_has_more_load_if_many_functions_grow_alike() {
     let heap = |size: u32| (0..5).map(|n| format!("m;f{n} {size}, ")).collect::<String>() + "other;x 1";
     assert_eq!(compare_levels(&heap(200), &heap(400)).verdict(), Conclusion::GrewAlike);
