@@ -111,7 +111,7 @@ impl Comparer {
         };
         let has_variation = splits.by_time.is_measured() || splits.by_instance.is_measured();
         let heap_unit = setting.unit_bytes.filter(|_| self.quantity == QuantityKind::Level);
-        let heap_sample = heap_unit.map(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
+        let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
         let mut noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);

@@ -9,7 +9,8 @@ const MIN_STACKS: usize = 100;
 /// The usual sampling period in seconds, and the range of periods that profilers use.
 const USUAL_PERIOD: f64 = 0.01;
 const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
-/// The usual distance between two samples of a heap.
+/// The shortest and the usual distance between two samples of a heap.
+const MIN_HEAP_SAMPLE_BYTES: f64 = (32 << 10) as f64;
 const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
 
 /// A summary of the self values of one tree.
@@ -63,10 +64,12 @@ pub(crate) fn sample_weight(trees: &[Values], unit_seconds: Option<f64>, has_var
     if total > 0.0 { sum / total } else { 1.0 }
 }
 
-/// Returns the value of one sample of a heap. The smallest stack has one, but it can be the sum of several profiles.
-pub(crate) fn heap_sample<'a>(trees: impl Iterator<Item = &'a Values>, unit_bytes: f64) -> f64 {
+/// Returns the value of one sample of a heap, unless its values are too small to be sampled. The smallest stack has one
+/// sample, but it can be the sum of several profiles.
+pub(crate) fn heap_sample<'a>(trees: impl Iterator<Item = &'a Values>, unit_bytes: f64) -> Option<f64> {
     let smallest = trees.filter(|tree| tree.total > 0.0).map(|tree| tree.smallest);
-    smallest.fold(HEAP_SAMPLE_BYTES / unit_bytes, f64::min)
+    let sample = smallest.fold(HEAP_SAMPLE_BYTES / unit_bytes, f64::min);
+    (sample * unit_bytes >= MIN_HEAP_SAMPLE_BYTES).then_some(sample)
 }
 
 /// Estimates the value of one sample from the self values of a tree. `unit_seconds` is the length of the unit if the

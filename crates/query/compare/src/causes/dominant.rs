@@ -6,11 +6,11 @@ use flamestore_model::QuantityKind;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
 use super::{Candidate, STEADY_COST, Search};
-use crate::noise::{Sums, deviance};
+use crate::noise::{LARGE_CHANGE, Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
-/// At most this many functions are dominant, if they hold this part of the change together.
+/// The changes are spread unless this many functions hold this part of them together.
 const MAX_DOMINANT: usize = 3;
 const MIN_PART_OF_CHANGE: f64 = 0.9;
 /// A stack has changed with the level if its relative change is at least this part of that of the level.
@@ -39,7 +39,7 @@ impl Search<'_> {
         if dominant.is_empty() {
             return false;
         }
-        // A callee goes first, so that its caller does not take its stacks.
+        // The smaller function goes first, so that a caller does not take the stacks of its callee.
         dominant.sort_by(|a, b| self.totals[*a as usize].size().total_cmp(&self.totals[*b as usize].size()));
         self.own[ROOT as usize] += constant;
         self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
@@ -59,21 +59,18 @@ impl Search<'_> {
         change.abs() > self.noise.of_cost.max(STEADY_COST) && is_too_little
     }
 
-    /// Returns the fewest functions that hold nearly all of the change, or none if there are too many.
+    /// Returns the functions that hold a large change, or none if the changes are spread over many.
     fn dominant(&self) -> Vec<u32> {
-        let whole = self.whole();
-        let part_of_change = |set: Sums| self.change_of(set) / self.change_of(whole);
-        let held = self.held();
-        let mut holders: Vec<u32> = self.functions().filter(|function| *function != ROOT).collect();
-        holders.sort_by(|a, b| part_of_change(held[*b as usize]).total_cmp(&part_of_change(held[*a as usize])));
-        let mut together = Sums::ZERO;
-        for (index, holder) in holders.iter().enumerate().take(MAX_DOMINANT) {
-            together += held[*holder as usize];
-            if part_of_change(together) >= MIN_PART_OF_CHANGE {
-                return holders[..=index].to_vec();
-            }
+        let sizes = self.held().into_iter().map(|set| self.change_of(set).abs());
+        let mut changes: Vec<(u32, f64)> = self.functions().zip(sizes).collect();
+        let all: f64 = changes.iter().map(|(_, size)| size).sum();
+        changes.retain(|(function, size)| *function != ROOT && *size >= LARGE_CHANGE * self.whole().before);
+        changes.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+        let largest: f64 = changes.iter().take(MAX_DOMINANT).map(|(_, size)| size).sum();
+        if largest < MIN_PART_OF_CHANGE * all {
+            return Vec::new();
         }
-        Vec::new()
+        changes.into_iter().map(|(function, _)| function).collect()
     }
 
     /// Returns the stacks that each function holds. The holder of a stack is its innermost function outside the runtime

@@ -418,6 +418,12 @@ fn a_leak_beside_constant_memory_of_the_same_holder_is_named_by_its_share() {
 }
 
 #[test]
+fn a_dominant_saving_does_not_hide_a_leak() {
+    let comparison = compare_levels("m;cache 800, m;table 200", "m;cache 400, m;leak 100, m;table 200");
+    assert_eq!(findings(&comparison), ["cache Faster -40.0%", "leak Slower +10.0%"]);
+}
+
+#[test]
 fn a_level_has_more_load_if_many_functions_grow_alike() {
     let heap = |size: u32| (0..5).map(|n| format!("m;f{n} {size}, ")).collect::<String>() + "other;x 1";
     assert_eq!(compare_levels(&heap(200), &heap(400)).verdict(), Conclusion::GrewAlike);
