@@ -4,7 +4,7 @@ server:
   grpc_listen_port: 9095
 api:
   # Links lead here, also those of `flamectl record`.
-  external_url: http://localhost:4041
+  external-url: http://localhost:4041
 memberlist:
   bind_port: 7946
   join_members:
