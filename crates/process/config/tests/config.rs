@@ -235,6 +235,14 @@ fn the_environment_is_put_in_only_when_asked_for() {
 }
 
 #[test]
+fn the_file_of_the_compose_cluster_loads() {
+    let file = include_str!("../../../../deploy/compose/cluster-config.yaml");
+    let world = world(&[("c.yaml", file)], &[("S3_ACCESS_KEY", "key"), ("S3_SECRET_KEY", "secret")]);
+    let config = run("-target=distributor -config.file=c.yaml -config.expand-env", &world);
+    assert_eq!(config.values.notes, Vec::<String>::new());
+}
+
+#[test]
 fn mistakes_are_told_with_their_place_and_the_nearest_name() {
     for (file, says) in [
         (
