@@ -61,7 +61,9 @@ impl Compactor {
                 read => read?,
             };
             let Some(meta) = meta else {
-                still_gone = still_gone.max(dead.evicted_before_nanos);
+                // Its end is unknown. That of a wrong mark can be the latest of all evictions.
+                let end = if is_wrong(dead) { view.snapshot.evicted_until_nanos } else { dead.evicted_before_nanos };
+                still_gone = still_gone.max(end);
                 continue;
             };
             if is_wrong(dead) && dead.why == Why::Retention && expired(slice::from_ref(&meta), &by_age).is_empty() {

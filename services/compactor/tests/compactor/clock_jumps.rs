@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
+use flamestore_index::Index;
+
 use crate::same::{filled, live};
-use crate::support::{World, runtime};
+use crate::support::{World, runtime, tenant_of};
 
 const YEAR: Duration = Duration::from_secs(365 * 86_400);
 
@@ -54,5 +56,25 @@ fn blocks_marked_by_a_process_whose_clock_was_ahead_come_back() {
         world.clock.advance(Duration::from_secs(2 * 86_400));
         clean(&world, 35).await;
         assert_eq!(world.bucket.list_dirs("tenant-0/blocks").await.unwrap(), [] as [String; 0]);
+    });
+}
+
+#[test]
+fn the_time_of_a_block_that_a_wrong_clock_has_deleted_stays_evicted() {
+    runtime().block_on(async {
+        let mut world = filled(|_| {}).await;
+        clean(&world, 1).await;
+        let before = live(&world, 0).await;
+        let newest = before.iter().max_by_key(|meta| meta.max_time_nanos).unwrap();
+        world.clock.jump_ahead(YEAR);
+        world.crash().await;
+        clean(&world, 2).await;
+        // The deletion of a block begins with this file.
+        world.bucket.delete(&format!("tenant-0/blocks/{}/meta.json", newest.ulid)).await.unwrap();
+        world.clock.jump_back(YEAR);
+        clean(&world, 1).await;
+        assert_eq!(live(&world, 0).await.len(), before.len() - 1);
+        let view = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone()).view(4).await.unwrap();
+        assert_eq!(view.snapshot.evicted_until_nanos, Some(newest.max_time_nanos));
     });
 }
