@@ -31,6 +31,7 @@ impl Compactor {
         let tenant = index.tenant();
         let started = self.clock.monotonic_nanos();
         loop {
+            Box::pin(self.serve_waiting_duplicates()).await;
             let mut view = self.admin.view(index).await?;
             let planned = self.jobs(tenant, &view).await?;
             if planned.is_empty() {
@@ -49,10 +50,18 @@ impl Compactor {
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
             let mut failed = None;
             let mut done = 0;
+            // A request to merge duplicates goes first, and the next plan has the skipped jobs again. One job always
+            // runs, so that requests cannot stop compaction.
+            let run = async |position: usize, job: Job| {
+                if position > 0 && self.duplicates.waiting() > 0 {
+                    return Ok(0);
+                }
+                self.leased(index, &view, job, &leases).await
+            };
             // The futures are created before the first await, so that the compiler can prove that the combined future
             // is `Send`.
             let running: Vec<_> =
-                free.into_iter().map(|job| Box::pin(self.leased(index, &view, job, &leases))).collect();
+                free.into_iter().enumerate().map(|(position, job)| Box::pin(run(position, job))).collect();
             let mut running = futures::stream::iter(running).buffer_unordered(self.config.concurrency.max(1));
             while let Some(ended) = running.next().await {
                 match ended {

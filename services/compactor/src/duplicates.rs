@@ -11,7 +11,7 @@ use tokio::sync::{Mutex, mpsc, oneshot};
 
 use crate::run::Compactor;
 
-/// A caller that waited for a whole round of compactions would take this process for unresponsive.
+/// A caller that waited for the end of a long merge would take this process for unresponsive.
 const MAX_WAIT: Duration = Duration::from_secs(10);
 
 type Request = (Vec<ProfileId>, oneshot::Sender<Result<(), Fault>>);
@@ -39,9 +39,32 @@ impl DuplicateRequests {
     pub(crate) async fn next(&self) -> Option<Request> {
         self.receiver.lock().await.recv().await
     }
+
+    /// Returns the number of requests that wait.
+    pub(crate) fn waiting(&self) -> usize {
+        self.sender.max_capacity() - self.sender.capacity()
+    }
+
+    fn try_next(&self) -> Option<Request> {
+        self.receiver.try_lock().ok()?.try_recv().ok()
+    }
 }
 
 impl Compactor {
+    pub(crate) async fn serve_duplicates(&self, (ids, done): Request) {
+        // The ingester may have stopped waiting.
+        drop(done.send(self.merge_duplicates(ids).await));
+    }
+
+    /// Serves the requests that have arrived during a round of compactions, which can take hours.
+    pub(crate) async fn serve_waiting_duplicates(&self) {
+        for _ in 0..self.duplicates.waiting() {
+            if let Some(request) = self.duplicates.try_next() {
+                self.serve_duplicates(request).await;
+            }
+        }
+    }
+
     /// Merges the recent blocks of each tenant that have any of these profiles. An id does not tell its tenant. Returns the
     /// last error.
     pub async fn merge_duplicates(&self, ids: Vec<ProfileId>) -> Result<(), Fault> {

@@ -133,8 +133,7 @@ impl Compactor {
                 };
                 let _compacting = self.compacting.lock().await;
                 match duplicates {
-                    // The ingester may have stopped waiting.
-                    Some((ids, done)) => drop(done.send(self.merge_duplicates(ids).await)),
+                    Some(request) => self.serve_duplicates(request).await,
                     None => drop(self.compact_changed().await),
                 }
             }

@@ -12,7 +12,8 @@ use flamestore_index::LocalStore;
 use flamestore_model::ProfileId;
 use flamestore_objstore::BucketOperation;
 use flamestore_objstore_testing::{Faulty, Verdict};
-use futures::TryStreamExt;
+use flamestore_remote::CompactorHandler;
+use futures::{FutureExt, TryStreamExt};
 
 use crate::support::{START_NANOS, World, compactor, runtime, tenant_of};
 
@@ -116,22 +117,45 @@ fn profiles_with_the_same_id_are_merged() {
     });
 }
 
+/// Stores a profile in a block of its own, even if the store had it before.
+async fn flush_copy(world: &mut World, id: ProfileId, minutes: i64) {
+    world.push_one(0, 1, 1, 1, START_NANOS + minutes * 60_000_000_000, id, 40).await;
+    world.engine().flush().await.unwrap();
+    // After a restart without the saved ids, the store does not recognise the retry.
+    for file in world.bucket.list("recovery@flamestore").try_collect::<Vec<_>>().await.unwrap() {
+        world.bucket.delete(&file.key).await.unwrap();
+    }
+    world.crash().await;
+}
+
+#[test]
+fn a_request_to_merge_copies_does_not_wait_for_the_end_of_a_round() {
+    runtime().block_on(async {
+        let mut world = World::new(1, Arc::default()).await;
+        let id = ProfileId::of_content(7, 77);
+        // No planned merge has blocks of two days.
+        for minutes in [-1, 1] {
+            flush_copy(&mut world, id, minutes).await;
+        }
+        let profiles = async || live(&world, 0).await.iter().map(|meta| meta.stats.profiles).sum::<u64>();
+        let compactor = world.compactor();
+        compactor.compact_all().await.unwrap();
+        assert_eq!(profiles().await, 2);
+        assert!(compactor.deduplicate(&[id]).now_or_never().is_none(), "the request waits");
+        compactor.compact_all().await.unwrap();
+        assert_eq!(profiles().await, 1);
+    });
+}
+
 #[test]
 fn copies_of_a_retry_are_merged_on_request_whatever_their_times_days_and_sizes() {
     runtime().block_on(async {
         let mut world = World::new(1, Arc::default()).await;
         world.setup.tune = |config| config.plan.limits.max_service_profiles = 1;
         let id = ProfileId::of_content(7, 77);
-        let minute = 60_000_000_000;
         // The third copy has come too late to be a retry. The fourth block has no copy.
         for (id, minutes) in [(id, -1), (id, 1), (id, 32), (ProfileId::of_content(7, 78), 1)] {
-            world.push_one(0, 1, 1, 1, START_NANOS + minutes * minute, id, 40).await;
-            world.engine().flush().await.unwrap();
-            // After a restart without the saved ids, the store does not recognise the retry.
-            for file in world.bucket.list("recovery@flamestore").try_collect::<Vec<_>>().await.unwrap() {
-                world.bucket.delete(&file.key).await.unwrap();
-            }
-            world.crash().await;
+            flush_copy(&mut world, id, minutes).await;
         }
         for _ in 0..2 {
             world.compactor().merge_duplicates(vec![id]).await.unwrap();
