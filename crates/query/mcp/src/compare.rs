@@ -5,7 +5,7 @@ use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{Column, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
-use flamestore_model::{Fault, Matcher, MillisRange};
+use flamestore_model::{Fault, Matcher, MillisRange, QuantityKind};
 use flamestore_report::wording::SumLine;
 use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary};
 
@@ -149,8 +149,11 @@ fn side(scope: &Scope) -> MergeRequest {
 }
 
 fn verdict(report: &Report) -> String {
+    let is_level = report.quantity == QuantityKind::Level;
     let words = match report.verdict {
         Conclusion::Changed => "some functions changed beyond noise",
+        Conclusion::GrewAlike if is_level => "all functions grew alike, as with more load or a leak in many places",
+        Conclusion::ShrankAlike if is_level => "all functions shrank alike, as with less load or after a restart",
         Conclusion::GrewAlike => "all functions grew alike, as with more load",
         Conclusion::ShrankAlike => "all functions shrank alike, as with less load",
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
