@@ -114,10 +114,8 @@ impl Comparer {
         let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
-        let mut noise = Noise::new(&stacks, &sums, weight, splits, self.quantity);
-        if let Some(sample) = heap_sample {
-            noise.of_cost = noise.of_cost.max(setting.heap_noise(sums[keys.total(ROOT)].before, sample));
-        }
+        let heap_noise = heap_sample.map_or(0.0, |sample| setting.heap_noise(sums[keys.total(ROOT)].before, sample));
+        let noise = Noise::new(&stacks, &sums, weight, heap_noise, splits, self.quantity);
         Comparison::new(stacks, names, keys, sums, &noise, setting.profiled.into(), is_truncated)
     }
 

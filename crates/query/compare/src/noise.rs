@@ -196,18 +196,19 @@ pub(crate) struct Noise {
 }
 
 impl Noise {
-    /// `keys` are the values of all keys.
+    /// `keys` are the values of all keys. `heap_noise` is the sampling noise of the cost of a heap, and otherwise 0.
     pub(crate) fn new(
         stacks: &Stacks,
         keys: &[Sides<f64>],
         weight: f64,
+        heap_noise: f64,
         splits: Splits,
         quantity: QuantityKind,
     ) -> Noise {
         let whole = stacks.totals(&stacks.own)[ROOT as usize];
         let tests = keys.iter().filter(|values| values.sum() >= MIN_TESTED_SAMPLES * weight).count();
         let sampling = 1.96 * (weight / whole.before + weight / whole.after).sqrt();
-        let mut of_cost = sampling;
+        let mut of_cost = sampling.max(heap_noise);
         // New instances can differ more than old ones. But a change within the time of the right side is no noise.
         if !splits.by_time.is_shared {
             of_cost = of_cost.max(splits.by_time.cost_noise(false));

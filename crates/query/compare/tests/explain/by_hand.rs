@@ -27,7 +27,11 @@ fn tree(stacks: &str) -> Tree {
 }
 
 fn compare_in(setting: Setting, left: &str, right: &str) -> Comparison {
-    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    compare_as(QuantityKind::Rate, setting, left, right)
+}
+
+fn compare_as(quantity: QuantityKind, setting: Setting, left: &str, right: &str) -> Comparison {
+    let mut comparer = Comparer::new(quantity, usize::MAX);
     comparer.add_slice(Side::Left, &tree(left), setting.profiled[0]);
     comparer.add_slice(Side::Right, &tree(right), setting.profiled[1]);
     comparer.finish(setting)
@@ -366,10 +370,7 @@ fn new_code_has_not_replaced_work_that_has_kept_its_cost() {
 
 /// Compares two profiles of a level.
 fn compare_levels(left: &str, right: &str) -> Comparison {
-    let mut comparer = Comparer::new(QuantityKind::Level, usize::MAX);
-    comparer.add_slice(Side::Left, &tree(left), SETTING.profiled[0]);
-    comparer.add_slice(Side::Right, &tree(right), SETTING.profiled[1]);
-    comparer.finish(SETTING)
+    compare_as(QuantityKind::Level, SETTING, left, right)
 }
 
 #[test]
