@@ -286,9 +286,13 @@ impl<'a> Evaluation<'a> {
             return;
         }
         let with_history = self.services_older_than(Screen::SHORT_HISTORY_MS).await;
-        let with_baseline = self.services_older_than(Screen::JUDGED_HISTORY_MS).await;
+        let has_history = |key: &SubjectKey| with_history.as_ref().is_none_or(|old| old.contains(&key.service));
+        let with_baseline = match new.iter().any(|key| has_history(key)) {
+            true => self.services_older_than(Screen::JUDGED_HISTORY_MS).await,
+            false => None,
+        };
         for key in new {
-            let has_history = with_history.as_ref().is_none_or(|old| old.contains(&key.service));
+            let has_history = has_history(key);
             let has_baseline = with_baseline.as_ref().is_some_and(|old| old.contains(&key.service));
             let age_ms = if has_history { Screen::SHORT_HISTORY_MS } else { 0 };
             let judged_from_ms = (!has_baseline).then_some(self.until_ms + Screen::JUDGED_HISTORY_MS - age_ms);
