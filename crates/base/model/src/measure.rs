@@ -61,6 +61,16 @@ impl Measure {
         }
     }
 
+    /// Returns the length of the unit in seconds, if the values are times.
+    pub fn unit_seconds(self) -> Option<f64> {
+        if let Measure::Time(seconds) = self { Some(seconds) } else { None }
+    }
+
+    /// Returns the size of the unit in bytes, if the values are memory.
+    pub fn unit_bytes(self) -> Option<f64> {
+        if let Measure::Bytes(bytes) = self { Some(bytes) } else { None }
+    }
+
     /// Formats a value with three digits and a unit. Small counts are exact.
     pub fn show(self, value: i64) -> String {
         match self {

@@ -5,8 +5,9 @@ mod parts;
 use flamestore_compare::{Comparer, Setting, Side};
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_model::Fault;
+use flamestore_model::measure::Measure;
 use flamestore_model::measure::is_estimate;
-use flamestore_model::{Fault, Unit};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -100,14 +101,14 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
     let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
     let lengths = [left, right].map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
     let shared = left.last_ms.min(right.last_ms).saturating_sub(left.first_ms.max(right.first_ms)) as f64;
-    let unit = Unit::parse(&profile_type.sample_unit);
+    let measure = Measure::of(&profile_type.sample_unit);
     let comparison = comparer.finish(Setting {
         profiled,
         instances: sides.each_ref().map(|side| side.instances),
         same_instances: sides[0].has_instances_of(&sides[1]),
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
-        unit_seconds: if let Unit::Time(nanos) = unit { Some(nanos as f64 / 1e9) } else { None },
-        unit_bytes: if let Unit::Bytes(bytes) = unit { Some(bytes as f64) } else { None },
+        unit_seconds: measure.unit_seconds(),
+        unit_bytes: measure.unit_bytes(),
     });
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);

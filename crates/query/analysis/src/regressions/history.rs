@@ -12,10 +12,11 @@ use flamestore_flamegraph::budget;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, working_bytes};
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::labels::names;
+use flamestore_model::measure::Measure;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
     Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
-    TypeWanted, Unit, value_of,
+    TypeWanted, value_of,
 };
 use flamestore_tasks::blocking;
 use foldhash::HashSet;
@@ -210,12 +211,12 @@ impl StoredHistory<'_> {
 
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
-        let (unit_seconds, unit_bytes) = match Unit::parse(&profile_type.sample_unit) {
-            Unit::Time(nanos) => (Some(nanos as f64 / 1e9), None),
-            Unit::Bytes(bytes) => (None, Some(bytes as f64)),
-            Unit::Count => (None, None),
-        };
-        ValueMeaning { quantity: QuantityKind::of(profile_type), unit_seconds, unit_bytes }
+        let measure = Measure::of(&profile_type.sample_unit);
+        ValueMeaning {
+            quantity: QuantityKind::of(profile_type),
+            unit_seconds: measure.unit_seconds(),
+            unit_bytes: measure.unit_bytes(),
+        }
     }
 
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.
