@@ -64,7 +64,7 @@ impl SharedLabels {
 
     /// Skips the labels that are not wanted, which is several times faster. They then look absent.
     pub fn parse_only(json: &str, is_wanted: &dyn Fn(&str) -> bool) -> Result<Self, Fault> {
-        let labels = Wanted(is_wanted).deserialize(&mut serde_json::Deserializer::from_str(json));
+        let labels = WantedLabels(is_wanted).deserialize(&mut serde_json::Deserializer::from_str(json));
         labels.map_err(unreadable)
     }
 
@@ -174,12 +174,12 @@ impl LabelLookup for SharedLabels {
 }
 
 /// Reads the labels that its function accepts.
-struct Wanted<'a>(&'a dyn Fn(&str) -> bool);
+struct WantedLabels<'a>(&'a dyn Fn(&str) -> bool);
 
 #[derive(PartialEq, Eq, PartialOrd, Ord, Deserialize)]
 struct Name<'a>(#[serde(borrow)] Cow<'a, str>);
 
-impl<'de> DeserializeSeed<'de> for Wanted<'_> {
+impl<'de> DeserializeSeed<'de> for WantedLabels<'_> {
     type Value = SharedLabels;
 
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<SharedLabels, D::Error> {
@@ -187,7 +187,7 @@ impl<'de> DeserializeSeed<'de> for Wanted<'_> {
     }
 }
 
-impl<'de> Visitor<'de> for Wanted<'_> {
+impl<'de> Visitor<'de> for WantedLabels<'_> {
     type Value = SharedLabels;
 
     fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

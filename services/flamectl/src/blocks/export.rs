@@ -11,7 +11,7 @@ use flamestore_model::Fault;
 use flamestore_model::measure::Measure;
 use indicatif::ProgressBar;
 
-use crate::blocks::find::{self, Found, Wanted};
+use crate::blocks::find::{self, FilterArgs, Found};
 use crate::blocks::list::signed;
 use crate::blocks::store::Store;
 use crate::failure::{Exit, Failure};
@@ -29,7 +29,7 @@ pub(crate) struct Export {
     blocks: Vec<String>,
 
     #[command(flatten)]
-    wanted: Wanted,
+    filter: FilterArgs,
 
     /// Target folder. Created if it does not exist.
     #[arg(long, value_name = "FOLDER")]
@@ -38,7 +38,7 @@ pub(crate) struct Export {
 
 pub(crate) fn run(store: &Store, args: &Export) -> Result<Exit, Failure> {
     let found = match args.blocks.as_slice() {
-        [] => find::counting(store, &args.wanted.read()?)?,
+        [] => find::counting(store, &args.filter.read()?)?,
         ids => find::named(store, &find::ids(ids)?)?,
     };
     if found.is_empty() {

@@ -19,7 +19,7 @@ const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Filters for blocks.
 #[derive(Debug, Args)]
-pub(crate) struct Wanted {
+pub(crate) struct FilterArgs {
     /// Only blocks with profiles at or after this time: `now-1h`, 2026-02-28T10:00:00Z, or seconds or milliseconds since the
     /// epoch.
     #[arg(long, value_name = "TIME", allow_hyphen_values = true)]
@@ -41,7 +41,7 @@ pub(crate) struct Filter<'a> {
     services: &'a [String],
 }
 
-impl Wanted {
+impl FilterArgs {
     pub(crate) fn read(&self) -> Result<Filter<'_>, Failure> {
         let now = times::now_nanos();
         let read = |text: &Option<String>, option: &str| -> Result<_, Failure> {

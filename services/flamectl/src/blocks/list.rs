@@ -8,7 +8,7 @@ use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsRespons
 use serde::Deserialize;
 use serde_json::json;
 
-use crate::blocks::find::{self, Filter, Wanted};
+use crate::blocks::find::{self, Filter, FilterArgs};
 use crate::blocks::row::{Row, State};
 use crate::blocks::store::Store;
 use crate::cli::Connection;
@@ -29,7 +29,7 @@ const SHOWN_SERVICES: usize = 3;
 #[derive(Debug, Args)]
 pub(crate) struct List {
     #[command(flatten)]
-    wanted: Wanted,
+    filter: FilterArgs,
 
     /// Also list blocks that are not live: dead (their files will be deleted), lost (missing in the bucket), orphan (of an
     /// incomplete compaction), partial (without meta.json) and unreadable. A server lists only dead and lost ones.
@@ -51,7 +51,7 @@ pub(crate) enum Form {
 }
 
 pub(crate) fn run(store: &Store, args: &List) -> Result<Exit, Failure> {
-    let filter = args.wanted.read()?;
+    let filter = args.filter.read()?;
     let mut rows = Vec::new();
     for tenant in store.tenants()? {
         let view = find::view(store, &tenant)?;
@@ -94,7 +94,7 @@ struct Plan {
 }
 
 pub(crate) fn run_by_server(connection: &Connection, args: &List) -> Result<Exit, Failure> {
-    let filter = args.wanted.read()?;
+    let filter = args.filter.read()?;
     let client = Client::new(connection)?;
     let answer = client.get("/api/v1/blocks")?;
     let Answer { blocks: mut rows, lost } = serde_json::from_str(&answer).map_err(Failure::bad_answer)?;

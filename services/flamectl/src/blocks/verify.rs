@@ -11,7 +11,7 @@ use flamestore_model::{Kind, TenantId};
 use indicatif::ProgressBar;
 use serde_json::json;
 
-use crate::blocks::find::{self, Found, Wanted};
+use crate::blocks::find::{self, FilterArgs, Found};
 use crate::blocks::list::{Form, signed};
 use crate::blocks::store::{Store, told};
 use crate::failure::{Exit, Failure};
@@ -31,7 +31,7 @@ pub(crate) struct Verify {
     blocks: Vec<String>,
 
     #[command(flatten)]
-    wanted: Wanted,
+    filter: FilterArgs,
 
     /// Output format.
     #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
@@ -84,7 +84,7 @@ pub(crate) fn run(store: &Store, args: &Verify) -> Result<Exit, Failure> {
     let mut report = Report { out, form: args.output, bar: ProgressBar::hidden(), damages, summaries: 0, unchecked };
     let found = match args.blocks.as_slice() {
         [] => {
-            let filter = args.wanted.read()?;
+            let filter = args.filter.read()?;
             let mut found = Vec::new();
             for tenant in store.tenants()? {
                 indexed(store, &tenant, &mut report)?;

@@ -51,7 +51,7 @@ pub(crate) struct PickedSeries {
 }
 
 /// A piece of one query.
-struct Wanted {
+struct WantedPiece {
     piece: Piece,
     /// The time ranges of its deleted profiles if each profile must be checked. `None` if all profiles match.
     deleted: Option<Vec<TimeRange>>,
@@ -102,22 +102,22 @@ impl Block {
     /// Like [`Block::pick`] for several queries with the same datasets. Their times are decoded once. Several queries can
     /// ask neither for profiles nor for ids.
     pub(crate) async fn pick_each(&self, queries: &[Selected<'_>], detail: Detail) -> Result<Vec<Vec<Picked>>, Fault> {
-        let wanted = |query: &Selected<'_>, of: &Matching| -> Vec<Wanted> {
+        let wanted = |query: &Selected<'_>, of: &Matching| -> Vec<WantedPiece> {
             let decide = |piece: &Piece| {
                 let deleted = hidden::times(&self.hidden, &of.rows, piece.row);
                 // Profiles are read only if the series may match partly.
                 let must_read = detail != Detail::Samples
                     || !deleted.is_empty()
                     || !query.filter.takes_all(of.rows[piece.row].range);
-                Wanted { piece: piece.clone(), deleted: must_read.then_some(deleted) }
+                WantedPiece { piece: piece.clone(), deleted: must_read.then_some(deleted) }
             };
             of.pieces.iter().map(decide).collect()
         };
         let count = queries.first().map_or(0, |query| query.datasets.len());
         let by_dataset = (0..count).map(|at| queries.iter().map(|query| wanted(query, &query.datasets[at])).collect());
-        let most_rows = |each: &Vec<Vec<Wanted>>| {
+        let most_rows = |each: &Vec<Vec<WantedPiece>>| {
             let rows =
-                |pieces: &Vec<Wanted>| to_read(pieces).map(|it| it.profiles.end - it.profiles.start).sum::<u64>();
+                |pieces: &Vec<WantedPiece>| to_read(pieces).map(|it| it.profiles.end - it.profiles.start).sum::<u64>();
             each.iter().map(rows).max().unwrap_or(0).saturating_mul(ROWS_PER_PROFILE)
         };
         let reads =
@@ -132,7 +132,7 @@ impl Block {
     /// `batch` has the pieces of each query in each dataset. The result has the same order.
     async fn pick_batch(
         &self,
-        batch: Vec<Vec<Vec<Wanted>>>,
+        batch: Vec<Vec<Vec<WantedPiece>>>,
         queries: &[Selected<'_>],
         detail: Detail,
     ) -> Result<Vec<Picked>, Fault> {
@@ -238,14 +238,14 @@ struct FilterColumns {
 
 impl FilterColumns {
     /// The matching profiles of the next dataset.
-    fn pick(&mut self, pieces: Vec<Wanted>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
+    fn pick(&mut self, pieces: Vec<WantedPiece>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
         let mut picked = Picked::default();
         if profiles {
             let most = self.runs.iter().take(pieces.len()).map(|run| run.at.len()).sum();
             picked.profiles.reserve_exact(most);
             picked.samples.reserve_exact(most);
         }
-        for Wanted { piece, deleted } in pieces {
+        for WantedPiece { piece, deleted } in pieces {
             if let Some(deleted) = deleted {
                 let n = self.take(&piece, filter, &deleted, profiles, &mut picked)?;
                 if n > 0 {
@@ -302,7 +302,7 @@ impl FilterColumns {
     }
 }
 
-fn to_read(pieces: &[Wanted]) -> impl Iterator<Item = &Piece> {
+fn to_read(pieces: &[WantedPiece]) -> impl Iterator<Item = &Piece> {
     pieces.iter().filter(|wanted| wanted.deleted.is_some()).map(|wanted| &wanted.piece)
 }
 
