@@ -174,8 +174,6 @@ struct Search<'a> {
     /// The values of the nodes and of the keys, without the stacks that are explained.
     own: Vec<Sums>,
     sums: Vec<Sums>,
-    /// The constant level that [dominant] functions are compared with. It counts among the unexplained stacks.
-    constant: Sums,
     /// The values of the functions before the first round.
     totals: Vec<Sums>,
     /// By function.
@@ -198,7 +196,6 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
         sums,
         own,
-        constant: Sums::ZERO,
         largest_changes: vec![LargestChange::default(); keys.functions()],
         findings: Vec::new(),
     };
@@ -350,7 +347,8 @@ impl Search<'_> {
         let mut rivals: Vec<&Candidate> = candidates.iter().filter(is_rival).collect();
         rivals.sort_by(|a, b| b.score.total_cmp(&a.score));
         let mut rivals: Vec<u32> = rivals.iter().map(|c| keys.all[c.key].function()).collect();
-        let baseline = previous[keys.total(ROOT)].before;
+        // The constant reference of a dominant function is no part of the baseline.
+        let baseline = previous[keys.total(ROOT)].before.min(self.totals[ROOT as usize].before);
         let is_specific = |caller: &u32| previous[keys.total(*caller)].before <= MAX_CALLER_SHARE * baseline;
         // Samples do not show whether a function is called more often or takes longer. So the caller may be the cause
         // of a new function, of one without callees, and of one that has all its stacks.
@@ -417,8 +415,7 @@ impl Search<'_> {
     }
 
     fn finish(mut self) -> Causes {
-        let mut rest = self.whole();
-        rest += self.constant;
+        let rest = self.whole();
         let noise = self.noise;
         let scale = rest.after / rest.before;
         // Each finding was tested against stacks that still had the later ones.
@@ -493,9 +490,8 @@ impl Search<'_> {
         }
         let has_moved =
             |function: u32| explained[function as usize].cause.is_some_and(|cause| found[cause].moved.is_some());
-        let stacks = self.stacks.preorder().into_iter().map(|node| self.own[node as usize]);
-        let unexplained = std::iter::once(self.constant).chain(stacks).map(Sums::values);
-        let rest = unexplained.filter(|values| *values != Sides::ZERO).collect();
+        let values_of = |node: u32| self.own[node as usize].values();
+        let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != Sides::ZERO).collect();
         Causes { grown: self.grown(scale, has_moved), found, scale, rest, explained, tests }
     }
 

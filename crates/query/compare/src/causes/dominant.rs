@@ -22,7 +22,7 @@ const REFERENCE: f64 = 100.0;
 
 impl Search<'_> {
     /// Records the dominant functions of a level that has changed, and returns whether it has some. They are compared
-    /// with a constant level.
+    /// with a constant level, which is added to the root.
     pub(super) fn remove_dominant(&mut self) -> bool {
         if self.noise.quantity != QuantityKind::Level || !self.lacks_reference() {
             return false;
@@ -41,7 +41,8 @@ impl Search<'_> {
         }
         // The smaller function goes first, so that a caller does not take the stacks of its callee.
         dominant.sort_by(|a, b| self.totals[*a as usize].size().total_cmp(&self.totals[*b as usize].size()));
-        self.constant = constant;
+        self.own[ROOT as usize] += constant;
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
         for function in dominant {
             self.remove(candidate(self, function), &[]);
         }
