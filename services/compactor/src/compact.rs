@@ -50,8 +50,8 @@ impl Compactor {
             leased_by_others.iter().for_each(|job| self.report_conflict(tenant, job));
             let mut failed = None;
             let mut done = 0;
-            // A request to merge duplicates goes first, and the next plan has the skipped jobs again. One job always
-            // runs, so that requests cannot stop compaction.
+            // A request to merge duplicates goes first, and the next plan has the skipped jobs again. The first job
+            // is never skipped, so that requests cannot stop compaction.
             let run = async |position: usize, job: Job| {
                 if position > 0 && self.duplicates.waiting() > 0 {
                     return Ok(0);

@@ -61,8 +61,7 @@ impl Compactor {
                 read => read?,
             };
             let Some(meta) = meta else {
-                // Its end is unknown. That of a wrong mark can be the latest of all evictions.
-                let end = if is_wrong(dead) { view.snapshot.evicted_until_nanos } else { dead.evicted_before_nanos };
+                let end = if is_wrong(dead) { evicted_after(&view.snapshot, dead) } else { dead.evicted_before_nanos };
                 still_gone = still_gone.max(end);
                 continue;
             };
@@ -125,4 +124,10 @@ impl Compactor {
             self.metrics.marked(block.why);
         }
     }
+}
+
+/// Returns a time at or after the end of an evicted block: the next value that `evicted_until_nanos` had after its mark.
+fn evicted_after(snapshot: &Snapshot, dead: &Dead) -> Option<i64> {
+    let of_marks = snapshot.dead.iter().map(|other| other.evicted_before_nanos);
+    of_marks.filter(|nanos| *nanos > dead.evicted_before_nanos).min().unwrap_or(snapshot.evicted_until_nanos)
 }

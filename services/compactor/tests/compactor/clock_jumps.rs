@@ -60,21 +60,24 @@ fn blocks_marked_by_a_process_whose_clock_was_ahead_come_back() {
 }
 
 #[test]
-fn the_time_of_a_block_that_a_wrong_clock_has_deleted_stays_evicted() {
+fn only_the_time_up_to_a_block_that_a_wrong_clock_has_deleted_stays_evicted() {
     runtime().block_on(async {
-        let mut world = filled(|_| {}).await;
-        clean(&world, 1).await;
-        let before = live(&world, 0).await;
-        let newest = before.iter().max_by_key(|meta| meta.max_time_nanos).unwrap();
-        world.clock.jump_ahead(YEAR);
-        world.crash().await;
-        clean(&world, 2).await;
-        // The deletion of a block begins with this file.
-        world.bucket.delete(&format!("tenant-0/blocks/{}/meta.json", newest.ulid)).await.unwrap();
-        world.clock.jump_back(YEAR);
-        clean(&world, 1).await;
-        assert_eq!(live(&world, 0).await.len(), before.len() - 1);
-        let view = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone()).view(4).await.unwrap();
-        assert_eq!(view.snapshot.evicted_until_nanos, Some(newest.max_time_nanos));
+        for position in [0, 2, 5] {
+            let mut world = filled(|_| {}).await;
+            clean(&world, 1).await;
+            let mut before = live(&world, 0).await;
+            before.sort_by_key(|meta| meta.max_time_nanos);
+            let deleted = &before[position];
+            world.clock.jump_ahead(YEAR);
+            world.crash().await;
+            clean(&world, 2).await;
+            // The deletion of a block begins with this file.
+            world.bucket.delete(&format!("tenant-0/blocks/{}/meta.json", deleted.ulid)).await.unwrap();
+            world.clock.jump_back(YEAR);
+            clean(&world, 1).await;
+            let view = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone()).view(4).await.unwrap();
+            assert_eq!(view.live.len(), before.len() - 1);
+            assert_eq!(view.snapshot.evicted_until_nanos, Some(deleted.max_time_nanos), "block {position}");
+        }
     });
 }
