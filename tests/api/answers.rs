@@ -85,12 +85,17 @@ fn work_in_a_greenlet_has_the_caller_of_its_asynchronous_twin() {
 
 #[test]
 fn a_new_service_is_not_judged_yet() {
-    let server = Server::start(&[&FLAGS[..], &["-regressions.evaluation-interval=1s"]].concat());
+    let mut server = Server::start(&[&FLAGS[..], &["-regressions.enabled=false"]].concat());
     let client = server.client();
     let past = Past::start();
     past.push_each(&client, "old.cpu", "", END - 100..END, |_| "main;work 3000".to_owned());
     past.push_each(&client, "new.cpu", "", END - 10..END, |_| "main;work 3000".to_owned());
     past.push_each(&client, "young.cpu", "", END - 60..END, |_| "main;work 3000".to_owned());
+    // An evaluation between the pushes could find too few samples, and count them again only after 15 minutes.
+    server.stop();
+    server.set_flags(vec!["-regressions.evaluation-interval=1s".to_owned()]);
+    server.start_again();
+    let client = server.client();
     let expected = json!({"judged": 1, "notJudged": 2, "notJudgedNames": ["new", "young"]});
     until("an evaluation of all services", || {
         let current: Value =
