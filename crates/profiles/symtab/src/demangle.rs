@@ -9,16 +9,18 @@ use crate::span::MAX_NAME_BYTES;
 /// Compilers append these, with or without a number, to the parts and copies of a function.
 const CLONE_SUFFIXES: &[&str] =
     &["cold", "part", "isra", "constprop", "lto_priv", "localalias", "llvm", "__uniq", "specialized", "abi0"];
+const GO_SHAPE: &str = "[go.shape.";
 
 /// Returns the name of a symbol without the parts that differ between builds of the same source, or that only make it longer: the
-/// hash of Rust, the parameters and the return type of C++, the suffix of a clone, and the version of a symbol.
+/// hash of Rust, the parameters and the return type of C++, the shapes of Go, the suffix of a clone, and the version of a symbol.
 pub fn demangle(symbol: &str) -> String {
     demangle_with_cost(symbol).0
 }
 
 /// Also returns the number of bytes that it processed.
 pub(crate) fn demangle_with_cost(symbol: &str) -> (String, usize) {
-    let symbol = without_suffixes(symbol);
+    let shapeless = without_shapes(symbol);
+    let symbol = without_suffixes(&shapeless);
     let (name, cost) = match is_mangled(symbol).then(|| rustc_demangle::try_demangle(symbol)) {
         None => (None, 0),
         Some(Ok(rust)) => {
@@ -39,6 +41,22 @@ pub(crate) fn cut(name: &str) -> &str {
 
 fn is_mangled(symbol: &str) -> bool {
     symbol.starts_with("_Z") || symbol.starts_with("_R")
+}
+
+/// Removes the shapes of Go's type arguments. Profiles from Go's SDK lose them too, so both have the same names.
+pub(crate) fn without_shapes(name: &str) -> String {
+    let mut short = String::new();
+    let mut rest = name;
+    while let Some((before, arguments)) = rest.split_once(GO_SHAPE) {
+        let mut depth = 1;
+        let end = arguments.bytes().position(|byte| {
+            depth += i32::from(byte == b'[') - i32::from(byte == b']');
+            depth == 0
+        });
+        short.push_str(before);
+        rest = end.map_or("", |end| &arguments[end + 1..]);
+    }
+    short + rest
 }
 
 fn without_suffixes(symbol: &str) -> &str {
@@ -89,6 +107,17 @@ mod tests {
             ("memcpy@@GLIBC_2.14", "memcpy"),
             ("main.init.0", "main.init.0"),
             ("_Zbroken", "_Zbroken"),
+        ] {
+            assert_eq!(demangle(symbol), name);
+        }
+    }
+
+    #[test]
+    fn only_shapes_are_removed_from_go_names() {
+        for (symbol, name) in [
+            ("a.(*Tree[go.shape.map[string]int,go.shape.é]).Get.Each[go.shape.int].func1", "a.(*Tree).Get.Each.func1"),
+            ("type:.eq.[2]a.Pair[int]", "type:.eq.[2]a.Pair[int]"),
+            ("a.Cut[go.shape.struct { b [", "a.Cut"),
         ] {
             assert_eq!(demangle(symbol), name);
         }

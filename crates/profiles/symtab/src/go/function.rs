@@ -8,6 +8,7 @@ use flamestore_model::Fault;
 use super::damaged;
 use super::module::Module;
 use super::table::Table;
+use crate::demangle::without_shapes;
 use crate::pages::Data;
 use crate::span::{Frame, MAX_DEPTH, SpanSink};
 
@@ -26,7 +27,6 @@ const MAX_RUNS: usize = 1 << 17;
 /// Maximum size of the cached names, and of the cached files.
 const MAX_TEXT_BYTES: usize = 256 << 10;
 const TEXT_OVERHEAD_BYTES: usize = 64;
-const SHAPE: &str = "[go.shape.";
 
 pub(super) struct Functions<'a> {
     table: &'a Table<'a>,
@@ -58,7 +58,7 @@ struct OwnedFrame {
 
 impl<'a> Functions<'a> {
     pub(super) fn new(table: &'a Table<'a>, module: &'a Module<'a>, has_dwarf: bool) -> Self {
-        let (names, paths) = (Texts::new(table.names, without_shapes), Texts::new(table.files, |path| path));
+        let (names, paths) = (Texts::new(table.names, without_shapes), Texts::new(table.files, str::to_owned));
         let [files, lines, calls] = <[Runs; 3]>::default();
         Functions { table, module, has_dwarf, names, paths, files, lines, calls }
     }
@@ -117,7 +117,10 @@ impl<'a> Functions<'a> {
                 return Ok(());
             };
             if index >= callee {
-                return Err(damaged("its inlined calls form a cycle"));
+                // Go's compiler writes such cycles for some `init` functions. The place of the call is then unknown.
+                let function = self.names.get(of.name)?;
+                frames.push(OwnedFrame { function, file: Rc::from(""), line: 0, start_line: of.start_line });
+                return Ok(());
             }
             let field = |at: u64| tree.u32_at(index * format.call_bytes + at);
             if frames.len() + 1 < MAX_DEPTH {
@@ -203,13 +206,13 @@ fn varint(data: Data<'_>, at: &mut u64) -> Result<u32, Fault> {
 /// A part of the table with strings, and a cache of them by offset.
 struct Texts<'a> {
     data: Data<'a>,
-    convert: fn(String) -> String,
+    convert: fn(&str) -> String,
     cached: HashMap<u32, Rc<str>>,
     cached_bytes: usize,
 }
 
 impl<'a> Texts<'a> {
-    fn new(data: Data<'a>, convert: fn(String) -> String) -> Self {
+    fn new(data: Data<'a>, convert: fn(&str) -> String) -> Self {
         Texts { data, convert, cached: HashMap::new(), cached_bytes: 0 }
     }
 
@@ -221,24 +224,9 @@ impl<'a> Texts<'a> {
             self.cached.clear();
             self.cached_bytes = 0;
         }
-        let text: Rc<str> = (self.convert)(self.data.text_at(offset.into())?).into();
+        let text: Rc<str> = (self.convert)(&self.data.text_at(offset.into())?).into();
         self.cached_bytes += text.len() + TEXT_OVERHEAD_BYTES;
         self.cached.insert(offset, text.clone());
         Ok(text)
     }
-}
-
-/// Removes the shapes of type arguments. Profiles from Go's SDK lose them too, so both have the same names.
-pub(super) fn without_shapes(name: String) -> String {
-    let (mut short, mut rest) = (String::new(), name.as_str());
-    while let Some((before, arguments)) = rest.split_once(SHAPE) {
-        let mut depth = 1;
-        let end = arguments.bytes().position(|byte| {
-            depth += i32::from(byte == b'[') - i32::from(byte == b']');
-            depth == 0
-        });
-        short.push_str(before);
-        rest = end.map_or("", |end| &arguments[end + 1..]);
-    }
-    short + rest
 }

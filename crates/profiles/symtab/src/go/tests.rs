@@ -2,7 +2,6 @@
 
 use flamestore_model::{Kind, SourceFrame};
 
-use super::function::without_shapes;
 use super::table::{MAGIC_1_18, MAGIC_1_20};
 use super::*;
 use crate::testing::Spans;
@@ -133,6 +132,16 @@ fn without_data_sections_inlined_code_has_no_line_or_is_left_to_dwarf() {
 }
 
 #[test]
+fn a_cycle_of_inlined_calls_loses_only_the_callers_at_its_addresses() {
+    let mut sections = program(MAGIC_1_20, TEXT);
+    // The call site of `lib.add` is in its own code.
+    sections[1].2[28..32].copy_from_slice(&8u32.to_le_bytes());
+    let mut expected = SPANS;
+    expected[2] = "1008..100c lib.add lib.go:172/170 < main.main :0/9";
+    assert_eq!(spans(&sections).unwrap(), expected);
+}
+
+#[test]
 fn other_formats_and_contradictions_are_errors() {
     let changed = |section: usize, at: usize, value: u32| {
         let mut sections = program(MAGIC_1_20, TEXT);
@@ -143,8 +152,6 @@ fn other_formats_and_contradictions_are_errors() {
         (program(0xffff_fffa, TEXT), "older than Go 1.18"),
         (program(0xffff_fff2, TEXT), "unknown format 0xfffffff2"),
         (changed(0, 8, 1 << 30), "outside the section"),
-        // The call site of `lib.add` is in its own code.
-        (changed(1, 28, 8), "cycle"),
         (changed(2, 22 * 8, 0x9000), "does not end where"),
     ] {
         let fault = spans(&sections).unwrap_err();
@@ -165,16 +172,5 @@ fn no_changed_byte_and_no_truncation_panics() {
             sections[section].2.truncate(at + 1);
             let _ = spans(&sections);
         }
-    }
-}
-
-#[test]
-fn only_shapes_are_removed_from_names() {
-    for (name, short) in [
-        ("a.(*Tree[go.shape.map[string]int,go.shape.é]).Get.Each[go.shape.int].func1", "a.(*Tree).Get.Each.func1"),
-        ("type:.eq.[2]a.Pair[int]", "type:.eq.[2]a.Pair[int]"),
-        ("a.Cut[go.shape.struct { b [", "a.Cut"),
-    ] {
-        assert_eq!(without_shapes(name.into()), short);
     }
 }
