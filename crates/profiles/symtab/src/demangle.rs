@@ -19,8 +19,7 @@ pub fn demangle(symbol: &str) -> String {
 
 /// Also returns the number of bytes that it processed.
 pub(crate) fn demangle_with_cost(symbol: &str) -> (String, usize) {
-    let shapeless = without_shapes(symbol);
-    let symbol = without_suffixes(&shapeless);
+    let symbol = without_suffixes(symbol);
     let (name, cost) = match is_mangled(symbol).then(|| rustc_demangle::try_demangle(symbol)) {
         None => (None, 0),
         Some(Ok(rust)) => {
@@ -32,7 +31,10 @@ pub(crate) fn demangle_with_cost(symbol: &str) -> (String, usize) {
         }
         Some(Err(_)) => cpp::name(symbol),
     };
-    (name.filter(|name| !name.is_empty()).unwrap_or_else(|| cut(symbol).to_owned()), cost + symbol.len())
+    (
+        name.filter(|name| !name.is_empty()).unwrap_or_else(|| cut(&without_shapes(symbol)).to_owned()),
+        cost + symbol.len(),
+    )
 }
 
 pub(crate) fn cut(name: &str) -> &str {
@@ -117,6 +119,7 @@ mod tests {
         for (symbol, name) in [
             ("a.(*Tree[go.shape.map[string]int,go.shape.é]).Get.Each[go.shape.int].func1", "a.(*Tree).Get.Each.func1"),
             ("type:.eq.[2]a.Pair[int]", "type:.eq.[2]a.Pair[int]"),
+            ("a.part[go.shape.int]", "a.part"),
             ("a.Cut[go.shape.struct { b [", "a.Cut"),
         ] {
             assert_eq!(demangle(symbol), name);

@@ -117,7 +117,7 @@ impl<'a> Functions<'a> {
                 return Ok(());
             };
             if index >= callee {
-                // Go's compiler writes such cycles for some `init` functions. The place of the call is then unknown.
+                // In some `init` functions of Go 1.26, an inlined call is its own call site. Its callers are then unknown.
                 let function = self.names.get(of.name)?;
                 frames.push(OwnedFrame { function, file: Rc::from(""), line: 0, start_line: of.start_line });
                 return Ok(());
