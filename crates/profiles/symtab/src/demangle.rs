@@ -31,10 +31,8 @@ pub(crate) fn demangle_with_cost(symbol: &str) -> (String, usize) {
         }
         Some(Err(_)) => cpp::name(symbol),
     };
-    (
-        name.filter(|name| !name.is_empty()).unwrap_or_else(|| cut(&without_shapes(symbol)).to_owned()),
-        cost + symbol.len(),
-    )
+    let name = name.filter(|name| !name.is_empty()).unwrap_or_else(|| cut(&without_shapes(symbol)).to_owned());
+    (name, cost + symbol.len())
 }
 
 pub(crate) fn cut(name: &str) -> &str {
