@@ -19,9 +19,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_clock::Clock;
-use flamestore_contract::{Answer, AnswerSender, FoundSummary, Query, Reader, SummarySearch, next_part, produce};
+use flamestore_contract::{
+    Answer, AnswerSender, BlockSize, FoundSummary, Query, Reader, ResultCache, SummarySearch, next_part, produce,
+};
 use flamestore_index::{Retired, Snapshot};
-use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, Select, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
 use flamestore_scan::ReadContext;
@@ -209,6 +211,15 @@ impl Reader for ClusterReader {
             }
         }
         Ok(Answer::whole(Vec::new()))
+    }
+
+    async fn block_sizes(&self, tenant: &TenantId, select: &Select, max_blocks: usize) -> Option<Vec<BlockSize>> {
+        let snapshot = self.listing(tenant, false).await.ok()?.snapshot;
+        self.shared.reads.block_sizes(tenant, snapshot.blocks.iter().collect(), select, max_blocks).await
+    }
+
+    fn result_cache(&self) -> Option<Arc<dyn ResultCache>> {
+        Some(self.shared.reads.clone())
     }
 
     async fn holes(&self, tenant: &TenantId) -> Result<Vec<Hole>, Fault> {

@@ -164,6 +164,15 @@ pub enum CodeTable {
     Libraries,
 }
 
+/// The numbers that a reader needs of each [`CodeRow`]. The others may be 0.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum CodeValues {
+    None,
+    Amounts,
+    /// Also the plain sums, which are a quarter of the bytes.
+    All,
+}
+
 /// The sums of a function or a library in a section.
 #[derive(Debug, Clone, Copy)]
 pub struct CodeRow<'a> {
@@ -198,6 +207,18 @@ pub struct FunctionAmount {
 
 /// Takes the index of a section, and its next functions.
 pub type AmountVisitor<'a> = dyn FnMut(usize, &[FunctionAmount]) -> Result<(), Fault> + 'a;
+
+/// The total amount of a function in a section.
+#[derive(Debug, Clone, Copy)]
+pub struct FunctionTotal {
+    /// Its row in the file.
+    pub row: u64,
+    /// See [`function_id`].
+    pub id: u64,
+    pub total: f64,
+}
+
+pub type LibraryFilter = fn(&str) -> bool;
 
 /// Summaries store it, so it must not change. Among ten million functions, two have the same id in one of 400,000 cases.
 #[inline]

@@ -27,8 +27,8 @@ use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::types::TypesRequest;
-pub(crate) use rules::rule_of;
 use rules::{GARBAGE_COLLECTION, RULES, WITHOUT_CODE};
+pub(crate) use rules::{has_rules, rule_of};
 use stacks::{Slice, Waste, largest_own_code, lasting_waste};
 
 /// The rows of costs with a service as their name, and the id of a rule as their library. No label can have this name.
@@ -76,14 +76,13 @@ impl AdviceRequest {
 
 impl Session {
     pub(crate) async fn advice(&self, request: AdviceRequest) -> Result<AdviceReport, Fault> {
-        let waste = self.costs(request.costs_by(BY_WASTE)).await?;
+        let [waste, costs] = self.cost_reports([request.costs_by(BY_WASTE), request.costs_by("service")]).await?;
         if waste.unit != CORES {
             return Err(Fault::invalid(format!(
                 "advice is about CPU time, but the query has {}: omit its type",
                 waste.unit
             )));
         }
-        let costs = self.costs(request.costs_by("service")).await?;
         let services: BTreeMap<&str, &CostRow> = costs.rows.iter().map(|row| (&*row.name, row)).collect();
         let CostsRequest { from_ms, until_ms, offset_ms, .. } = request.costs;
         let mut report = AdviceReport {

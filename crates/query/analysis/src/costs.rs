@@ -3,28 +3,32 @@
 //! The cost of each service is its amount, divided by the known part of the range. Its frames share that by their amounts.
 //! If the rows do not fit into memory, they are added up in several passes, and only the largest of each are kept.
 
+mod batches;
+mod cached;
 mod estimate;
 mod frames;
 mod parts;
 mod rows;
 mod stored;
 mod table;
+mod waste;
 
 use std::cmp::Ordering;
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_flamegraph::summary::function_id;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TypeWanted};
-use flamestore_report::costs::{CostReport, CostRow, RowCost};
+use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_report::costs::{CostReport, RowCost};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
 use crate::session::Session;
 use crate::summaries::plan::Skipped;
+use frames::Frames;
 use parts::{Part, Parts};
-use rows::ALL_BUCKETS;
+use rows::{ALL_BUCKETS, Rank, Side};
 use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
@@ -89,100 +93,161 @@ impl CostsRequest {
     fn largest_first(&self, a: RowCost, b: RowCost) -> Ordering {
         self.rank(b).partial_cmp(&self.rank(a)).unwrap_or(Ordering::Equal)
     }
+
+    /// The order in which the answer chooses its rows. Tied functions are chosen by id, because their names are read later.
+    fn chosen_first(&self, a: &Rank<'_>, b: &Rank<'_>) -> Ordering {
+        let by_tie = || if self.rows.has_all_functions() { a.id.cmp(&b.id) } else { a.name.cmp(&b.name) };
+        self.largest_first(a.cost, b.cost).then_with(by_tie)
+    }
+}
+
+/// The costs of the services, before they are divided among rows.
+struct Measured {
+    /// It has no rows.
+    report: CostReport,
+    /// By range, and then by profile type.
+    parts: Vec<Arc<Parts>>,
+}
+
+/// The data that has named the frames of some reports.
+#[derive(Default)]
+struct NameSources {
+    has_samples: bool,
+    /// The lookup tables of the sections of summaries.
+    symbol_tables: BTreeSet<Arc<str>>,
 }
 
 impl Session {
     pub(crate) async fn costs(&self, request: CostsRequest) -> Result<CostReport, Fault> {
-        let asked = self.limits.checked(request.from_ms, request.until_ms)?;
-        let mut profiles_from_ms = None;
-        let mut reports = Vec::new();
-        let mut sides = Vec::new();
-        for back_ms in [Some(0), request.compare_ms].into_iter().flatten() {
-            let range =
-                asked.and_then(|range| self.limits.moved_back(range, request.offset_ms.saturating_add(back_ms)));
-            if range.is_some_and(|range| range.from_nanos / 1_000_000 < self.limits.profiles_from_ms()) {
-                profiles_from_ms = Some(self.limits.profiles_from_ms());
-            }
-            let unit = reports.first().map(|first: &CostReport| &*first.unit);
-            let (report, types) = self.cost_parts(&request, range, unit).await?;
-            sides.push(types);
-            reports.push(report);
+        let [report] = self.cost_reports([request]).await?;
+        Ok(report)
+    }
+
+    /// Answers requests that differ only in their rows, and not in the label of these.
+    pub(crate) async fn cost_reports<const N: usize>(
+        &self,
+        requests: [CostsRequest; N],
+    ) -> Result<[CostReport; N], Fault> {
+        let CostsRequest { from_ms, until_ms, offset_ms, compare_ms, .. } = requests[0];
+        let asked = self.limits.checked(from_ms, until_ms)?;
+        let moved = |back_ms| self.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
+        let ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
+        let mut reports = Box::pin(self.cached_reports(&requests, &ranges)).await?;
+
+        let profiles_from_ms = self.limits.profiles_from_ms();
+        let has_expired = ranges.iter().flatten().any(|range| range.from_nanos / 1_000_000 < profiles_from_ms);
+        for report in &mut reports {
+            report.profiles_from_ms = has_expired.then_some(profiles_from_ms);
+            report.price = self.limits.prices.get(&report.unit).cloned();
         }
-        let earlier_total = reports.get(1).map(|it| it.total);
-        let mut report = CostReport { earlier_total, profiles_from_ms, ..reports.swap_remove(0) };
-        report.price = self.limits.prices.get(&report.unit).cloned();
-        let request = Arc::new(request);
+        reports.try_into().map_err(|_| Fault::internal("a request for costs has no report"))
+    }
+
+    /// `ranges` has the first range, and the earlier one if it is asked for. One that is too old is `None`.
+    async fn compute_reports(
+        &self,
+        requests: &[CostsRequest],
+        ranges: &[Option<TimeRange>],
+    ) -> Result<(Vec<CostReport>, NameSources), Fault> {
+        let (mut report, mut parts) = self.cost_parts(&requests[0], Side::First, ranges[0], None).await?;
+        if let Some(range) = ranges.get(1) {
+            let (earlier, more) = self.cost_parts(&requests[0], Side::Earlier, *range, Some(&report.unit)).await?;
+            report.earlier_total = Some(earlier.total);
+            parts.extend(more);
+        }
+        let measured = Measured { report, parts: parts.into_iter().map(Arc::new).collect() };
+        let mut sources = NameSources::default();
+        let mut reports = Vec::new();
+        for request in requests {
+            reports.push(Box::pin(self.divide(Arc::new(request.clone()), &measured, &mut sources)).await?);
+        }
+        Ok((reports, sources))
+    }
+
+    /// Divides the costs among the rows. Plans again until all summaries of a plan can be used.
+    async fn divide(
+        &self,
+        request: Arc<CostsRequest>,
+        measured: &Measured,
+        sources: &mut NameSources,
+    ) -> Result<CostReport, Fault> {
+        check_merges(&request.rows, &measured.parts)?;
         let mut skipped = Skipped::default();
+        loop {
+            let mut frames = Vec::new();
+            if request.rows.needs_frames() {
+                for parts in &measured.parts {
+                    frames.push(Box::pin(self.plan_frames(&request, parts.clone(), &mut skipped)).await?);
+                }
+            }
+            let Some(mut report) = self.add_rows(&request, measured, &frames, &mut skipped).await? else { continue };
+            report.estimated_share = estimated_share(&frames, Side::First, report.total);
+            report.earlier_estimated_share =
+                estimated_share(&frames, Side::Earlier, report.earlier_total.unwrap_or_default());
+            for of_type in &frames {
+                of_type.add_sources(sources);
+                if let Some(plan) = &of_type.plan {
+                    self.note(&self.limits.tenants[0], &plan.answer())?;
+                }
+            }
+            return Ok(report);
+        }
+    }
+
+    /// Runs as many passes as the memory requires. Returns `None` if it has added to `skipped`.
+    async fn add_rows(
+        &self,
+        request: &Arc<CostsRequest>,
+        measured: &Measured,
+        frames: &[Frames],
+        skipped: &mut Skipped,
+    ) -> Result<Option<CostReport>, Fault> {
+        let mut report = measured.report.clone();
+        let kind = measured.parts.last().map_or(QuantityKind::Rate, |it| QuantityKind::of(&it.wanted.profile_type));
+        let mut largest = Vec::new();
         let mut buckets = ALL_BUCKETS;
         let mut earlier_rows = 0;
         while !buckets.is_empty() {
-            let table = Table::new(request.clone(), self.limits.own_code.clone(), self.max_bytes, buckets.clone());
-            let Some(table) = self.add_sides(table, &sides, &mut skipped).await? else { continue };
+            let mut table = Table::new(request.clone(), self.limits.own_code.clone(), self.max_bytes, buckets);
+            if request.rows.needs_frames() {
+                let Some(added) = Box::pin(self.add_frames(table, frames, skipped)).await? else { return Ok(None) };
+                table = added;
+            } else {
+                table.add_whole(&measured.parts)?;
+            }
             buckets = table.rows.next_buckets();
             report.matched += table.rows.count();
             earlier_rows += table.rows.count_of_earlier();
-            let share = |side: usize, total: f64| Some(table.estimated[side] / total).filter(|share| *share > 0.0);
-            report.estimated_share = share(0, report.total);
-            report.earlier_estimated_share = share(1, report.earlier_total.unwrap_or_default());
-            report.rows.extend(blocking(move || table.into_rows()).await?);
-            keep_largest(&mut report.rows, &request);
+            largest.extend(blocking(move || table.into_rows(kind)).await?);
+            largest.sort_unstable_by(|a, b| request.chosen_first(&a.rank(), &b.rank()));
+            largest.truncate(request.limit);
         }
         if report.matched < request.limit {
             report.matched += earlier_rows;
         }
-        Ok(report)
-    }
-
-    /// Returns `None` if it has added to `skipped`, so that the pass must start again.
-    async fn add_sides(
-        &self,
-        mut table: Table,
-        sides: &[Vec<Parts>],
-        skipped: &mut Skipped,
-    ) -> Result<Option<Table>, Fault> {
-        for (side, types) in sides.iter().enumerate() {
-            let count: usize = types.iter().map(|of_type| of_type.parts.len()).sum();
-            if count > MAX_MERGES && table.choice.needs_frames() && table.choice.label().is_some() {
-                return Err(Fault::invalid(format!(
-                    "the selection has {count} pairs of a service and a label value, and the stacks of at most {MAX_MERGES} are read: select fewer"
-                )));
-            }
-            if side > 0 {
-                table.rows.begin_earlier_range();
-            }
-            if types.len() > 1 {
-                table.require_libraries();
-            }
-            for of_type in types {
-                table.kind = QuantityKind::of(&of_type.wanted.profile_type);
-                if !table.choice.needs_frames() {
-                    of_type.parts.iter().try_for_each(|part| table.add_whole(part))?;
-                    continue;
-                }
-                let Some(added) = Box::pin(self.add_frames(table, of_type.clone(), skipped)).await? else {
-                    return Ok(None);
-                };
-                table = added;
-            }
-        }
-        Ok(Some(table))
+        largest.sort_unstable_by(|a, b| {
+            request.largest_first(a.row.cost, b.row.cost).then(a.rank().name.cmp(&b.rank().name))
+        });
+        report.rows = largest.into_iter().map(|chosen| chosen.row).collect();
+        Ok(Some(report))
     }
 }
 
-/// Functions that are tied at the limit are chosen by their ids, because their names are read later.
-fn keep_largest(rows: &mut Vec<CostRow>, request: &CostsRequest) {
-    if request.rows.has_all_functions() {
-        let id = |row: &CostRow| {
-            function_id(&row.name, row.library.as_deref().unwrap_or_default(), row.file.as_deref().unwrap_or_default())
-        };
-        rows.sort_unstable_by(|a, b| request.largest_first(a.cost, b.cost).then_with(|| id(a).cmp(&id(b))));
-        rows.truncate(request.limit);
+fn check_merges(choice: &RowChoice, parts: &[Arc<Parts>]) -> Result<(), Fault> {
+    for types in parts.chunk_by(|a, b| a.side == b.side) {
+        let count: usize = types.iter().map(|of_type| of_type.parts.len()).sum();
+        if count > MAX_MERGES && choice.needs_frames() && choice.label().is_some() {
+            return Err(Fault::invalid(format!(
+                "the selection has {count} pairs of a service and a label value, and the stacks of at most {MAX_MERGES} are read: select fewer"
+            )));
+        }
     }
-    rows.sort_unstable_by(|a, b| {
-        let by_names = || (&a.name, &a.library, &a.file).cmp(&(&b.name, &b.library, &b.file));
-        request.largest_first(a.cost, b.cost).then_with(by_names)
-    });
-    rows.truncate(request.limit);
+    Ok(())
+}
+
+fn estimated_share(frames: &[Frames], side: Side, total: f64) -> Option<f64> {
+    let estimated: f64 = frames.iter().filter(|it| it.parts.side == side).map(|it| it.estimated_cost).sum();
+    (estimated > 0.0).then_some(estimated / total)
 }
 
 impl RowChoice {

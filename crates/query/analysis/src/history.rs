@@ -127,7 +127,7 @@ impl Session {
 }
 
 /// Returns the parts of a range whose hours have no summary. `summaries` is sorted by time.
-fn without_hours(range: TimeRange, summaries: &[FoundSummary]) -> Vec<TimeRange> {
+pub(crate) fn without_hours(range: TimeRange, summaries: &[FoundSummary]) -> Vec<TimeRange> {
     let hours = || summaries.iter().filter(|summary| !is_day(summary)).map(|summary| summary.window);
     let starts = [range.from_nanos].into_iter().chain(hours().map(|hour| hour.to_nanos + 1));
     let ends = hours().map(|hour| hour.from_nanos - 1).chain([range.to_nanos]);

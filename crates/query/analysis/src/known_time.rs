@@ -75,7 +75,7 @@ impl Session {
     }
 
     /// Returns the time of the first data of a tenant. If that is before the range, it can be any time before the range.
-    async fn first_data_nanos(&self, tenant: &TenantLimits, range: TimeRange) -> Result<i64, Fault> {
+    pub(crate) async fn first_data_nanos(&self, tenant: &TenantLimits, range: TimeRange) -> Result<i64, Fault> {
         let mut first = i64::MAX;
         let stored = TimeRange { from_nanos: tenant.oldest_nanos(), ..range };
         let summaries = self.reader.summaries(&tenant.id, SummarySearch::within(stored)).await?.value;

@@ -13,9 +13,9 @@ use serde::{Deserialize, Serialize};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
+use crate::summaries::LONG_RANGE_NANOS;
 use crate::summaries::loads::MINUTE_MS;
 use crate::summaries::plan::nanos;
-use crate::summaries::{LONG_RANGE_NANOS, names_one_service};
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
@@ -91,12 +91,13 @@ impl Session {
         grid: Grid,
         options: &SeriesOptions,
     ) -> Result<Vec<Matcher>, Fault> {
-        let is_large = nanos(profiles.select.range) >= LONG_RANGE_NANOS && !names_one_service(&profiles.select);
+        let is_long = nanos(profiles.select.range) >= LONG_RANGE_NANOS;
         let has_limit = (1..=MAX_CHOSEN_GROUPS).contains(&options.limit) && !options.group_by.is_empty();
         let has_summaries = options.group_by.iter().all(|label| may_divide(label)) && !profiles.reads_samples();
         // Otherwise a group could be chosen for expired profiles, and then have no points.
         let has_samples = profiles.select.range.from_nanos / 1_000_000 >= self.limits.profiles_from_ms();
-        if !(is_large && has_limit && has_summaries && has_samples) {
+        if !(is_long && has_limit && has_summaries && has_samples && self.has_several_services(&profiles.select).await)
+        {
             return Ok(Vec::new());
         }
         let totals = SeriesOptions { aggregation: Aggregation::Sum, exemplars: false, ..options.clone() };

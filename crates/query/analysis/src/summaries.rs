@@ -2,14 +2,16 @@
 //!
 //! Summaries and samples divide the work by time and by service, so no profile counts twice. See ADR 26.
 
+mod function;
 mod labels;
 pub(crate) mod loads;
 pub(crate) mod plan;
 mod sections;
+mod size;
 
 use flamestore_contract::{Answer, Merger, Query, QueryResult, produce, whole};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, MatchOp, Matcher, Select, TimeRange};
+use flamestore_model::{Fault, Matcher, Select, TimeRange};
 
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -30,11 +32,6 @@ impl Summarised {
     }
 }
 
-/// The blocks of one service are as cheap as the summaries of all.
-pub(crate) fn names_one_service(select: &Select) -> bool {
-    select.selector.matchers.iter().any(|matcher| matcher.name == SERVICE_NAME && matcher.op == MatchOp::Equal)
-}
-
 pub(crate) fn narrowed(select: &mut Select, service: Option<&str>) {
     select.selector.matchers.extend(service.map(|service| Matcher::equal(SERVICE_NAME, service)));
 }
@@ -50,6 +47,10 @@ impl Session {
             return Ok(None);
         }
         let found = match query {
+            Query::Quantities(query) if query.steps.has_weights => None,
+            Query::Quantities(query) if query.points.reads_samples() => {
+                Box::pin(self.stored_function(tenant, query)).await?
+            }
             Query::Quantities(query) => Box::pin(self.stored_quantities(tenant, query)).await?,
             Query::Series(query) => Box::pin(self.stored_series(tenant, query)).await?,
             Query::Labels(query) => Box::pin(self.stored_labels(tenant, query)).await?,

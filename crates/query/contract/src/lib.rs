@@ -19,7 +19,10 @@ pub use read::{Answer, Query, QueryResult, Reader};
 pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use shared_labels::SharedLabels;
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
-pub use summary::{AmountDecoder, CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, SummaryFiles, SummarySearch};
+pub use summary::{
+    AmountDecoder, BlockSize, CachedResult, CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, ResultCache,
+    SummaryFiles, SummarySearch, TotalDecoder,
+};
 pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
 pub use timed_points::timed_points;
 pub use windows::{PointMemory, PointWindow, PointWindows};

@@ -14,7 +14,7 @@ use flamestore_model::{
 
 use crate::merge::whole;
 use crate::stream::{AnswerSender, produce};
-use crate::summary::{FoundSummary, SummarySearch};
+use crate::summary::{BlockSize, FoundSummary, ResultCache, SummarySearch};
 use crate::sums::{QuantityQuery, SeriesQuery};
 
 /// The result of a query, with information about missing data.
@@ -228,6 +228,15 @@ pub trait Reader: Send + Sync {
     /// Returns summaries. The hours and days come first, sorted by time.
     async fn summaries(&self, _: &TenantId, _: SummarySearch<'_>) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         Ok(Answer::whole(Vec::new()))
+    }
+
+    /// Returns the sizes of the blocks that a selection reads. `None` if they are unknown, or more than `max_blocks`.
+    async fn block_sizes(&self, _: &TenantId, _: &Select, _max_blocks: usize) -> Option<Vec<BlockSize>> {
+        Some(Vec::new())
+    }
+
+    fn result_cache(&self) -> Option<Arc<dyn ResultCache>> {
+        None
     }
 
     /// Returns the times whose summaries lack profiles that are gone.

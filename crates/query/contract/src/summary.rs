@@ -1,11 +1,14 @@
 //! The interface to the summaries of a tenant, which answer some queries without samples.
 
+use std::any::Any;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_flamegraph::summary::{AmountVisitor, CodeTable, CodeVisitor, LoadRow, Section, SectionScope};
-use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TimeRange};
+use flamestore_flamegraph::summary::{
+    AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionTotal, LibraryFilter, LoadRow, Section, SectionScope,
+};
+use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TenantId, TimeRange};
 
 use crate::scope::DeletedProfiles;
 use crate::shared_labels::SharedLabels;
@@ -29,6 +32,8 @@ impl SummarySearch<'_> {
 
 /// A summary, and how it differs from the profiles of its reader.
 pub struct FoundSummary {
+    /// A summary that is written again gets another id.
+    pub id: u128,
     pub window: TimeRange,
     /// The times of the profiles on which it depends.
     pub inputs: TimeRange,
@@ -59,6 +64,27 @@ impl FoundSummary {
     pub fn is_valid(&self) -> bool {
         self.changed.is_some() && !self.is_old_version
     }
+}
+
+/// The rows that the selected services have in a block. Each profile type of a service is taken to have an equal part.
+#[derive(Debug, Clone, Copy)]
+pub struct BlockSize {
+    pub range: TimeRange,
+    pub services: usize,
+    pub series: u64,
+    pub profiles: u64,
+    pub samples: u64,
+}
+
+pub type CachedResult = Arc<dyn Any + Send + Sync>;
+
+/// The result cache of a process, for results that were computed from summaries. A key must name these and the question.
+#[async_trait]
+pub trait ResultCache: Send + Sync {
+    async fn get(&self, tenant: &TenantId, key: &str) -> Option<CachedResult>;
+
+    /// The result becomes stale with the [lookup tables](Section::symbol_tables) of its sections.
+    fn insert(&self, tenant: &TenantId, key: &str, result: CachedResult, bytes: usize, tables: &BTreeSet<Arc<str>>);
 }
 
 /// The part of a section that a deletion matches.
@@ -96,6 +122,9 @@ pub type CodeDecoder = Box<dyn FnOnce(&mut CodeVisitor<'_>) -> Result<(), Fault>
 /// The same for functions without their names.
 pub type AmountDecoder = Box<dyn FnOnce(&mut AmountVisitor<'_>) -> Result<(), Fault> + Send>;
 
+/// The same for the totals of some functions.
+pub type TotalDecoder = Box<dyn FnOnce() -> Result<Vec<FunctionTotal>, Fault> + Send>;
+
 /// The same for the load, with all rows of a section at once.
 pub type LoadDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
@@ -116,10 +145,15 @@ pub trait SummaryFiles: Send + Sync {
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
 
-    /// The rows may lack their plain sums.
-    async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault>;
+    /// Returns the first row of each row group. Reads of different row groups share no page.
+    async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault>;
+
+    async fn code(&self, table: CodeTable, sections: Vec<Section>, values: CodeValues) -> Result<CodeDecoder, Fault>;
 
     async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault>;
+
+    /// Reads only the functions whose library is wanted.
+    async fn function_totals(&self, sections: Vec<Section>, is_wanted: LibraryFilter) -> Result<TotalDecoder, Fault>;
 
     /// Returns whether the native code of a section would get the same names now.
     async fn has_current_names(&self, section: &Section) -> bool;

@@ -53,7 +53,7 @@ pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
-pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, PlainSums, SummaryReader};
+pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};

@@ -7,11 +7,12 @@ use async_trait::async_trait;
 use flamestore_block::Ulid;
 use flamestore_clock::{Clock, Rng};
 use flamestore_contract::{
-    Answer, AnswerSender, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader, SummarySearch,
+    Answer, AnswerSender, BlockSize, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader,
+    ResultCache, SummarySearch,
 };
 use flamestore_index::{LocalStore, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, TenantId};
+use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_scan::{ReadContext, ReadSnapshot};
@@ -299,6 +300,17 @@ impl Reader for Engine {
             .reads
             .summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), search.select)
             .await
+    }
+
+    async fn block_sizes(&self, tenant: &TenantId, select: &Select, max_blocks: usize) -> Option<Vec<BlockSize>> {
+        let store = self.store()?;
+        let blocks = store.snapshot(tenant).blocks;
+        let metas = blocks.iter().map(|block| &**block.meta()).collect();
+        store.reads.block_sizes(tenant, metas, select, max_blocks).await
+    }
+
+    fn result_cache(&self) -> Option<Arc<dyn ResultCache>> {
+        Some(self.store()?.reads.clone())
     }
 
     async fn holes(&self, tenant: &TenantId) -> Result<Vec<Hole>, Fault> {

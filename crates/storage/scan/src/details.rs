@@ -11,7 +11,7 @@ use crate::read_context::ReadContext;
 use crate::snapshot::ReadSnapshot;
 
 /// Number of `meta.json` files that a read fetches concurrently.
-const PARALLEL_METAS: usize = 64;
+pub(crate) const PARALLEL_METAS: usize = 64;
 
 fn needs_details(block: &Block, query: &Query) -> bool {
     match query {

@@ -19,6 +19,7 @@ use crate::observe::ReadObserver;
 use crate::results::PartCache;
 use crate::select::lists::{PointTable, SpanTable};
 use crate::select::memory::Bounds;
+use crate::select::profile_batch::ProfileBatch;
 use crate::select::trees::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
@@ -111,6 +112,7 @@ impl ReadContext {
     ) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
             let snapshot = Box::pin(self.with_details(tenant, snapshot, queries)).await?;
+            let mut profiles = ProfileBatch::new(self, tenant);
             let trees = TreeBatch::of(self, tenant, queries);
             let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
             let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };
@@ -124,7 +126,9 @@ impl ReadContext {
                         let place = trees.clone().map(|batch| (batch, index));
                         self.tree(tenant, snapshot, query, place).await?.map(QueryResult::Tree)
                     }
-                    Query::Profile(query) => self.profile(tenant, snapshot, query).await?.map(QueryResult::Profile),
+                    Query::Profile(query) => {
+                        profiles.answer(snapshot, query, &queries[index + 1..]).await?.map(QueryResult::Profile)
+                    }
                     Query::Cost { select, exact } => {
                         self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
                     }

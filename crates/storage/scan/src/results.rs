@@ -1,16 +1,19 @@
 //! A cache of partial query results. An entry is the result of one query for one block, or for all blocks of a time
-//! window.
+//! window, or for some summaries.
 //!
 //! Blocks are immutable, and deletions that hide profiles in them are part of the key. So an entry becomes stale only if
 //! it has native code, and a lookup table of that code appears, changes or is deleted.
 
 use std::any::Any;
 use std::borrow::Borrow;
+use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::ops::Range;
 use std::sync::{Arc, Weak};
 
+use async_trait::async_trait;
 use flamestore_block::{Block, Ulid};
+use flamestore_contract::{CachedResult, ResultCache};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Select, TenantId, TimeRange, TreeQuery};
 use flamestore_stacks::native::UsedTables;
@@ -18,6 +21,7 @@ use quick_cache::sync::{Cache, DefaultLifecycle, PlaceholderGuard};
 use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 
 use crate::naming::QueryTables;
+use crate::read_context::ReadContext;
 
 /// Overhead of an entry in addition to its result, block ids and texts.
 const ENTRY_BYTES: u64 = 256;
@@ -164,6 +168,28 @@ impl PartCache {
     }
 }
 
+#[async_trait]
+impl ResultCache for ReadContext {
+    async fn get(&self, tenant: &TenantId, key: &str) -> Option<CachedResult> {
+        let key = Key::without_blocks(tenant, key);
+        let entry = self.results.parts.as_ref()?.get(&key)?;
+        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
+        if self.results.remove_stale(&key, &entry, &tables).await {
+            return None;
+        }
+        entry.part.map(|(result, _)| result)
+    }
+
+    fn insert(&self, tenant: &TenantId, key: &str, result: CachedResult, bytes: usize, tables: &BTreeSet<Arc<str>>) {
+        let Some(parts) = &self.results.parts else { return };
+        let tables = UsedTables::union(&Vec::from_iter(tables.iter().map(|text| UsedTables::parse(text))));
+        if (key.len() + bytes) as u64 <= self.results.max_part_bytes {
+            parts.insert(Key::without_blocks(tenant, key), CacheEntry { part: Some((result, bytes)), tables });
+            self.results.count();
+        }
+    }
+}
+
 impl Release for PartCache {
     fn release(&self, bytes: usize) -> usize {
         let Some(parts) = &self.parts else { return 0 };
@@ -194,6 +220,10 @@ impl ComputePermit<'_> {
 }
 
 impl Key {
+    fn without_blocks(tenant: &TenantId, text: &str) -> Self {
+        Key::new(tenant, text.into(), TimeRange::ALL, &Vec::<Block>::new())
+    }
+
     /// `blocks` must either be completely in the range of the query or be a single block.
     pub(crate) fn new(tenant: &TenantId, query: Arc<str>, range: TimeRange, blocks: &[impl Borrow<Block>]) -> Self {
         let blocks = blocks.iter().map(Borrow::borrow);

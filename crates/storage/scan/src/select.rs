@@ -9,6 +9,7 @@ mod label_hash;
 mod labels;
 pub(crate) mod lists;
 pub(crate) mod memory;
+pub(crate) mod profile_batch;
 pub(crate) mod quantities;
 mod samples;
 mod series;

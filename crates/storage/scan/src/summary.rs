@@ -4,18 +4,19 @@ mod build;
 mod copy;
 mod groups;
 mod inputs;
+mod sizes;
 mod sums;
 
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use flamestore_block::read::{PlainSums, SummaryReader};
+use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{
-    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles,
+    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles, TotalDecoder,
 };
-use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope};
+use flamestore_flamegraph::summary::{CodeTable, CodeValues, LibraryFilter, Section, SectionScope};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
@@ -72,6 +73,7 @@ impl ReadContext {
         }
         let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let found = |ListedSummary { info, hidden, evicted_until_nanos }| FoundSummary {
+            id: info.ulid.0,
             window: info.window(),
             inputs: info.inputs(),
             bucket_nanos: info.period.bucket_nanos(),
@@ -100,12 +102,6 @@ impl ReadContext {
 impl StoredSummary {
     async fn open(&self) -> Result<SummaryReader, Fault> {
         self.reported(SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await)
-    }
-
-    async fn code_with(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<CodeDecoder, Fault> {
-        let encoded = self.reported(self.open().await?.code(table, sections, sums).await)?;
-        let report = self.reporter();
-        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
     fn reported<T>(&self, read: Result<T, Fault>) -> Result<T, Fault> {
@@ -144,14 +140,26 @@ impl SummaryFiles for StoredSummary {
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
-    async fn code(&self, table: CodeTable, sections: Vec<Section>) -> Result<CodeDecoder, Fault> {
-        self.code_with(table, sections, PlainSums::Unused).await
+    async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault> {
+        self.reported(self.open().await?.row_groups(scope, table).await)
+    }
+
+    async fn code(&self, table: CodeTable, sections: Vec<Section>, values: CodeValues) -> Result<CodeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.code(table, sections, values).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }
 
     async fn function_amounts(&self, sections: Vec<Section>) -> Result<AmountDecoder, Fault> {
         let encoded = self.reported(self.open().await?.function_amounts(sections).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn function_totals(&self, sections: Vec<Section>, is_wanted: LibraryFilter) -> Result<TotalDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.function_totals(sections).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move || encoded.decode(is_wanted).inspect_err(report)))
     }
 
     async fn has_current_names(&self, section: &Section) -> bool {

@@ -2,6 +2,7 @@
 
 mod clock_jumps;
 mod conservation;
+mod cost_reads;
 mod damage;
 mod deletions;
 mod disk;
@@ -17,6 +18,7 @@ mod peers;
 mod random_history;
 mod recent;
 mod same;
+mod service_reads;
 mod shards;
 mod sim;
 mod summaries;

@@ -22,7 +22,7 @@ const AROUND_ALL: [i64; 2] = [START_MS - 24 * HOUR_MS, START_MS + 48 * HOUR_MS];
 const DAY: [i64; 2] = [START_MS, START_MS + 24 * HOUR_MS];
 
 /// Checks the answer against that of samples, and returns the number of blocks that it has read.
-async fn blocks_read(world: &World, request: impl Into<AnyRequest>) -> u64 {
+pub(crate) async fn blocks_read(world: &World, request: impl Into<AnyRequest>) -> u64 {
     let request = request.into();
     let answer = run(world, request.clone(), true).await;
     assert_same(&answer.value, &run(world, request.clone(), false).await.value, &format!("{request:?}"));

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::fs;
 
 use flamestore_block::BlockCache;
-use flamestore_block::read::{PlainSums, SummaryReader};
+use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{Period, SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryWriter};
-use flamestore_flamegraph::summary::{CodeRow, CodeTable, Section, SectionScope, is_cpu_time};
+use flamestore_flamegraph::summary::{CodeRow, CodeTable, CodeValues, Section, SectionScope, is_cpu_time};
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, ProfileType, TenantId};
 use flamestore_objstore::Bucket;
@@ -100,7 +100,7 @@ async fn add_code(
     inputs: &mut [SectionInput],
 ) -> Result<()> {
     let renamed = |text: &str| renames.of_text(text).map_err(|error| Fault::invalid(error.to_string()));
-    reader.code(table, sections.to_vec(), PlainSums::Needed).await?.decode(&mut |at, rows| {
+    reader.code(table, sections.to_vec(), CodeValues::All).await?.decode(&mut |at, rows| {
         let input = &mut inputs[at];
         let sums = if table == CodeTable::Functions { &mut input.functions } else { &mut input.libraries };
         for row in rows {

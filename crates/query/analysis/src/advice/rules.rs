@@ -27,6 +27,8 @@ pub(super) const GARBAGE_COLLECTION: &str = "garbage-collection";
 pub(super) const STACK_TRACE: &str = "stack-trace";
 pub(super) const WITHOUT_CODE: &str = "(without code)";
 const MIN_SHARE: f64 = 0.03;
+/// The libraries that have a garbage collector, or frames without code.
+const RUNTIMES: [&str; 4] = ["v8", "libjvm.so", "runtime", "python"];
 
 /// A stack counts for the first rule that it matches, so a rule comes before those that are a part of its work.
 pub(super) const RULES: [Rule; 10] = [
@@ -158,9 +160,13 @@ const START_UP: [Sign; 4] = [
 ];
 
 impl Sign {
+    fn has_library(&self, library: &str) -> bool {
+        library.strip_prefix(self.library).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
+    }
+
     /// `file` is that [beside the name](flamestore_model::frame::Frame::file_beside_name).
     fn matches(&self, function: &str, library: &str, file: &str) -> bool {
-        if !library.strip_prefix(self.library).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '/'])) {
+        if !self.has_library(library) {
             return false;
         }
         let file = NamedPosition::parse(function).map_or(file, |position| position.file);
@@ -181,7 +187,7 @@ fn has_last_parts(text: &str, end: &str) -> bool {
 pub(super) fn number_of_rule(function: &str, library: &str, file: &str) -> Option<usize> {
     let is_collector = || {
         // Go's collector has many nested entries, which summaries would count several times.
-        matches!(library, "v8" | "libjvm.so" | "runtime" | "python")
+        RUNTIMES.contains(&library)
             && !function.starts_with("runtime.")
             && RuntimeWork::of(function) == Some(RuntimeWork::GarbageCollection)
     };
@@ -189,6 +195,11 @@ pub(super) fn number_of_rule(function: &str, library: &str, file: &str) -> Optio
         rule.signs.iter().any(|sign| sign.matches(function, library, file))
             || (rule.id == GARBAGE_COLLECTION && is_collector())
     })
+}
+
+/// Returns whether [`rule_of`] can find a rule for any function of a library.
+pub(crate) fn has_rules(library: &str) -> bool {
+    RUNTIMES.contains(&library) || RULES.iter().flat_map(|rule| rule.signs).any(|sign| sign.has_library(library))
 }
 
 /// Returns the id of the rule whose work a function does, or [`WITHOUT_CODE`].

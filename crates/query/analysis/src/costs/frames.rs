@@ -2,83 +2,180 @@
 
 use std::sync::Arc;
 
-use flamestore_contract::{FoundSummary, Query, SummarySearch};
+use flamestore_contract::{Answer, FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
-use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
-use flamestore_model::frame::function_of;
+use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
+use flamestore_model::frame::{function_of, selecting_name};
 use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
 
+use super::batches::batches;
 use super::estimate::{Sources, skip_small_samples};
 use super::parts::Parts;
-use super::stored::{Batch, Stored, StoredRows, stored_sections};
+use super::rows::{Scales, Side};
+use super::stored::{add_by_ids, add_by_names, add_names};
 use super::table::Table;
-use crate::limits::TenantLimits;
+use super::waste::add_waste;
+use super::{CostsRequest, NameSources};
+use crate::advice::BY_WASTE;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::narrowed;
-use crate::summaries::plan::{Content, Needs, Plan, Skipped, is_day, nanos};
+use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day, nanos};
 
 /// Maximum number of merges of samples in one read.
 const MERGES_PER_READ: usize = 5_000;
 
-/// A merge of samples, and the index of the part to which it belongs.
-type Merge = (usize, TreePart);
+/// A merge of samples.
+struct Merge {
+    /// The index of its part.
+    part: usize,
+    profiles: TreePart,
+    /// Other services are likely to have a merge of the same range.
+    is_usual: bool,
+}
 
-/// The summaries that have frames of a range.
-struct StoredFrames<'a> {
-    tenant: &'a TenantLimits,
-    plan: Plan,
-    /// The plan has parts of summaries, and not all of its rest is read.
-    is_estimate: bool,
+/// The summaries and the samples that have the frames of some parts.
+pub(super) struct Frames {
+    pub(super) parts: Arc<Parts>,
+    /// `None` if no summary helps.
+    pub(super) plan: Option<Plan>,
+    merges: Vec<Merge>,
+    /// For each part, the cost of an amount of 1.
+    pub(super) scales: Vec<f64>,
+    /// The cost whose division among the frames is an estimate.
+    pub(super) estimated_cost: f64,
+}
+
+/// A section of a plan.
+pub(super) struct PartSection<'a> {
+    pub(super) piece: &'a Arc<Piece>,
+    pub(super) section: &'a Section,
+    /// The index of its part.
+    pub(super) part: usize,
+    /// The fraction of its window that is in the range.
+    pub(super) fraction: f64,
+}
+
+impl Frames {
+    fn pieces(&self) -> impl Iterator<Item = &Arc<Piece>> {
+        self.plan.iter().flat_map(|plan| &plan.pieces)
+    }
+
+    pub(super) fn sections(&self) -> Vec<PartSection<'_>> {
+        let numbers = self.parts.numbers();
+        let has_label = self.parts.group_by.len() > 1;
+        let mut found = Vec::new();
+        for piece in self.pieces() {
+            let fraction = nanos(piece.range) as f64 / nanos(piece.window) as f64;
+            for ChosenSection { section, labels } in &piece.sections {
+                let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
+                if let Some(&part) = numbers.get(&(&*section.service, value)) {
+                    found.push(PartSection { piece, section, part, fraction });
+                }
+            }
+        }
+        found
+    }
+
+    pub(super) fn add_sources(&self, to: &mut NameSources) {
+        to.has_samples |= !self.merges.is_empty();
+        let sections = self.pieces().flat_map(|piece| &piece.sections);
+        to.symbol_tables.extend(sections.map(|chosen| chosen.section.symbol_tables.clone()));
+    }
 }
 
 impl Session {
-    /// Returns `None` if it has added to `skipped`. The table may then have a part of the frames.
+    /// Adds the frames of both ranges. Returns `None` if it has added to `skipped`.
     pub(super) async fn add_frames(
         &self,
-        table: Table,
-        parts: Parts,
+        mut table: Table,
+        frames: &[Frames],
         skipped: &mut Skipped,
     ) -> Result<Option<Table>, Fault> {
-        let parts = Arc::new(parts);
         let code = table.choice.code();
-        let Some(StoredFrames { tenant, plan, is_estimate }) = self.plan_frames(&table, &parts, skipped).await? else {
-            return Ok(Some(self.add_samples(table, &parts, vec![(None, parts.range)], &[], false).await?.0));
-        };
-        let stored = stored_sections(&plan, &parts, code);
-        let (table, scales) = self.add_samples(table, &parts, plan.rest().collect(), &stored, is_estimate).await?;
-        let mut rows = StoredRows::new(parts.clone(), scales);
-        let mut added = match table.choice.has_all_functions() && is_cpu_time(&parts.wanted.profile_type) {
-            true => rows.add_by_ids(table, stored, skipped).await?,
-            false => rows.add(table, code, stored, skipped).await?,
-        };
-        if let Some(table) = added.take_if(|table| code == CodeTable::Functions && table.needs_libraries()) {
-            let stored = stored_sections(&plan, &parts, CodeTable::Libraries);
-            added = rows.add(table, CodeTable::Libraries, stored, skipped).await?;
+        let has_ids = frames.iter().all(|it| is_cpu_time(&it.parts.wanted.profile_type));
+        let Some(stored) = batches(frames, code, skipped).await else { return Ok(None) };
+        for side in [Side::First, Side::Earlier] {
+            for of_type in frames.iter().filter(|it| it.parts.side == side) {
+                table = self.add_samples(table, of_type).await?;
+            }
+            let of_side = Vec::from_iter(stored.iter().filter(|batch| batch.side == side).cloned());
+            let added = if table.choice.by == BY_WASTE {
+                add_waste(table, of_side, skipped).await?
+            } else if table.choice.has_all_functions() && has_ids {
+                add_by_ids(table, of_side, skipped).await?
+            } else {
+                add_by_names(table, code, of_side, skipped).await?
+            };
+            let Some(mut added) = added else { return Ok(None) };
+            table = blocking(move || {
+                added.rows.end_range();
+                added
+            })
+            .await?;
         }
-        if let Some(table) = &added {
-            // The earlier costs of a function with a file cannot be found among rows without files.
-            let lacks_earlier_costs = table.rows.side() > 0
-                && plan.pieces.iter().any(|piece| !piece.has_file_names)
-                && table.rows.candidates().any(|(_, candidate)| !candidate.file.is_empty());
-            let mut answer = plan.answer();
-            answer.completeness.add_if(rows.has_upper_bounds || lacks_earlier_costs, Missing::ExpiredProfiles);
-            self.note(tenant, &answer)?;
+        let Some(table) = add_names(table, &stored, skipped).await? else { return Ok(None) };
+        self.note_expired(&table, frames)?;
+        if code == CodeTable::Libraries || !table.needs_libraries() {
+            return Ok(Some(table));
         }
-        Ok(added)
+        let Some(libraries) = batches(frames, CodeTable::Libraries, skipped).await else { return Ok(None) };
+        add_by_names(table, CodeTable::Libraries, libraries, skipped).await
     }
 
-    /// Returns `None` if no summary helps.
-    async fn plan_frames(
+    /// Marks the answer if only expired profiles could make it exact.
+    fn note_expired(&self, table: &Table, frames: &[Frames]) -> Result<(), Fault> {
+        // The earlier costs of a function with a file cannot be found among rows without files.
+        let mut earlier = frames.iter().filter(|it| it.parts.side == Side::Earlier).flat_map(Frames::pieces);
+        let lacks_earlier_costs = earlier.any(|piece| !piece.has_file_names)
+            && table.rows.candidates().any(|(_, names)| !names.file.is_empty());
+        if !table.has_upper_bounds && !lacks_earlier_costs {
+            return Ok(());
+        }
+        self.note(
+            &self.limits.tenants[0],
+            &Answer { completeness: Missing::ExpiredProfiles.into(), ..Answer::whole(()) },
+        )
+    }
+
+    pub(super) async fn plan_frames(
         &self,
-        table: &Table,
+        request: &CostsRequest,
+        parts: Arc<Parts>,
+        skipped: &mut Skipped,
+    ) -> Result<Frames, Fault> {
+        let (plan, is_estimate) = self.plan_summaries(request, &parts, skipped).await?;
+        let rest = plan.as_ref().map_or(vec![(None, parts.range)], |plan| plan.rest().collect());
+        let (merges, mut sources) = self.plan_merges(&parts, rest).await?;
+        let mut frames = Frames { parts, plan, merges, scales: Vec::new(), estimated_cost: 0.0 };
+        for PartSection { section, part, fraction, .. } in frames.sections() {
+            sources[part].summaries += section.amount * fraction;
+            if fraction < 1.0 {
+                sources[part].cut_summaries += section.amount * fraction;
+            }
+        }
+        if is_estimate {
+            skip_small_samples(&mut sources);
+            frames.merges.retain(|merge| !sources[merge.part].skips_samples);
+        }
+        for (part, sources) in frames.parts.parts.iter().zip(sources) {
+            frames.estimated_cost += part.cost * sources.estimated_share();
+            frames.scales.push(if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 });
+        }
+        Ok(frames)
+    }
+
+    /// Also returns whether the plan is an estimate: it then has parts of summaries, and not all of its rest is read.
+    async fn plan_summaries(
+        &self,
+        request: &CostsRequest,
         parts: &Parts,
         skipped: &mut Skipped,
-    ) -> Result<Option<StoredFrames<'_>>, Fault> {
-        let choice = &table.choice;
+    ) -> Result<(Option<Plan>, bool), Fault> {
+        let choice = &request.rows;
         // Summaries have no lines, and a part can have profiles of several tenants.
-        let has_line = choice.function.as_ref().is_some_and(|function| function_of(function) != **function);
-        let ([tenant], false) = (&self.limits.tenants[..], has_line) else { return Ok(None) };
+        let has_line = choice.function.as_deref().map(selecting_name).is_some_and(|name| function_of(&name) != name);
+        let ([tenant], false) = (&self.limits.tenants[..], has_line) else { return Ok((None, false)) };
         let mut select = parts.wanted.over(parts.range).select;
         with_visible_series(&mut select, tenant);
         let labels = Vec::from_iter(choice.label().map(str::to_owned));
@@ -86,7 +183,7 @@ impl Session {
 
         let whole = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
         let mut plan = self.plan(tenant, &needs, skipped, &whole).await?;
-        let is_estimate = table.request.may_estimate && self.needs_estimate(parts, plan.as_ref()).await?;
+        let is_estimate = request.may_estimate && self.needs_estimate(parts, plan.as_ref()).await?;
         if is_estimate {
             // A part of an hour is better taken from its five minutes.
             let search =
@@ -100,49 +197,26 @@ impl Session {
             };
             plan = self.plan(tenant, &needs, skipped, &with_ends).await?;
         }
-        Ok(plan.map(|plan| StoredFrames { tenant, plan, is_estimate }))
+        Ok((plan, is_estimate))
     }
 
-    /// Adds the samples that no summary has: those of some ranges, for one service or for all. Also returns for each part
-    /// the cost of an amount of 1.
-    async fn add_samples(
-        &self,
-        mut table: Table,
-        all: &Arc<Parts>,
-        rest: Vec<(Option<&str>, TimeRange)>,
-        summaries: &[Batch],
-        is_estimate: bool,
-    ) -> Result<(Table, Vec<f64>), Fault> {
-        let (mut merges, mut sources) = self.plan_merges(all, rest).await?;
-        for Stored { section, part, fraction } in summaries.iter().flat_map(|batch| &batch.sections) {
-            sources[*part].summaries += section.amount * fraction;
-            if *fraction < 1.0 {
-                sources[*part].cut_summaries += section.amount * fraction;
-            }
-        }
-        if is_estimate {
-            skip_small_samples(&mut sources);
-            merges.retain(|(at, _)| !sources[*at].skips_samples);
-        }
-        let mut scales = Vec::with_capacity(sources.len());
-        for (part, sources) in all.parts.iter().zip(sources) {
-            table.estimated[table.rows.side()] += part.cost * sources.estimated_share();
-            scales.push(if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 });
-        }
-        for merges in merges.chunks(MERGES_PER_READ) {
-            let queries: Vec<Query> = merges.iter().map(|merge| query_of(all, merge)).collect();
+    /// Adds the samples that no summary has.
+    async fn add_samples(&self, mut table: Table, frames: &Frames) -> Result<Table, Fault> {
+        for merges in frames.merges.chunks(MERGES_PER_READ) {
+            let queries: Vec<Query> = merges.iter().map(|merge| query_of(&frames.parts, merge)).collect();
             let mut profiles = self.read_all(&queries);
-            for &(at, TreePart { weight, .. }) in merges {
+            for &Merge { part, profiles: TreePart { weight, .. }, .. } in merges {
                 let profile = profiles.next().await?.profile()?.value;
-                let scale = scales[at] * weight;
-                let all = all.clone();
-                table = blocking(move || table.add_profile(&profile, &all.parts[at], scale).map(|()| table)).await??;
+                let all = frames.parts.clone();
+                let scales = Scales::of(all.side, frames.scales[part] * weight);
+                table =
+                    blocking(move || table.add_profile(&profile, &all.parts[part], scales).map(|()| table)).await??;
             }
         }
-        Ok((table, scales))
+        Ok(table)
     }
 
-    /// Returns the merges for some ranges, sorted by their part, and the amount that they have of each part.
+    /// Returns the merges for some ranges, and the amount that they have of each part.
     async fn plan_merges(
         &self,
         all: &Arc<Parts>,
@@ -167,18 +241,31 @@ impl Session {
             for (group, plan) in blocking(move || sum.tree_plans_by(&group_by, tolerated)).await? {
                 let Some(at) = numbers.get(&all.names_of(&group)).copied() else { continue };
                 sources[at].samples += plan.amount;
-                merges.extend(plan.parts.into_iter().map(|part| (at, part)));
+                for profiles in plan.parts {
+                    merges.push(Merge {
+                        part: at,
+                        is_usual: profiles.range == range && profiles.matcher.is_none(),
+                        profiles,
+                    });
+                }
             }
         }
-        merges.sort_by_key(|(at, _)| *at);
+        merges.sort_by_key(|merge| read_order(all, merge));
         Ok((merges, sources))
     }
 }
 
-fn query_of(all: &Parts, (at, merge): &Merge) -> Query {
-    let mut query = all.wanted.over(merge.range);
-    let part = &all.parts[*at];
+/// A reader decodes shared pages once for consecutive merges that differ only in their service.
+fn read_order<'a>(all: &'a Parts, merge: &Merge) -> impl Ord + use<'a> {
+    let part = &all.parts[merge.part];
+    let TimeRange { from_nanos, to_nanos } = merge.profiles.range;
+    (merge.is_usual.then_some((from_nanos, to_nanos, &part.value)), &part.service)
+}
+
+fn query_of(all: &Parts, merge: &Merge) -> Query {
+    let mut query = all.wanted.over(merge.profiles.range);
+    let part = &all.parts[merge.part];
     let own = all.group_by.iter().zip([&part.service, &part.value]).map(|(name, it)| Matcher::equal(name, it));
-    query.select.selector.matchers.extend(own.chain(merge.matcher.clone()));
+    query.select.selector.matchers.extend(own.chain(merge.profiles.matcher.clone()));
     Query::Profile(query)
 }

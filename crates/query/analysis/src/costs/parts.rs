@@ -14,6 +14,7 @@ use flamestore_report::wording::cost_unit;
 use foldhash::HashMap;
 
 use super::CostsRequest;
+use super::rows::Side;
 use crate::known_time::DataTimes;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
@@ -21,7 +22,6 @@ use crate::session::Session;
 use crate::types::Counted;
 
 /// The profiles of one service with one value of the label.
-#[derive(Clone)]
 pub(super) struct Part {
     pub(super) service: String,
     pub(super) value: String,
@@ -33,9 +33,9 @@ pub(super) struct Part {
     pub(super) last_ms: i64,
 }
 
-/// The parts of one profile type.
-#[derive(Clone)]
+/// The parts of one profile type in one range.
 pub(super) struct Parts {
+    pub(super) side: Side,
     pub(super) wanted: CheckedSelect,
     /// Its end is included.
     pub(super) range: TimeRange,
@@ -53,6 +53,7 @@ impl Session {
     pub(super) async fn cost_parts(
         &self,
         request: &CostsRequest,
+        side: Side,
         range: Option<TimeRange>,
         unit: Option<&str>,
     ) -> Result<(CostReport, Vec<Parts>), Fault> {
@@ -72,7 +73,13 @@ impl Session {
         for part in parts {
             let mut wanted = CheckedSelect::new(part.profile_type, selector.clone());
             wanted.selector.matchers.extend(part.services.matchers);
-            all.push(Parts { wanted, range: range.cut(part.range), group_by: group_by.clone(), parts: Vec::new() });
+            all.push(Parts {
+                side,
+                wanted,
+                range: range.cut(part.range),
+                group_by: group_by.clone(),
+                parts: Vec::new(),
+            });
         }
         let Some(data) = self.measure(&mut all).await? else { return Ok((report, Vec::new())) };
         all.retain(|of_type| !of_type.parts.is_empty());

@@ -12,8 +12,8 @@ use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
 use foldhash::{HashMap, HashSet};
 
-use super::rows::{Candidate, Row, RowName, Rows, StoredPlace};
-use super::{CostsRequest, Part, RowChoice};
+use super::rows::{Names, Rank, Row, RowName, Rows, Scales};
+use super::{CostsRequest, Part, Parts, RowChoice};
 use crate::advice::{BY_WASTE, rule_of};
 
 /// The memory of the total of a library beside its name.
@@ -21,17 +21,32 @@ const LIBRARY_BYTES: usize = 128;
 
 /// Each row has a cost in both ranges.
 pub(super) struct Table {
-    pub(super) request: Arc<CostsRequest>,
+    request: Arc<CostsRequest>,
     pub(super) choice: RowChoice,
-    pub(super) kind: QuantityKind,
     pub(super) rows: Rows,
-    /// For each range, the cost whose division among the frames is an estimate.
-    pub(super) estimated: [f64; 2],
+    /// Some cost may be too high, and no samples remain to tell.
+    pub(super) has_upper_bounds: bool,
     own_code: Arc<[String]>,
     /// The totals of the libraries that look like own code, by service and library.
     own_totals: BTreeMap<String, BTreeMap<String, f64>>,
-    /// Whether the kind of a row depends on `own_totals`.
-    needs_libraries: bool,
+}
+
+/// A row that may be in the answer.
+pub(super) struct ChosenRow {
+    id: u64,
+    pub(super) row: CostRow,
+}
+
+impl ChosenRow {
+    pub(super) fn rank(&self) -> Rank<'_> {
+        let CostRow { name, library, file, cost, .. } = &self.row;
+        let name = RowName {
+            name,
+            library: library.as_deref().unwrap_or_default(),
+            file: file.as_deref().unwrap_or_default(),
+        };
+        Rank { cost: *cost, id: self.id, name }
+    }
 }
 
 struct NamedAmount<'a> {
@@ -89,6 +104,10 @@ fn name_of<'a>(row: &CodeRow<'a>) -> RowName<'a> {
     RowName { name: row.function, library: row.library, file: row.file }
 }
 
+pub(super) fn wrong_id(part: &Part) -> Fault {
+    Fault::corrupt(format!("the id of a function of {} in a summary does not fit its names", part.service))
+}
+
 impl Table {
     pub(super) fn new(
         request: Arc<CostsRequest>,
@@ -102,26 +121,19 @@ impl Table {
             rows: Rows::new(request.clone(), max_bytes, buckets),
             request,
             choice,
-            kind: QuantityKind::Rate,
-            estimated: [0.0; 2],
+            has_upper_bounds: false,
             own_code: own_code.into(),
             own_totals: BTreeMap::new(),
-            needs_libraries: false,
         }
     }
 
-    /// Returns whether the libraries of summaries must be added, even if the rows are functions.
+    /// Returns whether the kind of a function in the answer depends on the totals of all libraries.
     pub(super) fn needs_libraries(&self) -> bool {
-        self.needs_libraries
+        let is_open = |names: &Names| names.kind == Some(CodeKind::Own) && may_be_foreign(&names.library);
+        self.choice.has_kinds() && self.rows.candidates().any(|(_, names)| is_open(names))
     }
 
-    /// With several profile types, the libraries of one can decide the kind of a row of another.
-    pub(super) fn require_libraries(&mut self) {
-        self.needs_libraries = self.choice.has_kinds();
-    }
-
-    /// A value times `scale` is its cost.
-    pub(super) fn add_profile(&mut self, profile: &ProfileMerge, part: &Part, scale: f64) -> Result<(), Fault> {
+    pub(super) fn add_profile(&mut self, profile: &ProfileMerge, part: &Part, scales: Scales) -> Result<(), Fault> {
         let own = OwnCode { prefixes: &self.own_code, service: &part.service };
         let mut kinds = HashMap::default();
         let mut has_packages = false;
@@ -145,7 +157,7 @@ impl Table {
         });
         if has_packages && self.choice.has_kinds() {
             for (library, total) in profile.own_totals(own) {
-                self.add_own_total(&part.service, &library, total * scale)?;
+                self.add_own_total(&part.service, &library, total * scales.of_both())?;
             }
         }
         let mut rows = Vec::with_capacity(costs.len());
@@ -154,19 +166,33 @@ impl Table {
             let name = RowName { name, library, file };
             rows.push(NamedAmount { name, kind: kinds.get(key).copied(), amount: CodeAmount::of(*cost, 1.0) });
         }
-        self.add_named(part, &rows, scale)
+        self.add_named(part, &rows, scales)
     }
 
-    /// Adds the whole cost of a part to the row of its value.
-    pub(super) fn add_whole(&mut self, part: &Part) -> Result<(), Fault> {
-        let name = RowName { name: &part.value, ..RowName::default() };
-        let amount = CodeAmount { own: part.cost, total: part.cost };
-        self.add_named(part, &[NamedAmount { name, kind: None, amount }], 1.0)
+    /// Adds the whole cost of each part to the row of its value.
+    pub(super) fn add_whole(&mut self, all: &[Arc<Parts>]) -> Result<(), Fault> {
+        for types in all.chunk_by(|a, b| a.side == b.side) {
+            for part in types.iter().flat_map(|of_type| &of_type.parts) {
+                let name = RowName { name: &part.value, ..RowName::default() };
+                let amount = CodeAmount { own: part.cost, total: part.cost };
+                self.add_named(part, &[NamedAmount { name, kind: None, amount }], Scales::of(types[0].side, 1.0))?;
+            }
+            self.rows.end_range();
+        }
+        Ok(())
     }
 
-    fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scale: f64) -> Result<(), Fault> {
-        let amounts = Vec::from_iter(rows.iter().map(|row| row.name.with_amount(row.amount)));
-        self.rows.add(part, &amounts, scale, &|at| Candidate::named(rows[at].name, rows[at].kind))
+    /// Adds the total of the functions of a rule. Advice needs no self cost.
+    pub(super) fn add_waste(&mut self, rule: &str, total: f64, part: &Part, scales: Scales) -> Result<(), Fault> {
+        let name = RowName { name: &part.value, library: rule, file: "" };
+        self.add_named(part, &[NamedAmount { name, kind: None, amount: CodeAmount { own: 0.0, total } }], scales)
+    }
+
+    fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scales: Scales) -> Result<(), Fault> {
+        for row in rows {
+            self.rows.add_named(part, row.name.with_amount(row.amount), scales, || Names::of(row.name, row.kind))?;
+        }
+        Ok(())
     }
 
     /// Returns whether a function of a summary counts for a row.
@@ -174,21 +200,19 @@ impl Table {
         self.choice.row_of(row.function, name_of(row), "").is_some()
     }
 
-    /// Adds rows of a table of a summary. An amount times `scale` is its cost.
+    /// Adds rows of a table of a summary.
     pub(super) fn add_code(
         &mut self,
         code: CodeTable,
         rows: &[CodeRow<'_>],
         part: &Part,
-        scale: f64,
+        scales: Scales,
     ) -> Result<(), Fault> {
         let prefixes = self.own_code.clone();
         let own = OwnCode { prefixes: &prefixes, service: &part.service };
-        if code == CodeTable::Functions {
-            self.look_for_packages(rows, own);
-        } else if self.choice.has_kinds() {
+        if code == CodeTable::Libraries && self.choice.has_kinds() {
             for row in rows.iter().filter(|row| own.configured(row.library, row.kind) == CodeKind::Own) {
-                self.add_own_total(&part.service, row.library, row.amount.total * scale)?;
+                self.add_own_total(&part.service, row.library, row.amount.total * scales.of_both())?;
             }
         }
         if code != self.choice.code() {
@@ -200,28 +224,14 @@ impl Table {
                 named.push(NamedAmount { name, kind: Some(own.configured(row.library, row.kind)), amount: row.amount });
             }
         }
-        self.add_named(part, &named, scale)
+        self.add_named(part, &named, scales)
     }
 
-    /// Gives their names to the candidates that were added by the ids at this place.
-    pub(super) fn add_names(&mut self, place: StoredPlace, rows: &[CodeRow<'_>], part: &Part) {
-        let prefixes = self.own_code.clone();
-        let own = OwnCode { prefixes: &prefixes, service: &part.service };
-        self.look_for_packages(rows, own);
-        for row in rows {
-            self.rows.set_names(row.id(), place, || {
-                Candidate::named(name_of(row), Some(own.configured(row.library, row.kind)))
-            });
-        }
-    }
-
-    fn look_for_packages(&mut self, functions: &[CodeRow<'_>], own: OwnCode<'_>) {
-        if self.choice.has_kinds() && !self.needs_libraries {
-            let mut libraries =
-                functions.chunk_by(|a, b| a.library == b.library && a.kind == b.kind).map(|same| same[0]);
-            self.needs_libraries = libraries
-                .any(|row| own.configured(row.library, row.kind) == CodeKind::Own && may_be_foreign(row.library));
-        }
+    /// Gives its names to a function that was added by its id.
+    pub(super) fn set_names(&mut self, row: &CodeRow<'_>, part: &Part) -> Result<(), Fault> {
+        let own = OwnCode { prefixes: &self.own_code, service: &part.service };
+        let names = Names::of(name_of(row), Some(own.configured(row.library, row.kind)));
+        if self.rows.set_names(row.id(), names) { Ok(()) } else { Err(wrong_id(part)) }
     }
 
     fn add_own_total(&mut self, service: &str, library: &str, total: f64) -> Result<(), Fault> {
@@ -231,7 +241,6 @@ impl Table {
         }
         self.rows.reserve(LIBRARY_BYTES + library.len())?;
         self.own_totals.entry(service.to_owned()).or_default().insert(library.to_owned(), total);
-        self.needs_libraries |= may_be_foreign(library);
         Ok(())
     }
 
@@ -249,24 +258,25 @@ impl Table {
     }
 
     /// Returns the rows of this pass that may be in the answer.
-    pub(super) fn into_rows(self) -> Vec<CostRow> {
+    pub(super) fn into_rows(self, quantity: QuantityKind) -> Vec<ChosenRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
-        let row = |(row, Candidate { name, library, file, kind, earlier, .. }): (&Row, &Candidate)| {
+        let row = |(row, Names { name, library, file, kind }): (&Row, &Names)| {
             let is_foreign =
                 *kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
             let kind = if is_foreign { Some(CodeKind::Dependency) } else { *kind };
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());
-            CostRow {
+            let reported = CostRow {
                 name: name.clone(),
                 library: (by == "function" || by == BY_WASTE).then(|| library.clone()),
                 file: (!file.is_empty()).then(|| file.clone()),
                 kind: kind.filter(|_| self.choice.has_kinds()),
                 cost: row.cost,
-                earlier: self.request.compare_ms.map(|_| *earlier),
+                earlier: self.request.compare_ms.map(|_| row.earlier),
                 is_estimate: row.is_estimate,
-                is_short_run: self.request.reads_as_amount(self.kind, row.first_ms, last_ms),
-            }
+                is_short_run: self.request.reads_as_amount(quantity, row.first_ms, last_ms),
+            };
+            ChosenRow { id: row.id, row: reported }
         };
         self.rows.candidates().map(row).collect()
     }

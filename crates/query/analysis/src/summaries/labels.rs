@@ -2,10 +2,10 @@
 
 use flamestore_contract::{FoundSummary, Query, QueryResult, produce, whole};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, Select, Selector, TimeRange};
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
 use super::plan::{Content, Needs, Skipped, is_day, nanos};
-use super::{LONG_RANGE_NANOS, Summarised, names_one_service, narrowed};
+use super::{LONG_RANGE_NANOS, Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -26,7 +26,7 @@ impl Session {
         labels.sort_unstable();
         labels.dedup();
         let select = query.select.clone();
-        let needs = Needs { prefers_samples: names_one_service(&select), select, labels, ..Needs::of(content) };
+        let mut needs = Needs { select, labels, ..Needs::of(content) };
         let part_of = |summary: &FoundSummary, overlap| {
             let is_exact = match content {
                 // A section also has the names of series near its window.
@@ -35,6 +35,7 @@ impl Session {
             };
             is_exact.then_some(overlap)
         };
+        needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let Some(mut plan) = self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await? else {
             return Ok(None);
         };
@@ -88,7 +89,9 @@ fn common_select(queries: &[Query]) -> Option<Select> {
     let is_long = all.iter().any(|select| nanos(select.range) >= LONG_RANGE_NANOS);
     let has_one_type = all.iter().all(|select| select.profile_type == first.profile_type);
     let profile_type = first.profile_type.clone().filter(|_| has_one_type);
-    (has_label && is_long && !all.iter().all(|select| names_one_service(select))).then(|| Select {
+    let is_name = |matcher: &Matcher| matcher.name == SERVICE_NAME && matcher.op == MatchOp::Equal;
+    let are_named = all.iter().all(|select| select.selector.matchers.iter().any(is_name));
+    (has_label && is_long && !are_named).then(|| Select {
         selector: Selector { matchers },
         profile_type,
         ..Select::everything(range)

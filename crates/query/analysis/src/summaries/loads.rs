@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
+use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::{Fault, Select, TimeRange};
 use futures::StreamExt;
 
 use super::plan::{Content, Needs, PartOf, Piece, Plan, Skipped};
-use super::{Summarised, names_one_service, narrowed};
+use super::{Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -26,16 +27,12 @@ impl Session {
         tenant: &TenantLimits,
         query: &QuantityQuery,
     ) -> Result<Option<Summarised>, Fault> {
-        let QuantitySteps { range, window, options, has_weights } = &query.steps;
+        let QuantitySteps { range, window, options, .. } = &query.steps;
         let select = &query.points.select;
-        if *has_weights || query.points.reads_samples() {
-            return Ok(None);
-        }
-        let needs = Needs {
+        let mut needs = Needs {
             select: Select { range: *window, ..select.clone() },
             labels: options.group_by.clone(),
             annotations: options.step_ms.is_some(),
-            prefers_samples: options.exemplars || names_one_service(select),
             ..Needs::of(Content::Load)
         };
         let step_nanos = options.step_ms.map(|step_ms| step_ms.saturating_mul(1_000_000));
@@ -44,14 +41,10 @@ impl Session {
             let fits = step_nanos.is_none_or(|step| step % bucket == 0 && range.from_nanos % bucket == 0);
             fits.then(|| whole_buckets(overlap, bucket))
         };
+        needs.prefers_samples = options.exemplars || self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let empty = query.empty_sum(self.max_bytes);
         let found = self.sum_loads(tenant, &needs, &part_of, empty, |sum, range, of| sum.add_sections(range, of));
-        let rest = |(service, window): (Option<&str>, TimeRange)| {
-            let mut points = query.points.clone();
-            narrowed(&mut points.select, service);
-            Query::Quantities(QuantityQuery::new(points, QuantitySteps { window, ..query.steps.clone() }))
-        };
-        Ok(found.await?.map(|(plan, sum)| Summarised::of(&plan, QueryResult::Quantities(Box::new(sum)), rest)))
+        Ok(found.await?.map(|(plan, sum)| Summarised::of_quantities(&plan, query, sum)))
     }
 
     pub(super) async fn stored_series(
@@ -65,16 +58,16 @@ impl Session {
         if !query.is_plain_sum() || !fits(MINUTE_MS) {
             return Ok(None);
         }
-        let needs = Needs {
+        let mut needs = Needs {
             select: points.select.clone(),
             labels: options.group_by.clone(),
             annotations: true,
-            prefers_samples: names_one_service(&points.select),
             ..Needs::of(Content::Load)
         };
         let part_of = |summary: &FoundSummary, overlap| {
             fits(summary.bucket_nanos / 1_000_000).then(|| whole_buckets(overlap, summary.bucket_nanos))
         };
+        needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let found = self.sum_loads(tenant, &needs, &part_of, query.empty_sum(), |sum, range, sections| {
             sections.iter().for_each(|section| sum.add_section(range, section));
             Ok(())
@@ -104,6 +97,16 @@ impl Session {
             }
         }
         Ok(None)
+    }
+}
+
+impl Summarised {
+    pub(super) fn of_quantities(plan: &Plan, query: &QuantityQuery, sum: QuantitySum) -> Self {
+        Summarised::of(plan, QueryResult::Quantities(Box::new(sum)), |(service, window)| {
+            let mut points = query.points.clone();
+            narrowed(&mut points.select, service);
+            Query::Quantities(QuantityQuery::new(points, QuantitySteps { window, ..query.steps.clone() }))
+        })
     }
 }
 

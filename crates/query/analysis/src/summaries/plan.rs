@@ -23,7 +23,7 @@ const PARALLEL_SUMMARIES: usize = 64;
 const MAX_MISSED_IN_DAY: usize = 8;
 /// The usual memory of one set of labels in an answer.
 const LABEL_SET_BYTES: usize = 128;
-const HOUR_NANOS: i64 = 3_600_000_000_000;
+pub(super) const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 /// The question to summaries.
 #[derive(Clone)]
@@ -99,6 +99,8 @@ impl Skipped {
 
 /// The part of a summary that answers a part of the range.
 pub(crate) struct Piece {
+    /// The id of the summary.
+    pub(crate) id: u128,
     pub(crate) window: TimeRange,
     pub(crate) range: TimeRange,
     /// No samples can take its place.
@@ -154,8 +156,8 @@ impl Plan {
         missed.into_iter().for_each(|service| self.rest.entry(Some(service)).or_default().push(range));
         self.label_sets.extend(label_sets);
         for sections in [services, groups].into_iter().filter(|sections| !sections.is_empty()) {
-            let FoundSummary { window, has_file_names, .. } = summary;
-            let piece = |files| Arc::new(Piece { window, range, is_final, has_file_names, files, sections });
+            let FoundSummary { id, window, has_file_names, .. } = summary;
+            let piece = |files| Arc::new(Piece { id, window, range, is_final, has_file_names, files, sections });
             self.pieces.extend(summary.files.clone().map(piece));
         }
     }
@@ -266,7 +268,7 @@ impl Session {
 }
 
 /// Takes the longest summaries first. Also returns the ranges that remain.
-fn divide(
+pub(super) fn divide(
     mut found: Vec<FoundSummary>,
     range: TimeRange,
     tenant: &TenantLimits,

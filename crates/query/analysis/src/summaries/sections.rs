@@ -169,7 +169,11 @@ impl Selecting {
                 let labels = of_service.of_group(SharedLabels::parse(&group.labels)?);
                 match self.verdict(group, &labels) {
                     Verdict::Excluded => {}
-                    Verdict::Chosen => self.choose(group, &labels)?,
+                    Verdict::Chosen => {
+                        // Only the section of the service stores them.
+                        let symbol_tables = section.symbol_tables.clone();
+                        self.choose(&Section { symbol_tables, ..group.clone() }, &labels)?;
+                    }
                     Verdict::NeedsGroups | Verdict::NeedsSamples => self.miss(group),
                 }
             }

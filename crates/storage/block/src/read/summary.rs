@@ -3,6 +3,7 @@
 mod amounts;
 mod code;
 mod sections;
+mod totals;
 mod version1;
 
 use std::ops::Range;
@@ -13,7 +14,8 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 
 pub use amounts::EncodedAmounts;
-pub use code::{EncodedCode, PlainSums};
+pub use code::EncodedCode;
+pub use totals::EncodedTotals;
 
 use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
@@ -21,7 +23,7 @@ use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::Columns;
 use crate::read::pieces::joined;
 use crate::read::{Block, BlockCache, BlockDamage};
-use crate::summary::{SummaryInfo, SummaryMeta, summary_folder};
+use crate::summary::{SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 
 /// Number of sections whose loads are decoded at once. Their rows fit into the cache of a core.
 const DECODED_SECTIONS: usize = 32;
@@ -81,6 +83,22 @@ impl SummaryReader {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
         Ok(EncodedLoads { columns, sections, is_version1: self.is_version1() })
+    }
+
+    /// Returns the first row of each row group of a file.
+    pub async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault> {
+        Ok(self.files.open_file(Table::Summary(scope, table_of(table))).await?.footer.group_rows.to_vec())
+    }
+
+    fn has_function_ids(&self, sections: &[Section]) -> bool {
+        let mut types = sections.chunk_by(|a, b| a.profile_type == b.profile_type);
+        types.all(|same| has_function_ids(self.version, &same[0].profile_type))
+    }
+
+    /// Fetches some columns of the functions of sections.
+    async fn function_columns(&self, paths: &[&str], sections: &[Section]) -> Result<Columns, Fault> {
+        let rows = joined(sections.iter().map(|section| section.functions.clone()));
+        Box::pin(self.files.columns(Table::Summary(scope_of(sections), SummaryTable::Functions), paths, &rows)).await
     }
 
     fn is_version1(&self) -> bool {

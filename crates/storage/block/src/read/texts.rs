@@ -120,6 +120,37 @@ impl<'c> TextCursor<'c> {
     }
 }
 
+/// Finds the rows whose text passes a test. Each entry of a dictionary is tested once.
+pub(crate) struct TextFilter<'c> {
+    cursor: TextCursor<'c>,
+    is_wanted: fn(&str) -> bool,
+    /// For each entry of the dictionary of the cursor.
+    verdicts: Vec<bool>,
+}
+
+impl<'c> TextFilter<'c> {
+    pub(crate) fn new(columns: &'c Checked, path: &'static str, is_wanted: fn(&str) -> bool) -> Self {
+        TextFilter { cursor: TextCursor::new(columns, path), is_wanted, verdicts: Vec::new() }
+    }
+
+    /// Removes the rows of one page from the start of `left`, and returns the wanted ones.
+    pub(crate) fn take_page(&mut self, left: &mut Range<u64>) -> Result<Vec<u64>, Fault> {
+        let TextFilter { cursor, is_wanted, verdicts } = self;
+        let is_new_group = left.start >= cursor.group_end;
+        let rows = left.start..cursor.seek(left.start)?.min(left.end);
+        left.start = rows.end;
+        if is_new_group || verdicts.len() != cursor.dictionary.len() {
+            *verdicts = (0..cursor.dictionary.len()).map(|index| is_wanted(cursor.dictionary.get(index))).collect();
+        }
+        Ok(match &cursor.values {
+            PageValues::Plain(_) => rows.filter(|row| is_wanted(cursor.get(*row))).collect(),
+            PageValues::Indexes(indexes) => {
+                rows.filter(|row| verdicts[indexes[(row - cursor.rows.start) as usize] as usize]).collect()
+            }
+        })
+    }
+}
+
 impl Texts {
     /// Decodes Parquet's plain encoding, in which each string follows its length.
     fn decode(mut bytes: &[u8], count: usize) -> Option<Self> {

@@ -1,10 +1,10 @@
 //! Reads the functions of a summary that has several row groups and pages, and more names than fit into a dictionary.
 
 use flamestore_block::BlockCache;
-use flamestore_block::read::{PlainSums, SummaryReader};
+use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{SUMMARY_VERSION, SectionInput, SummaryInfo, SummaryWriter};
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, Section, function_id};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeValues, Section, function_id};
 use flamestore_memory::Scratch;
 use flamestore_model::TenantId;
 use flamestore_model::frame::CodeKind;
@@ -63,7 +63,7 @@ async fn chosen_sections_have_their_functions_by_name_and_by_id() {
         let services = [0, 4, 5, 8];
         let sections: Vec<Section> = services.iter().map(|service| of_type[*service].clone()).collect();
         let mut ids = Vec::new();
-        let code = reader.code(CodeTable::Functions, sections.clone(), PlainSums::Needed).await.unwrap();
+        let code = reader.code(CodeTable::Functions, sections.clone(), CodeValues::All).await.unwrap();
         code.decode(&mut |at, rows| {
             for row in rows {
                 let function = ids.len() % FUNCTIONS;
@@ -79,7 +79,7 @@ async fn chosen_sections_have_their_functions_by_name_and_by_id() {
         assert_eq!(ids.len(), services.len() * FUNCTIONS);
 
         let mut stored_ids = Vec::new();
-        let amounts = reader.function_amounts(sections).await.unwrap();
+        let amounts = reader.function_amounts(sections.clone()).await.unwrap();
         amounts
             .decode(&mut |at, rows| {
                 stored_ids.extend(rows.iter().map(|row| (at, row.id, row.amount)));
@@ -87,6 +87,12 @@ async fn chosen_sections_have_their_functions_by_name_and_by_id() {
             })
             .unwrap();
         assert!(stored_ids == ids);
+
+        let rows = sections.iter().flat_map(|section| section.functions.clone());
+        let all = rows.zip(ids).map(|(row, (_, id, amount))| (row, id, amount.total));
+        let expected = Vec::from_iter(all.filter(|(_, _, total)| library(*total as usize).ends_with('2')));
+        let totals = reader.function_totals(sections).await.unwrap().decode(|library| library.ends_with('2')).unwrap();
+        assert!(!expected.is_empty() && totals.iter().map(|it| (it.row, it.id, it.total)).eq(expected));
     }
 }
 

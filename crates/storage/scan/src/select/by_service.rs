@@ -8,10 +8,11 @@ use flamestore_flamegraph::ProfileMerge;
 use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, Select, TreeQuery};
 
+use crate::results::canonical_query;
 use crate::select::Gather;
 use crate::select::memory::Costs;
 
-/// Only for blocks, and never cached.
+/// Only for blocks.
 #[derive(Clone, Default)]
 pub(crate) struct ProfilesByService(pub(crate) BTreeMap<String, ProfileMerge>);
 
@@ -22,6 +23,10 @@ impl Gather for ProfilesByService {
 
     fn select(query: &TreeQuery) -> &Select {
         &query.select
+    }
+
+    fn canonical_query(query: &TreeQuery) -> Option<String> {
+        canonical_query("profiles by service", query)
     }
 
     fn empty() -> Self {
@@ -42,7 +47,8 @@ impl Gather for ProfilesByService {
         }
     }
 
-    fn into_part(self) -> Self {
+    fn into_part(mut self) -> Self {
+        self.0.values_mut().for_each(ProfileMerge::shrink_to_fit);
         self
     }
 

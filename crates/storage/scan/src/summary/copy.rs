@@ -3,13 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::read::PlainSums;
 use flamestore_block::summary::SummaryInfo;
 use flamestore_contract::{CodeDecoder, LoadDecoder, SharedLabels, SummaryFiles};
-use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope, is_cpu_time};
+use flamestore_flamegraph::summary::{CodeTable, CodeValues, Section, SectionScope, is_cpu_time};
 use flamestore_model::{Fault, ProfileType};
 use flamestore_tasks::blocking;
-use futures::FutureExt;
 
 use super::StoredSummary;
 use super::groups::group_key;
@@ -109,8 +107,7 @@ impl Copier<'_> {
         sections: Vec<Section>,
         tables: &[CodeTable],
     ) -> Result<Fetched, Fault> {
-        let code: Vec<_> =
-            tables.iter().map(|table| summary.code_with(*table, sections.clone(), PlainSums::Needed).boxed()).collect();
+        let code: Vec<_> = tables.iter().map(|table| summary.code(*table, sections.clone(), CodeValues::All)).collect();
         let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
         let code = tables.iter().copied().zip(code).collect();
         Ok(Fetched { sections, loads, code, bucket_nanos: self.info.period.bucket_nanos() })

@@ -2,16 +2,14 @@
 
 use std::slice;
 
-use flamestore_flamegraph::summary::{AmountVisitor, CodeAmount, CodeTable, FunctionAmount, Section};
+use flamestore_flamegraph::summary::{AmountVisitor, CodeAmount, CodeTable, CodeValues, FunctionAmount, Section};
 use flamestore_model::Fault;
 
-use super::{EncodedCode, PlainSums, SummaryReader, scope_of};
-use crate::layout::{SummaryTable, Table};
+use super::{EncodedCode, SummaryReader};
 use crate::read::columns::{Checked, Columns};
-use crate::summary::has_function_ids;
 
 /// Maximum number of rows that are decoded at once.
-const DECODED_ROWS: usize = 512;
+const DECODED_ROWS: usize = 2048;
 
 /// Fetched rows of functions.
 pub struct EncodedAmounts(Source);
@@ -25,15 +23,11 @@ enum Source {
 impl SummaryReader {
     /// Fetches the functions of some sections, which must have the same scope and be in their stored order.
     pub async fn function_amounts(&self, sections: Vec<Section>) -> Result<EncodedAmounts, Fault> {
-        let mut types = sections.chunk_by(|a, b| a.profile_type == b.profile_type);
-        if !types.all(|same| has_function_ids(self.version, &same[0].profile_type)) {
-            let names = Box::pin(self.code(CodeTable::Functions, sections, PlainSums::Unused)).await?;
+        if !self.has_function_ids(&sections) {
+            let names = Box::pin(self.code(CodeTable::Functions, sections, CodeValues::Amounts)).await?;
             return Ok(EncodedAmounts(Source::Names(names)));
         }
-        let table = Table::Summary(scope_of(&sections), SummaryTable::Functions);
-        let rows: Vec<_> = sections.iter().map(|section| section.functions.clone()).collect();
-        let columns =
-            Box::pin(self.files.columns(table, &["function_id", "self_amount", "total_amount"], &rows)).await?;
+        let columns = self.function_columns(&["function_id", "self_amount", "total_amount"], &sections).await?;
         Ok(EncodedAmounts(Source::Ids(columns, sections)))
     }
 }

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::slice;
 
 use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeVisitor, Section};
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable, CodeValues, CodeVisitor, Section};
 use flamestore_model::Fault;
 use flamestore_model::frame::CodeKind;
 
@@ -18,21 +18,13 @@ use crate::refusal::corrupt;
 const DECODED_ROWS: u64 = 256;
 const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
 
-/// Whether a caller needs [`CodeRow::cost`], which is a quarter of the bytes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum PlainSums {
-    Needed,
-    /// They may be 0.
-    Unused,
-}
-
 /// Fetched rows of functions or libraries.
 pub struct EncodedCode {
     columns: Columns,
     table: CodeTable,
     sections: Vec<Section>,
     is_version1: bool,
-    has_plain_sums: bool,
+    values: CodeValues,
 }
 
 /// The columns of text. A table of libraries has no functions, and version 1 has no files.
@@ -45,13 +37,22 @@ struct Names<'c> {
 
 impl SummaryReader {
     /// Fetches the functions or libraries of some sections, which must have the same scope and be in their stored order.
-    pub async fn code(&self, table: CodeTable, sections: Vec<Section>, sums: PlainSums) -> Result<EncodedCode, Fault> {
+    pub async fn code(
+        &self,
+        table: CodeTable,
+        sections: Vec<Section>,
+        values: CodeValues,
+    ) -> Result<EncodedCode, Fault> {
         // Version 1 has no amounts.
-        let has_plain_sums = sums == PlainSums::Needed || self.is_version1();
-        let skipped: &[&str] = if has_plain_sums { &["function_id"] } else { &["function_id", "self", "total"] };
+        let values = if self.is_version1() { CodeValues::All } else { values };
+        let skipped: &[&str] = match values {
+            CodeValues::None => &["function_id", "self", "total", "self_amount", "total_amount"],
+            CodeValues::Amounts => &["function_id", "self", "total"],
+            CodeValues::All => &["function_id"],
+        };
         let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), skipped, &rows).await?;
-        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1(), has_plain_sums })
+        Ok(EncodedCode { columns, table, sections, is_version1: self.is_version1(), values })
     }
 }
 
@@ -73,12 +74,12 @@ impl EncodedCode {
                 left.start = rows.end;
                 let decoded = names.rows(rows.clone());
                 let mut decoded = decoded.ok_or_else(|| corrupt(columns.name(), "it has an unknown kind of code"))?;
-                if self.has_plain_sums {
+                if self.values == CodeValues::All {
                     set_plain_sums(&mut decoded, columns, &rows)?;
                 }
                 if self.is_version1 {
                     decoded.iter_mut().for_each(|row| row.amount = version1::code_amount(section, row.cost));
-                } else {
+                } else if self.values != CodeValues::None {
                     set_amounts(&mut decoded, columns, &rows)?;
                 }
                 found(at, &mut decoded)?;

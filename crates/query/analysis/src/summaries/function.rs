@@ -1,0 +1,203 @@
+//! Answers the history of one function from summaries, if its steps are whole hours.
+//!
+//! In each summary, the function gets its share of the load of its service, as it does in costs.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+
+use flamestore_contract::{CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps};
+use flamestore_flamegraph::quantity::QuantitySum;
+use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, SectionLoad};
+use flamestore_model::frame::{function_of, names_of};
+use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
+use futures::StreamExt;
+
+use super::Summarised;
+use super::plan::{Content, HOUR_NANOS, Needs, Piece, Plan, Skipped, nanos};
+use crate::limits::TenantLimits;
+use crate::session::Session;
+
+/// Number of summaries that are read concurrently.
+const PARALLEL_READS: usize = 16;
+/// Maximum number of functions that are fetched with one read, unless they are those of one service.
+const ROWS_PER_READ: u64 = 64 << 10;
+/// A summary counts the functions of a profile at its time, while samples spread them over its duration. So a profile may
+/// stand for at most this part of a step.
+const MAX_PROFILE_SHARE: f64 = 0.01;
+
+/// The sum of the summaries that were read so far.
+struct History {
+    function: String,
+    step_seconds: f64,
+    sum: QuantitySum,
+    has_function: bool,
+}
+
+/// Some services of a piece.
+struct Batch {
+    piece: Arc<Piece>,
+    sections: Range<usize>,
+}
+
+/// The rows of a section that the name selects.
+#[derive(Clone, Copy, Default)]
+struct Matches {
+    rows: usize,
+    amount: f64,
+    plain_sum: i64,
+}
+
+impl Session {
+    pub(super) async fn stored_function(
+        &self,
+        tenant: &TenantLimits,
+        query: &QuantityQuery,
+    ) -> Result<Option<Summarised>, Fault> {
+        let QuantitySteps { range, window, options, .. } = &query.steps;
+        let Some(function) = only_function(&query.points.stacks) else { return Ok(None) };
+        let step_nanos = options.step_ms.unwrap_or(0).saturating_mul(1_000_000);
+        if options.exemplars || step_nanos <= 0 || step_nanos % HOUR_NANOS != 0 || range.from_nanos % HOUR_NANOS != 0 {
+            return Ok(None);
+        }
+        let mut needs = Needs {
+            select: Select { range: *window, ..query.points.select.clone() },
+            labels: options.group_by.clone(),
+            annotations: true,
+            ..Needs::of(Content::Code(CodeTable::Functions))
+        };
+        let step_of = |time_nanos: i64| time_nanos.saturating_sub(range.from_nanos) / step_nanos;
+        let part_of = |FoundSummary { window, .. }: &FoundSummary, overlap| {
+            let is_in_step = step_of(window.from_nanos) == step_of(window.to_nanos);
+            (overlap == *window && is_in_step && nanos(overlap) >= HOUR_NANOS).then_some(overlap)
+        };
+        needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
+
+        let mut skipped = Skipped::default();
+        while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
+            let empty = History {
+                function: function.to_owned(),
+                step_seconds: step_nanos as f64 / 1e9,
+                sum: query.empty_sum(self.max_bytes),
+                has_function: false,
+            };
+            if let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &mut skipped).await? {
+                // Only the frames of samples may have a name that no summary has.
+                return Ok(has_function.then(|| Summarised::of_quantities(&plan, query, sum)));
+            }
+        }
+        Ok(None)
+    }
+}
+
+/// Returns the function if it is the only condition of a filter. Summaries have no lines.
+fn only_function(stacks: &StackFilter) -> Option<&str> {
+    let patterns = stacks.frames.patterns();
+    let name = patterns.include.first()?;
+    let is_alone = *patterns == FramePatterns { include: vec![name.clone()], ..FramePatterns::default() };
+    (is_alone && stacks.call_site.is_empty() && function_of(name) == **name).then_some(name)
+}
+
+fn batches(plan: &Plan) -> Vec<Batch> {
+    let mut batches = Vec::new();
+    for piece in &plan.pieces {
+        let mut start = 0;
+        for same in piece.sections.chunk_by(|a, b| {
+            let is_near = a.section.functions.start / ROWS_PER_READ == b.section.functions.start / ROWS_PER_READ;
+            is_near || a.section.service == b.section.service
+        }) {
+            batches.push(Batch { piece: piece.clone(), sections: start..start + same.len() });
+            start += same.len();
+        }
+    }
+    batches
+}
+
+impl Batch {
+    async fn fetch(self) -> (Result<(CodeDecoder, LoadDecoder), Fault>, Batch) {
+        let Piece { files, sections, .. } = &*self.piece;
+        let sections = Vec::from_iter(sections[self.sections.clone()].iter().map(|chosen| chosen.section.clone()));
+        let code = files.code(CodeTable::Functions, sections.clone(), CodeValues::All);
+        let fetched = futures::future::try_join(code, files.loads(sections)).await;
+        (fetched, self)
+    }
+}
+
+impl History {
+    /// Returns `None` if it has added to `skipped`, so that the query needs a new plan.
+    async fn add_plan(mut self, plan: &Plan, skipped: &mut Skipped) -> Result<Option<Self>, Fault> {
+        let mut reads = futures::stream::iter(batches(plan)).map(Batch::fetch).buffered(PARALLEL_READS);
+        let mut is_complete = true;
+        while let Some((fetched, batch)) = reads.next().await {
+            let window = batch.piece.window;
+            let add = move |(code, loads)| self.add_batch(&batch, code, loads).map(|missed| (self, missed));
+            let Some((added, missed)) = skipped.add_unless_damaged(window, fetched, add).await? else {
+                return Ok(None);
+            };
+            self = added;
+            is_complete &= missed.is_empty();
+            skipped.services.entry(window).or_default().extend(missed);
+        }
+        Ok(is_complete.then_some(self))
+    }
+
+    /// Returns the services that need samples.
+    fn add_batch(&mut self, batch: &Batch, code: CodeDecoder, loads: LoadDecoder) -> Result<BTreeSet<String>, Fault> {
+        let sections = &batch.piece.sections[batch.sections.clone()];
+        let matches = self.matches(code, sections.len())?;
+        self.has_function |= matches.iter().any(|found| found.rows > 0);
+        let mut missed = BTreeSet::new();
+        let mut of_service = Vec::new();
+        loads(&mut |at, rows| {
+            let section = &sections[at].section;
+            // Only the stacks tell how often several functions of one name are together.
+            if matches[at].rows > 1 || (self.has_long_profiles(rows) && !batch.piece.is_final) {
+                missed.insert(section.service.to_string());
+            }
+            let rows = matches[at].share_of(rows, section.amount);
+            of_service.push(SectionLoad { group: sections[at].labels.clone(), rows });
+            if sections.get(at + 1).is_none_or(|next| next.section.service != section.service) {
+                self.sum.add_sections(batch.piece.range, &std::mem::take(&mut of_service))?;
+            }
+            Ok(())
+        })?;
+        Ok(missed)
+    }
+
+    fn matches(&self, code: CodeDecoder, sections: usize) -> Result<Vec<Matches>, Fault> {
+        let mut found = vec![Matches::default(); sections];
+        code(&mut |at, rows| {
+            let similar =
+                rows.iter().filter(|row| row.function.contains(&self.function) || row.function.contains(['<', '[']));
+            for row in similar.filter(|row| names_of(row.function).iter().any(|name| *name == self.function)) {
+                found[at] = Matches { rows: found[at].rows + 1, amount: row.amount.total, plain_sum: row.cost.total };
+            }
+            Ok(())
+        })?;
+        Ok(found)
+    }
+
+    /// If no profile starts in the window, the load is the end of an earlier one.
+    fn has_long_profiles(&self, loads: &[LoadRow]) -> bool {
+        let seconds: f64 = loads.iter().map(|load| load.profiled_seconds).sum();
+        let profiles: u64 = loads.iter().map(|load| load.profiles).sum();
+        seconds / profiles.max(1) as f64 > self.step_seconds * MAX_PROFILE_SHARE
+    }
+}
+
+impl Matches {
+    /// Returns the load of the function. `of_all` is the amount that the functions of the section share.
+    fn share_of(self, loads: &[LoadRow], of_all: f64) -> Vec<LoadRow> {
+        let share = if of_all > 0.0 { self.amount / of_all } else { 0.0 };
+        let mut loads = loads.to_vec();
+        for load in &mut loads {
+            load.amount *= share;
+            load.measured_amount *= share;
+            load.total = 0;
+        }
+        if let Some(first) = loads.iter_mut().find(|load| load.profiles > 0) {
+            first.total = self.plain_sum;
+        }
+        loads
+    }
+}

@@ -1,0 +1,121 @@
+//! Checks when the queries for one service read summaries.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_analysis::costs::CostsRequest;
+use flamestore_analysis::quantities::QuantitiesRequest;
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
+use flamestore_flamegraph::series::SeriesOptions;
+use flamestore_model::{FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, StoredSeries, TimeRange};
+
+use crate::summaries::{
+    HOUR_MS, MINUTE_MS, START_MS, costs, cpu_of, filled, maintain, profile, push, quantities, run, series, set_limits,
+};
+use crate::summary_reads::blocks_read;
+use crate::support::{TYPE, World, runtime};
+
+const LARGE: &str = "{service_name=\"large\"}";
+const END_MS: i64 = START_MS + 7 * HOUR_MS;
+
+/// One block has the service `large` with 1,000 series, and `svc-2` with one.
+async fn large_and_small() -> World {
+    let world = World::tuned(1, Arc::default(), |_| {}).await;
+    set_limits(&world, "10d");
+    world.clock.advance(Duration::from_secs(9 * 3600));
+    let series = Vec::from_iter((0..1000).map(|span| {
+        let labels = [("__profile_type__", TYPE), ("service_name", "large"), ("span_name", &span.to_string())];
+        StoredSeries { labels: Labels::from_pairs(labels), group: 0, column: 0 }
+    }));
+    for time_ms in (START_MS..END_MS).step_by(2 * MINUTE_MS as usize) {
+        let mut large = profile(&world, 0, 0, time_ms, TYPE);
+        large.series.clone_from(&series);
+        push(&world, vec![large, profile(&world, 2, 0, time_ms, TYPE)]).await;
+    }
+    world.engine().flush().await.unwrap();
+    world.clock.advance(Duration::from_secs(3600));
+    maintain(&world).await;
+    world
+}
+
+#[test]
+fn the_size_of_a_service_chooses_between_summaries_and_blocks() {
+    runtime().block_on(async {
+        let world = large_and_small().await;
+        let range = [START_MS + HOUR_MS, START_MS + 5 * HOUR_MS];
+        let options = QuantityOptions { step_ms: Some(10 * MINUTE_MS), ..QuantityOptions::default() };
+        for (selector, is_large) in [
+            (LARGE, true),
+            ("{service_name=~\"large|none\"}", true),
+            ("{service_name=\"svc-2\"}", false),
+            ("{service_name=~\"svc-2|none\"}", false),
+        ] {
+            let blocks = blocks_read(&world, quantities(TYPE, selector, range, options.clone())).await;
+            assert_eq!(blocks == 0, is_large, "{selector}");
+        }
+        let all = [START_MS - HOUR_MS, END_MS + HOUR_MS];
+        assert_eq!(blocks_read(&world, series(LARGE, all, 600.0, SeriesOptions::default())).await, 0);
+        let select = cpu_of(LARGE).over(TimeRange::from_millis(range[0], range[1])).select;
+        assert_eq!(
+            blocks_read(&world, LabelQuery { select, wanted: LabelsWanted::Of(vec!["service_name".into()]) }).await,
+            0
+        );
+
+        // The ends of a long range are estimated only for the large service, and only on request.
+        let estimated_share = async |selector, may_estimate| {
+            let request =
+                CostsRequest { may_estimate, ..costs(selector, START_MS + 30 * MINUTE_MS, END_MS - 30 * MINUTE_MS) };
+            run(&world, request, true).await.value["Costs"]["estimatedShare"].as_f64()
+        };
+        assert!((0.1..0.25).contains(&estimated_share(LARGE, true).await.unwrap()));
+        assert_eq!(estimated_share(LARGE, false).await, None);
+        assert_eq!(estimated_share("{service_name=\"svc-2\"}", true).await, None);
+    });
+}
+
+fn history(selector: &str, function: &str, step_hours: i64) -> QuantitiesRequest {
+    let options =
+        QuantityOptions { step_ms: Some(step_hours * HOUR_MS), group_by: vec!["zone".into()], ..Default::default() };
+    let mut request = quantities(TYPE, selector, [START_MS, START_MS + 24 * HOUR_MS], options);
+    let patterns = FramePatterns { include: vec![function.to_owned()], ..FramePatterns::default() };
+    request.wanted.stacks.frames = FrameFilter::new(patterns).unwrap();
+    request
+}
+
+#[test]
+fn the_history_of_a_function_in_long_steps_needs_no_block() {
+    runtime().block_on(async {
+        let world = filled(12).await;
+        for request in [history("{service_name=\"svc-1\"}", "runtime.gc", 24), history("{}", "main.run", 6)] {
+            let fast = run(&world, request.clone(), true).await;
+            assert_eq!(fast.reads.blocks, 0);
+            let [fast, slow] = [fast, run(&world, request, false).await]
+                .map(|mut answer| serde_json::from_value::<Quantities>(answer.value["Quantities"].take()).unwrap());
+            assert!(slow.groups.len() >= 2 && fast.groups.len() == slow.groups.len());
+            for slow in &slow.groups {
+                let fast = fast.groups.iter().find(|group| group.labels == slow.labels).unwrap();
+                assert_eq!((fast.summary.sum, fast.summary.profiles), (slow.summary.sum, slow.summary.profiles));
+                assert_eq!(fast.points.len(), slow.points.len());
+                for (fast, slow) in fast.points.iter().zip(&slow.points) {
+                    // The profiles at the ends of a step count whole.
+                    assert!((fast.value / slow.value - 1.0).abs() < 5e-3, "{fast:?} and {slow:?}");
+                    assert!((fast.instances - slow.instances).abs() < 1e-6, "{fast:?} and {slow:?}");
+                }
+            }
+        }
+    });
+}
+
+#[test]
+fn the_history_of_a_function_reads_samples_where_summaries_cannot_tell_it() {
+    runtime().block_on(async {
+        let world = filled(13).await;
+        let mut unaligned = history("{}", "runtime.gc", 6);
+        unaligned.start_ms += MINUTE_MS;
+        let namesakes = history("{}", "github.com/acme/db.Get", 24);
+        let with_long_profiles = history("{}", "runtime.gc", 1);
+        for request in [unaligned, namesakes, with_long_profiles, history("{}", "main.absent", 24)] {
+            assert!(blocks_read(&world, request).await > 0);
+        }
+    });
+}
