@@ -2275,6 +2275,7 @@ components:
         spanSelector: { type: array, items: { type: string } }
         sandwichFunction: { type: string }
         weighted: { type: boolean }
+        maxFunctions: { type: [string, integer], format: int64 }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:

@@ -51,6 +51,29 @@ fn started() -> (Server, Client, i64) {
 }
 
 #[test]
+fn a_flame_graph_with_its_table_equals_the_answers_of_two_requests() {
+    let (_server, client, now) = started();
+    for weighted in [false, true] {
+        let base = with(selection("left", now), json!({"weighted": weighted}));
+        let both = client.call(METHOD, &with(base.clone(), json!({"maxNodes": 1, "maxFunctions": 2})));
+        let graph = client.call(METHOD, &with(base.clone(), json!({"maxNodes": 1})));
+        let table =
+            client.call(METHOD, &with(base.clone(), json!({"maxNodes": 2, "format": "PROFILE_FORMAT_FUNCTIONS"})));
+        assert_eq!(both["flamegraph"], graph["flamegraph"]);
+        assert_eq!(both["functions"], table["functions"]);
+        assert_eq!(number(&both["functions"]["totalFunctions"]), 3);
+        assert!(graph.get("functions").is_none(), "{graph}");
+
+        for wrong in [json!({"maxFunctions": 2, "format": "PROFILE_FORMAT_TREE"}), json!({"maxFunctions": 1 << 30})] {
+            let body = with(base.clone(), wrong).to_string();
+            let (status, error) = client.post(&format!("/{METHOD}"), "application/json", &[], body.as_bytes()).unwrap();
+            assert_eq!(status, 400, "{error}");
+            assert!(error.contains("max_functions"), "{error}");
+        }
+    }
+}
+
+#[test]
 fn function_tables_are_exact_despite_truncation() {
     let (_server, client, now) = started();
     let format = json!({"format": "PROFILE_FORMAT_FUNCTIONS"});

@@ -37,7 +37,7 @@ fn goldens() -> Vec<Golden> {
 }
 
 /// Limits that do not change a response, with the reason or the test for them.
-const WITHOUT_ANSWER: [(&str, &str); 22] = [
+const WITHOUT_ANSWER: [(&str, &str); 21] = [
     ("align_series_steps", "services/compactor: only the times of the points change"),
     ("debug_info_retention_period", "crates/storage/debuginfo: unused files expire"),
     ("max_debug_info_files", "debuginfo.rs: needs an ELF file"),
@@ -59,7 +59,6 @@ const WITHOUT_ANSWER: [(&str, &str); 22] = [
     ("source_from_debuginfod", "source/debuginfod.rs: needs debuginfod"),
     ("source_repositories", "source/refusals.rs: needs a host of repositories"),
     ("source_hosts", "lines.rs: lines link to the repository"),
-    ("split_queries_by_interval", "cluster/roles.rs: results do not change"),
 ];
 
 #[test]

@@ -166,9 +166,9 @@ fn a_constant_load_reads_the_same_from_heads_blocks_and_roll_ups() {
 }
 
 #[test]
-fn a_constant_load_reads_the_same_in_a_cluster_with_split_queries() {
+fn a_constant_load_reads_the_same_in_a_cluster() {
     let dir = tempfile::tempdir().expect("a directory");
-    let flags = [shared_directory(dir.path()), vec!["-querier.split-queries-by-interval=100s".to_owned()]].concat();
+    let flags = shared_directory(dir.path());
     let mut members = Vec::new();
     let roles = ["ingester", "ingester", "store-gateway,querier", "distributor,query-frontend"];
     for (n, roles) in roles.into_iter().enumerate() {

@@ -11,8 +11,7 @@ use super::support::{at, is, now, start_all_roles, total};
 fn a_cluster_returns_the_same_results_as_one_server() {
     let dir = tempfile::tempdir().expect("a directory");
     let traces = Collector::start();
-    let split = vec!["-querier.split-queries-by-interval=30s".to_owned()];
-    let mut members = start_all_roles(&[shared_directory(dir.path()), traces.flags().to_vec(), split].concat());
+    let mut members = start_all_roles(&[shared_directory(dir.path()), traces.flags().to_vec()].concat());
     let alone = Server::start(&[]);
     let (distributor, frontend) =
         (at(&mut members, "distributor").server.client(), at(&mut members, "query-frontend").server.client());

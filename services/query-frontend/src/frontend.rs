@@ -127,16 +127,11 @@ impl Queriers for Frontend {
     }
 
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        let tenants = limits.tenants();
-        let is_split = |length_ms: i64| {
-            let intervals = tenants.iter().map(|tenant| self.pool.split_interval(tenant).as_millis());
-            intervals.filter(|ms| *ms > 0).any(|ms| u128::from(length_ms.unsigned_abs()) > ms)
-        };
-        if self.pool.has_only_older_queriers() || request.expands() || request.splittable_ms().is_some_and(is_split) {
+        if self.pool.has_only_older_queriers() || request.expands() {
             let _permits = self.admit_here(limits).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }
-        let _permit = self.admit(&tenants, limits.priority).await?;
+        let _permit = self.admit(&limits.tenants(), limits.priority).await?;
         self.count_partial(self.pool.dispatch(limits, &request).await)
     }
 

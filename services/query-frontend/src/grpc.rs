@@ -22,7 +22,7 @@ use flamestore_proto::google::v1::Profile;
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::querier_service_server::QuerierService;
 use flamestore_proto::types::v1 as types;
-use flamestore_rpc::to_status;
+use flamestore_rpc::{TimeoutAdvice, to_status};
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -32,6 +32,8 @@ use crate::frontend::Frontend;
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]
 pub struct QuerierRpc(pub Arc<Frontend>);
+
+const ALIGN_STEPS: &str = "set limits.align_series_steps, so that summaries can answer steps that start at any time";
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -138,6 +140,10 @@ impl QuerierService for QuerierRpc {
             };
             match merged {
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
+                MergeAnswer::FlamegraphAndFunctions(graph, table) => {
+                    out.flamegraph = Some(flamegraph(graph));
+                    out.functions = Some(functions::table(table));
+                }
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Functions(table) => out.functions = Some(functions::table(table)),
                 MergeAnswer::Sandwich(sandwich) => out.sandwich = Some(functions::sandwich(sandwich)),
@@ -174,7 +180,11 @@ impl QuerierService for QuerierRpc {
             match caller.run(merge).await? {
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
-                MergeAnswer::Functions(_) | MergeAnswer::Sandwich(_) | MergeAnswer::Dot(_) | MergeAnswer::Pprof(_) => {}
+                MergeAnswer::FlamegraphAndFunctions(..)
+                | MergeAnswer::Functions(_)
+                | MergeAnswer::Sandwich(_)
+                | MergeAnswer::Dot(_)
+                | MergeAnswer::Pprof(_) => {}
             }
             Ok(out)
         };
@@ -238,6 +248,9 @@ impl QuerierService for QuerierRpc {
                 step_seconds: r.step,
                 options,
             };
+            if series.lacks_alignment(&caller.limits) {
+                TimeoutAdvice::give(request.extensions(), ALIGN_STEPS);
+            }
             let series = caller.run(series).await?;
             Ok(wire::SelectSeriesResponse { series: series.into_iter().map(series_of_wire).collect() })
         };
@@ -388,6 +401,7 @@ pub(crate) fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<M
     let wanted = fields.read()?;
     Ok(MergeRequest {
         max_nodes: r.max_nodes,
+        max_functions: r.max_functions,
         form,
         go_pgo,
         ..MergeRequest::new(wanted, millis(r.start), millis(r.end))

@@ -6,7 +6,6 @@ pub mod frontend;
 mod pool;
 mod role;
 mod source;
-mod split;
 
 pub mod about;
 pub mod adhoc;

@@ -1,26 +1,20 @@
 //! Chooses queriers by their load. Reads through them for the requests that the query-frontend computes itself: files and
-//! pprofs, ranges that are split by time, and all requests while all queriers run an older version.
+//! pprofs, and all requests while all queriers run an older version.
 
 use std::collections::HashMap;
-use std::slice;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_contract::{AnswerSender, MergeLimits, Query, Reader, Scope, combine, produce};
+use flamestore_contract::{AnswerSender, Query, Reader, Scope};
 use flamestore_model::{Fault, TenantId};
 use flamestore_remote::Failover;
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
 use parking_lot::Mutex;
 
-use crate::split::split;
-
 /// Maximum number of queriers that are tried for one request.
 const MAX_TRIES: usize = 3;
-/// Maximum number of concurrent parts of one query.
-const PARALLEL_PARTS: usize = 4;
 
 pub(crate) struct QuerierPool {
     pub(crate) context: Arc<Context>,
@@ -79,45 +73,18 @@ impl QuerierPool {
         querier.query_slots.unwrap_or(self.context.config.querier.max_concurrent).max(1)
     }
 
-    /// Zero if queries are not split.
-    pub(crate) fn split_interval(&self, tenant: &TenantId) -> Duration {
-        let Context { config, overrides, .. } = &*self.context;
-        if config.target.runs(Role::Querier) {
-            Duration::ZERO
-        } else {
-            overrides.of(tenant).split_queries_by_interval.0
-        }
-    }
-
     /// Tries the assigned querier, and then some others.
     pub(crate) fn failover<'a>(&'a self, first: Option<&'a Assignment<'_>>, others: &'a [Member]) -> Failover<'a> {
         let members = first.map(|first| &first.querier).into_iter().chain(others).take(MAX_TRIES);
         Failover::new(&self.context.peers, Role::Querier, members)
-    }
-
-    async fn read_at_one(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
-        let mut others = self.queriers();
-        let first = self.assign(&mut others);
-        self.failover(first.as_ref(), &others).read(tenant, |_| &Scope::Everything, queries, out).await
     }
 }
 
 #[async_trait]
 impl Reader for QuerierPool {
     async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
-        let interval = self.split_interval(tenant);
-        if interval.is_zero() {
-            return self.read_at_one(tenant, queries, out).await;
-        }
-        let limits = MergeLimits { max_bytes: self.context.config.querier.max_query_bytes, parallel: PARALLEL_PARTS };
-        for query in queries {
-            let parts = split(query, interval);
-            let mut sources = Vec::new();
-            for part in &parts {
-                sources.push(produce(|out| async move { self.read_at_one(tenant, slice::from_ref(part), &out).await }));
-            }
-            combine(slice::from_ref(query), sources, limits, out).await?;
-        }
-        Ok(())
+        let mut others = self.queriers();
+        let first = self.assign(&mut others);
+        self.failover(first.as_ref(), &others).read(tenant, |_| &Scope::Everything, queries, out).await
     }
 }

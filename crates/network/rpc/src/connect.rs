@@ -27,8 +27,8 @@ use crate::errors::{connect_response, empty_response, forward_metadata, to_statu
 use crate::grpc::checked;
 use crate::json::Unknown;
 use crate::methods::{Method, is_open};
-use crate::plain::timeout_message;
 use crate::tenant::Tenants;
+use crate::timeout::TimeoutAdvice;
 
 const ACCEPT_POST: HeaderName = HeaderName::from_static("accept-post");
 const VERSION: HeaderName = HeaderName::from_static("connect-protocol-version");
@@ -80,7 +80,12 @@ pub(crate) async fn answer(inner: &Inner, method: &Method, request: Request<Body
     response
 }
 
-async fn call(inner: &Inner, method: &Method, codec: Codec, request: Request<Body>) -> Result<Response<Body>, Status> {
+async fn call(
+    inner: &Inner,
+    method: &Method,
+    codec: Codec,
+    mut request: Request<Body>,
+) -> Result<Response<Body>, Status> {
     if !method.unary {
         return Err(Status::unimplemented("streaming calls require gRPC"));
     }
@@ -93,6 +98,7 @@ async fn call(inner: &Inner, method: &Method, codec: Codec, request: Request<Bod
         Tenants::of(request.extensions()).map_err(to_status)?;
     }
     let accepted = Encoding::accepted(headers);
+    let advice = TimeoutAdvice::attach(request.extensions_mut());
 
     let work = async {
         let request = as_grpc(inner, method, codec, request).await.map_err(to_status)?;
@@ -110,7 +116,7 @@ async fn call(inner: &Inner, method: &Method, codec: Codec, request: Request<Bod
         None => work.await,
         Some(limit) => tokio::time::timeout(limit, work)
             .await
-            .unwrap_or_else(|_| Err(Status::deadline_exceeded(timeout_message(limit)))),
+            .unwrap_or_else(|_| Err(Status::deadline_exceeded(advice.message(limit)))),
     }
 }
 

@@ -40,6 +40,7 @@ mod origin;
 mod paths;
 mod route_table;
 mod routes;
+mod timeout;
 mod zstandard;
 
 pub use accept::Capabilities;
@@ -62,3 +63,4 @@ pub use route_table::DeclaredRoute;
 pub use router::Router;
 pub use routes::{Access, HttpRoutes, RpcRoutes, RpcService};
 pub use tenant::{TENANT_HEADER, Tenancy, Tenants};
+pub use timeout::TimeoutAdvice;

@@ -1,7 +1,5 @@
 //! Handles plain HTTP requests with axum. Adds timeouts and compression.
 
-use std::time::Duration;
-
 use axum::body::Body;
 use flamestore_model::{Fault, Kind};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE, HeaderValue, VARY};
@@ -14,14 +12,10 @@ use crate::dispatch::{Inner, not_found};
 use crate::encoding::{COMPRESS_ABOVE_BYTES, Encoding};
 use crate::errors::plain_response;
 use crate::gzip;
+use crate::timeout::TimeoutAdvice;
 
 /// Prefix of pages without a timeout, because the request contains their duration.
 const DEBUG_PAGES: &str = "/debug/";
-
-pub(crate) fn timeout_message(limit: Duration) -> String {
-    let advice = "ask for a shorter range or fewer series, or raise querier.timeout and the timeout of the client";
-    format!("timeout after {} ms: {advice}", limit.as_millis())
-}
 
 pub(crate) async fn answer(inner: &Inner, request: Request<Body>, is_streamed: bool) -> Response<Body> {
     let gzip = Encoding::accepts_gzip(request.headers());
@@ -33,7 +27,7 @@ pub(crate) async fn answer(inner: &Inner, request: Request<Body>, is_streamed: b
         Some(limit) => match tokio::time::timeout(limit, work).await {
             Ok(answer) => answer,
             Err(_) => {
-                return plain_response(Fault::new(Kind::TimedOut, timeout_message(limit)));
+                return plain_response(Fault::new(Kind::TimedOut, TimeoutAdvice::default().message(limit)));
             }
         },
     };

@@ -264,8 +264,9 @@ limits! {
         Some("querier.max-flamegraph-nodes-on-select-merge-profile"), ENFORCED;
     /// Store-gateways per tenant; 0 = all.
     store_gateway_tenant_shard_size: u64 = 0, Some("store-gateway.tenant-shard-size"), SHARDS;
-    /// In a cluster, splits a query across queriers at multiples of this interval; 0 = disabled.
-    split_queries_by_interval: HumanDuration = HumanDuration::ZERO, Some("querier.split-queries-by-interval"), ENFORCED;
+    /// Splits a query across queriers at multiples of this interval.
+    split_queries_by_interval: HumanDuration = HumanDuration::ZERO, Some("querier.split-queries-by-interval"),
+        Effect::None("one querier runs a whole query, and the store-gateways share its reads");
     /// Validates partial results before merging them.
     query_sanitize_on_merge: bool = true, Some("querier.sanitize-on-merge"),
         Effect::None("profiles are validated at ingestion");

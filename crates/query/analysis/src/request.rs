@@ -152,18 +152,4 @@ impl AnyRequest {
         matches!(self, AnyRequest::Pprof(_))
             || matches!(self, AnyRequest::Stacks(merge) if merge.form == MergeForm::Pprof)
     }
-
-    /// Returns the length of the longest range, if the reads of the request can be split by time.
-    pub fn splittable_ms(&self) -> Option<i64> {
-        let of_merge = |merge: &MergeRequest| merge.end_ms.saturating_sub(merge.start_ms);
-        match self {
-            AnyRequest::Stacks(merge) => Some(of_merge(merge)),
-            AnyRequest::Pprof(request) => Some(of_merge(&request.0)),
-            AnyRequest::Timeline(request) => Some(of_merge(&request.merge)),
-            AnyRequest::Diff(request) => Some(of_merge(&request.left).max(of_merge(&request.right))),
-            AnyRequest::Series(request) => Some(request.end_ms.saturating_sub(request.start_ms)),
-            AnyRequest::Heatmap(request) => Some(request.end_ms.saturating_sub(request.start_ms)),
-            _ => None,
-        }
-    }
 }

@@ -10,6 +10,7 @@ use flamestore_model::{Fault, Matcher, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::limits::QueryLimits;
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
@@ -32,6 +33,15 @@ pub struct SeriesRequest {
     pub end_ms: i64,
     pub step_seconds: f64,
     pub options: SeriesOptions,
+}
+
+impl SeriesRequest {
+    /// Whether `align_series_steps` is off, and would move the points so that summaries can have them.
+    pub fn lacks_alignment(&self, limits: &QueryLimits) -> bool {
+        let Ok(Some(step_ms)) = step_ms(self.step_seconds) else { return false };
+        let grid = Grid { start_ms: self.start_ms.max(0), end_ms: self.end_ms, step_ms };
+        !limits.aligns_series && aligned_start_ms(grid) != grid.start_ms
+    }
 }
 
 /// Asks for a flame graph, and for the series of the same profiles.

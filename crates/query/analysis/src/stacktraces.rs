@@ -35,6 +35,7 @@ pub enum MergeForm {
 #[derive(Debug, Serialize, Deserialize)]
 pub enum MergeAnswer {
     Flamegraph(Flamegraph),
+    FlamegraphAndFunctions(Flamegraph, FunctionTable),
     Tree(Bytes),
     Functions(FunctionTable),
     Sandwich(Sandwich),
@@ -52,6 +53,9 @@ pub struct MergeRequest {
     /// Offset into the past in milliseconds. The limits apply to the range before it is moved back.
     pub offset_ms: i64,
     pub max_nodes: Option<i64>,
+    /// Adds a function table with this limit of rows to a flame graph. A querier of version 0.4 ignores it.
+    #[serde(default)]
+    pub max_functions: Option<i64>,
     pub form: MergeForm,
     pub go_pgo: Option<GoPgo>,
 }
@@ -73,9 +77,21 @@ impl MergeRequest {
             end_ms,
             offset_ms: 0,
             max_nodes: None,
+            max_functions: None,
             form: MergeForm::Flamegraph,
             go_pgo: None,
         }
+    }
+
+    /// Returns the limit of the table that comes with a flame graph, if the request asks for one.
+    fn table_rows(&self, limits: &QueryLimits) -> Result<Option<usize>, Fault> {
+        if self.max_functions.is_none() {
+            return Ok(None);
+        }
+        if self.form != MergeForm::Flamegraph {
+            return Err(Fault::invalid("max_functions adds a table to a flame graph: omit it, or the format"));
+        }
+        limits.max_nodes(self.max_functions).map(Some).map_err(|fault| fault.at("max_functions"))
     }
 
     /// Returns the range to read. Returns `None` if it is older than the maximum lookback.
@@ -89,11 +105,12 @@ impl Session {
     /// and converts it to the requested format.
     pub async fn stacks(&self, request: MergeRequest) -> Result<MergeAnswer, Fault> {
         let max_nodes = self.limits.max_nodes(request.max_nodes)?;
+        let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
         match &request.form {
             MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
                 let tree = self.tree(&request.wanted, range).await?;
-                blocking(move || convert(tree, &request.form, max_nodes)).await
+                blocking(move || convert(tree, &request.form, max_nodes, table_rows)).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
@@ -120,10 +137,12 @@ impl Session {
         if matches!(request.form, MergeForm::Dot | MergeForm::Pprof) {
             return Err(Fault::invalid("DOT and pprof cannot be weighted: use another format, or omit weighted"));
         }
-        let (max_nodes, range) = (self.limits.max_nodes(request.max_nodes)?, request.range(&self.limits)?);
+        let max_nodes = self.limits.max_nodes(request.max_nodes)?;
+        let table_rows = request.table_rows(&self.limits)?;
+        let range = request.range(&self.limits)?;
         let WeightedTree { tree, quantity } =
             self.weighted_tree(WeightedTreeRequest { wanted: request.wanted, range }).await?;
-        blocking(move || (convert(tree, &request.form, max_nodes), quantity)).await
+        blocking(move || (convert(tree, &request.form, max_nodes, table_rows), quantity)).await
     }
 
     /// Handles `SelectMergeProfile`.
@@ -176,23 +195,30 @@ impl Session {
 }
 
 /// Truncates a tree and converts it. The formats that need locations instead of a tree get a flame graph.
-fn convert(mut tree: Tree, form: &MergeForm, max_nodes: usize) -> MergeAnswer {
+fn convert(mut tree: Tree, form: &MergeForm, max_nodes: usize, table_rows: Option<usize>) -> MergeAnswer {
     match form {
-        MergeForm::Functions => {
-            let mut table = FunctionTable::of(&tree);
-            table.truncate(max_nodes);
-            MergeAnswer::Functions(table)
-        }
+        MergeForm::Functions => MergeAnswer::Functions(function_table(&tree, max_nodes)),
         MergeForm::Sandwich(function) => MergeAnswer::Sandwich(Sandwich::of(&tree, function, max_nodes)),
         MergeForm::Tree => {
             tree.truncate(max_nodes);
             MergeAnswer::Tree(tree.to_bytes().into())
         }
         MergeForm::Flamegraph | MergeForm::Dot | MergeForm::Pprof => {
+            // The table is made first, so that it has the functions that the graph merges into `other`.
+            let table = table_rows.map(|max_rows| function_table(&tree, max_rows));
             tree.truncate(max_nodes);
-            MergeAnswer::Flamegraph(tree.flamegraph())
+            match table {
+                Some(table) => MergeAnswer::FlamegraphAndFunctions(tree.flamegraph(), table),
+                None => MergeAnswer::Flamegraph(tree.flamegraph()),
+            }
         }
     }
+}
+
+fn function_table(tree: &Tree, max_rows: usize) -> FunctionTable {
+    let mut table = FunctionTable::of(tree);
+    table.truncate(max_rows);
+    table
 }
 
 /// Encodes a pprof for an RPC message. Its size is limited because several copies of a message are in memory.

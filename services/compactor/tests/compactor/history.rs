@@ -114,6 +114,7 @@ fn late_profiles_are_seen_after_a_longer_retention() {
             offset_ms: 0,
             max_nodes: None,
             form: MergeForm::Flamegraph,
+            max_functions: None,
             go_pgo: None,
         };
         assert!(!run(&tenant.world, graph, true).await.is_partial(), "all profiles of these services exist");
