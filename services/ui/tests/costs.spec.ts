@@ -60,6 +60,26 @@ test('costs lead from a library and a function to the services that use them', a
   await expect(page.locator('.mean')).toHaveText('3 KiB on average');
 });
 
+test('costs and advice offer full days, which end at midnight in UTC in any zone', async ({ browser, server }) => {
+  const midnight = T0 - (T0 % DAY) - 20 * DAY;
+  await send(server, every(HOUR, midnight - HOUR, 2 * HOUR, 'daily.cpu', 'work 360000'));
+  const page = await browser.newPage({ timezoneId: 'Asia/Kolkata' });
+  await page.clock.setFixedTime((midnight + 20 * HOUR) * 1000);
+  for (const [path, route, days] of [
+    ['?costs=function', 'costs', 30],
+    ['?from=now-2d', 'advice', 7],
+  ] as const) {
+    await page.goto(server.url + path);
+    const times = `from=${(midnight - days * DAY) * 1000}&until=${midnight * 1000}`;
+    const answer = page.waitForResponse(new RegExp(`api/v1/${route}\\?.*${times}`));
+    await page.getByRole('button', { name: /^Time range/ }).click();
+    await page.getByRole('button', { name: `${days} full days` }).click();
+    expect((await answer).status()).toBe(200);
+    await expect(page.getByRole('button', { name: `Time range: Last ${days} full days` })).toBeVisible();
+  }
+  await page.close();
+});
+
 test('a division among functions that is estimated says so', async ({ browser }) => {
   const flags = ['-compactor.summary-retention-period=500d', '-compactor.compaction-interval=1s'];
   const server = await start([...flags, '-ingester.max-head-age=1s', '-retention-period=1h'], WIDE_LIMITS);

@@ -187,7 +187,6 @@ test('a long query leaves the old answer, marked, and can be cancelled and repea
   await page.goto(address());
   const graph = page.getByRole('region', { name: 'Flame graph' });
   await expect(graph.getByRole('application')).toBeVisible();
-  // The table of functions is marked too, until its own query ends.
   await loaded(page);
   let release = () => {};
   const held = new Promise<void>((done) => {

@@ -1,5 +1,7 @@
 /** Calls of the server: JSON over Connect, with the tenant and the login of this browser. */
 
+import { CallQueue, type Priority } from './queue';
+
 export class ApiError extends Error {
   constructor(
     message: string,
@@ -21,7 +23,12 @@ export interface Credentials {
 /** For the calls of a signal that got a partial answer: what the server names as missing, which may be nothing. */
 export const missing = new WeakMap<AbortSignal, string>();
 
+/** The priority of the calls of a signal. The default is `main`. */
+export const priorities = new WeakMap<AbortSignal, Priority>();
+
 export class Client {
+  private readonly queue = new CallQueue();
+
   constructor(
     /** The address of the server; ends with a slash. */
     readonly base: string,
@@ -30,18 +37,18 @@ export class Client {
     private readonly onRefused: (status: number) => void = () => {},
   ) {}
 
-  async call(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
-    const response = await this.fetch(method, {
-      method: 'POST',
-      headers: { 'Content-Type': 'application/json', Accept: 'application/json; allow-utf8-labelnames=true' },
-      body: JSON.stringify(message),
-      signal: signal ?? null,
-    });
-    return response.json();
+  call(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
+    const headers = { 'Content-Type': 'application/json', Accept: 'application/json; allow-utf8-labelnames=true' };
+    return this.queued(method, { method: 'POST', headers, body: JSON.stringify(message) }, signal);
   }
 
-  async json(path: string, signal?: AbortSignal): Promise<unknown> {
-    return (await this.fetch(path, { signal: signal ?? null, headers: { Accept: 'application/json' } })).json();
+  json(path: string, signal?: AbortSignal): Promise<unknown> {
+    return this.queued(path, { headers: { Accept: 'application/json' } }, signal);
+  }
+
+  private queued(path: string, init: RequestInit, signal?: AbortSignal): Promise<unknown> {
+    const send = async () => (await this.fetch(path, { ...init, signal: signal ?? null })).json();
+    return this.queue.run((signal && priorities.get(signal)) ?? 'main', send, signal);
   }
 
   async text(path: string, signal?: AbortSignal): Promise<string> {

@@ -130,6 +130,11 @@ export function narrowsStacks({ filter = {}, callSite = [] }: Selection): boolea
   return [callSite, ...Object.values(filter)].some((names) => names.length > 0);
 }
 
+/** Whether the only filter of stacks is the name of one function. */
+export function isOfOneFunction({ filter = {}, callSite = [] }: Selection): boolean {
+  return filter.include?.length === 1 && [callSite, ...Object.values(filter)].flat().length === 1;
+}
+
 /** The selection narrowed to the stacks that have a function. */
 export function withFunction(selection: Selection, name: string): Selection {
   const { filter } = selection;
@@ -178,6 +183,37 @@ function exemplar(value: unknown): Exemplar {
   };
 }
 
+/** Merged stacks. The integers of the answer, times `scale`, are the values that the selection asks for. */
+interface Merged {
+  answer: Record<string, unknown>;
+  summary: SeriesSummary;
+  meaning: Values;
+  scale: number;
+}
+
+function graphOf({ answer, summary, meaning, scale }: Merged): MergedGraph {
+  const graph = fromLevels(levels(answer.flamegraph), 'single');
+  return {
+    ...(meaning.values ? weighted(graph, scale) : graph),
+    meaning,
+    summary: meaning.values && summary,
+    weightError: number(fields(answer.quantity).weightError),
+  };
+}
+
+function tableOf({ answer, meaning, scale }: Merged): FunctionTable {
+  const table = fields(answer.functions);
+  return {
+    meaning,
+    total: number(table.total) * scale,
+    totalFunctions: number(table.totalFunctions),
+    rows: list(table.functions, (row) => {
+      const f = fields(row);
+      return { name: string(f.name), self: number(f.self) * scale, total: number(f.total) * scale };
+    }),
+  };
+}
+
 export class Querier {
   constructor(private readonly client: Client) {}
 
@@ -185,8 +221,7 @@ export class Querier {
     return this.client.call(QUERIER + method, message, signal);
   }
 
-  /** Merges stacks. The integers of the answer, times `scale`, are the values that the selection asks for. */
-  private async merge(selection: Selection, options: object, signal?: AbortSignal) {
+  private async merge(selection: Selection, options: object, signal?: AbortSignal): Promise<Merged> {
     const message = selection.values ? { ...select(selection), weighted: true } : selectMerge(selection);
     const body = await this.ask('SelectMergeStacktraces', { ...message, ...options }, signal);
     const answer = fields(body);
@@ -198,33 +233,23 @@ export class Querier {
     const scales = { mean, perInstance: number(quantity.scalePerInstance), sum };
     const values = selection.values === 'auto' ? (summary.isShortRun ? 'sum' : 'mean') : selection.values;
     const meaning: Values = { values, isEstimate: summary.isEstimate, isShortRun: summary.isShortRun };
-    return { answer, quantity, summary, meaning, scale: values ? scales[values] : 1 };
+    return { answer, summary, meaning, scale: values ? scales[values] : 1 };
   }
 
   async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
-    const { answer, quantity, summary, meaning, scale } = await this.merge(selection, { maxNodes }, signal);
-    const graph = fromLevels(levels(answer.flamegraph), 'single');
-    return {
-      ...(selection.values ? weighted(graph, scale) : graph),
-      meaning,
-      summary: selection.values && summary,
-      weightError: number(quantity.weightError),
-    };
+    return graphOf(await this.merge(selection, { maxNodes }, signal));
   }
 
   async functions(selection: Selection, limit: number, signal?: AbortSignal): Promise<FunctionTable> {
-    const options = { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit };
-    const { answer, meaning, scale } = await this.merge(selection, options, signal);
-    const table = fields(answer.functions);
-    return {
-      meaning,
-      total: number(table.total) * scale,
-      totalFunctions: number(table.totalFunctions),
-      rows: list(table.functions, (row) => {
-        const f = fields(row);
-        return { name: string(f.name), self: number(f.self) * scale, total: number(f.total) * scale };
-      }),
-    };
+    return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit }, signal));
+  }
+
+  /** Both are made of one merge. */
+  async graphAndTable(selection: Selection, maxNodes: number, maxFunctions: number, signal?: AbortSignal) {
+    const merged = await this.merge(selection, { maxNodes, maxFunctions }, signal);
+    // During an upgrade, a query-frontend or a querier of version 0.4 sends only the graph.
+    const table = merged.answer.functions ? tableOf(merged) : await this.functions(selection, maxFunctions, signal);
+    return { graph: graphOf(merged), table };
   }
 
   async sandwich(

@@ -3,31 +3,24 @@ import { type Advice, type AdviceItem, loadAdvice } from '../api/advice';
 import { isUnreachable } from '../api/client';
 import { readUnit } from '../api/regressions';
 import { shortName } from '../flame/names';
+import { rangeOfAdvice } from '../query/summary-ranges';
 import type { Period } from '../query/time';
 import { columnUnit, formatShare, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, href, location } from '../state/location';
 import { client, tenant } from '../state/session';
+import { now } from '../state/time';
 import { listServices } from './left-out';
 
 /** The number of items that are shown at first. */
 const FIRST = 3;
 /** Its caller is the own function that allocates most. */
 const GARBAGE_COLLECTION = 'garbage-collection';
-/** With more services, the server has summaries of five minutes. */
-const FEW_SERVICES = 100;
-const FIVE_MINUTES = 300_000;
 
-/** Advice for a large fleet keeps to the summaries of five minutes, so a refresh seldom asks again. */
-export function rangeOfAdvice(range: Period, services: number): Period {
-  if (services <= FEW_SERVICES || range.end - range.start < 2 * FIVE_MINUTES) return range;
-  const floor = (time: number) => Math.floor(time / FIVE_MINUTES) * FIVE_MINUTES;
-  return { start: floor(range.start), end: floor(range.end) };
-}
-
-/** Asks nothing without a range. */
-export function useAdvice(selector: string, range: Period | undefined): Loaded<Advice> {
+/** The advice for a selection of so many services. Asks nothing without a period. */
+export function useAdvice(selector: string, period: Period | undefined, services = 1): Loaded<Advice> {
+  const range = period && rangeOfAdvice(period, services, now.value);
   return useLoad(
     range && `${range.start} ${range.end}`,
     (signal) => {
@@ -35,6 +28,7 @@ export function useAdvice(selector: string, range: Period | undefined): Loaded<A
       return loadAdvice(client, selector, range, signal);
     },
     `${tenant.value} ${selector}`,
+    { priority: 'side' },
   );
 }
 

@@ -1,4 +1,5 @@
 import { type Selection, withFunction } from '../api/querier';
+import { rangeOfHistory } from '../query/summary-ranges';
 import { type Chart, type Line, loadChart, perInstance, withValues } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -19,7 +20,9 @@ function lineOf(whole: Line, part: Line | undefined, shares: boolean): Line {
   return withValues(whole, ({ time, value }) => (values.get(time) ?? 0) / ((shares && value) || 1));
 }
 
-async function load({ selection, name, group }: Props, shares: boolean, signal: AbortSignal): Promise<Chart> {
+async function load(props: Props, shares: boolean, signal: AbortSignal): Promise<Chart> {
+  const { name, group } = props;
+  const selection = { ...props.selection, range: rangeOfHistory(props.selection.range) };
   const [whole, part] = await Promise.all([
     loadChart(selection, { group, limit: MOST_VERSIONS }, signal),
     name && loadChart(withFunction(selection, name), { group, limit: MOST_WITH_FUNCTION }, signal),

@@ -5,20 +5,20 @@ import { escaped } from '../flame/search';
 import type { ProfileType, Unit } from '../query/profile-type';
 import { columnUnit, formatMoney, formatShare, formatValue, type Price } from '../query/units';
 import { useLoad, useSettled } from '../state/load';
-import { querier } from '../state/session';
+import { querier, tenant } from '../state/session';
 import { ESTIMATE } from './estimate';
 import { FunctionLink } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Answer } from './notices';
 import { unitOfValues } from './sums';
 
-const MOST = 2000;
+export const MOST_FUNCTIONS = 2000;
 
 interface Props {
   selection: Selection;
   type: ProfileType;
-  /** Names the selection, so that the same one is not asked for again. */
-  question: string;
+  /** The largest functions of the selection. */
+  whole: Table;
   search: string;
   kinds: CodeOf | undefined;
 }
@@ -73,7 +73,7 @@ async function searched(selection: Selection, text: string, signal: AbortSignal)
       ...(selection.filter?.includeRegex ?? []),
       `${/[A-Z]/.test(text) ? '' : '(?i)'}${expression}`,
     ];
-    return querier.functions({ ...selection, filter: { ...selection.filter, includeRegex } }, MOST, signal);
+    return querier.functions({ ...selection, filter: { ...selection.filter, includeRegex } }, MOST_FUNCTIONS, signal);
   };
   // A pasted name may lack the line of its frames, and need not be a valid regular expression.
   const literal = escaped(text).replace(/\\\)$/, '(:\\d+)?\\)');
@@ -84,17 +84,16 @@ async function searched(selection: Selection, text: string, signal: AbortSignal)
 }
 
 /** The server's exact table of functions: counted before anything is cut from the flame graph. */
-export function Functions({ selection, type, question, search, kinds }: Props) {
-  const whole = useLoad(`functions ${question}`, (signal) => querier.functions(selection, MOST, signal));
+export function Functions({ selection, type, whole, search, kinds }: Props) {
   const text = useSettled(search.trim());
-  const asks = text !== '' && whole.data !== undefined && whole.data.totalFunctions > whole.data.rows.length;
-  const values = whole.data?.meaning.values;
+  const asks = text !== '' && whole.totalFunctions > whole.rows.length;
+  const { values } = whole.meaning;
   const found = useLoad(
     asks ? text : undefined,
     (signal) => searched({ ...selection, values }, text, signal),
-    `${question} ${values}`,
+    `${tenant.value} ${JSON.stringify(selection)} ${values}`,
   );
-  const table = ({ rows, totalFunctions, meaning }: Table, total: number) => (
+  const table = ({ rows, totalFunctions, meaning }: Table) => (
     <FunctionTable
       caption="Functions with their self value, and with everything they call"
       rows={rows}
@@ -109,7 +108,7 @@ export function Functions({ selection, type, question, search, kinds }: Props) {
           key: (row) => row.name,
           cell: (row) => <FunctionLink name={row.name} kinds={kinds} />,
         },
-        ...costColumns(rows, total, unitOfValues(meaning, type)),
+        ...costColumns(rows, whole.total, unitOfValues(meaning, type)),
       ]}
       footer={
         totalFunctions > rows.length && (
@@ -121,9 +120,5 @@ export function Functions({ selection, type, question, search, kinds }: Props) {
       }
     />
   );
-  return (
-    <Answer of={whole}>
-      {(all) => (asks ? <Answer of={found}>{(some) => table(some, all.total)}</Answer> : table(all, all.total))}
-    </Answer>
-  );
+  return asks ? <Answer of={found}>{table}</Answer> : table(whole);
 }

@@ -12,7 +12,7 @@ import { formatPath } from '../state/path';
 import { querier } from '../state/session';
 import { Estimate } from './estimate';
 import { ExportMenu } from './export-menu';
-import { Functions } from './functions';
+import { Functions, MOST_FUNCTIONS } from './functions';
 import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
 import { Answer } from './notices';
@@ -95,7 +95,7 @@ export function GraphCard({ selection, question, type, name, headline = true, ch
   const { params } = location.value;
   const nodes = defaultNodes();
   const answer = useLoad(`${question} ${nodes}`, async (signal) => ({
-    graph: await querier.flameGraph(selection, nodes, signal),
+    ...(await querier.graphAndTable(selection, nodes, MOST_FUNCTIONS, signal)),
     shown: selection,
   }));
   const kinds = useKinds([answer.data?.shown ?? selection], answer.stale ? undefined : answer.data?.graph);
@@ -103,7 +103,7 @@ export function GraphCard({ selection, question, type, name, headline = true, ch
   return (
     <section class="card" aria-label="Flame graph">
       <Answer of={answer}>
-        {({ graph, shown }) =>
+        {({ graph, table, shown }) =>
           empty && isEmpty(graph) ? (
             empty
           ) : (
@@ -132,7 +132,7 @@ export function GraphCard({ selection, question, type, name, headline = true, ch
                       kinds={kinds}
                     />
                   ) : (
-                    <Functions selection={selection} type={type} question={question} search={text} kinds={kinds} />
+                    <Functions whole={table} selection={shown} type={type} search={text} kinds={kinds} />
                   )
                 }
                 onDetail={(path) =>

@@ -48,6 +48,7 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
     `${range.start} ${range.end}`,
     (signal) => loadGrowth(client, selection, signal),
     `${tenant.value} ${type}${selector}`,
+    { priority: 'side' },
   );
   return (
     <section class="brief" aria-label="Growth">

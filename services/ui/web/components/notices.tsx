@@ -71,7 +71,7 @@ export function PartialAnswers() {
 }
 
 /** The running time of a query, with a button to cancel it; shown only if it takes a while. */
-function Progress({ cancel }: { cancel(): void }) {
+export function Progress({ cancel }: { cancel(): void }) {
   const [seconds, setSeconds] = useState(0);
   useEffect(() => {
     const timer = setInterval(() => setSeconds((s) => s + 1), 1000);

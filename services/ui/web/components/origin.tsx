@@ -1,28 +1,44 @@
+import type { Labels } from '../api/decode';
 import { isRequest, type Selection } from '../api/querier';
-import { formatPeriod } from '../query/time';
+import { formatPeriod, type Period } from '../query/time';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant, utc } from '../state/session';
 
 /** The time and the labels of the chosen profile, or of the series that has most samples of the chosen request. */
-export function Origin({ selection, labels }: { selection: Selection; labels: readonly string[] }) {
+interface ProfileOrigin {
+  period: Period;
+  labels: Labels;
+}
+
+async function loadOrigin(selection: Selection, labels: readonly string[], signal: AbortSignal) {
   const { step } = selection.range;
   const options = { step, group: ['service_name', ...labels], limit: 1 };
-  const question = `${tenant.value} origin ${JSON.stringify([selection, options])}`;
-  const { data } = useLoad(question, (signal) => querier.quantities(selection, options, signal), question);
-  const request = isRequest(selection);
-  const busy = data?.total.points.filter(({ value }) => value > 0).map(({ time }) => time) ?? [];
-  const { firstTime = 0, lastTime = 0 } = data?.total.summary ?? {};
+  const { total, groups } = await querier.quantities(selection, options, signal);
+  const busy = total.points.filter(({ value }) => value > 0).map(({ time }) => time);
+  if (busy.length === 0) return undefined;
   // The summary of a request spans all profiles, also those without it.
-  const period = request
+  const period = isRequest(selection)
     ? { start: Math.min(...busy), end: Math.max(...busy) + step }
-    : { start: firstTime, end: lastTime };
-  const pairs = Object.entries(data?.groups[0]?.labels ?? {}).filter(([, value]) => value);
+    : { start: total.summary.firstTime, end: total.summary.lastTime };
+  return { period, labels: groups[0]?.labels ?? {} };
+}
+
+/** Asks nothing until it has a selection and the names of its labels. */
+export function useOrigin(selection?: Selection, labels?: readonly string[]): ProfileOrigin | undefined {
+  const question = `${tenant.value} origin ${JSON.stringify([selection, labels])}`;
+  const ask = async (signal: AbortSignal) => selection && labels && loadOrigin(selection, labels, signal);
+  return useLoad(selection && labels && question, ask, question).data;
+}
+
+export function Origin({ selection, origin }: { selection: Selection; origin: ProfileOrigin | undefined }) {
+  const request = isRequest(selection);
+  const pairs = Object.entries(origin?.labels ?? {}).filter(([, value]) => value);
   return (
     <p class="notice origin">
-      {busy.length > 0 && (
+      {origin && (
         <>
-          {request ? 'In profiles of' : 'Profile of'} {formatPeriod(period, utc.value)}
+          {request ? 'In profiles of' : 'Profile of'} {formatPeriod(origin.period, utc.value)}
           {request ? ', most in' : ':'} {pairs.map((pair) => pair.join('=')).join(', ')}.{' '}
         </>
       )}

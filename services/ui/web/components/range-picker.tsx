@@ -18,6 +18,8 @@ import { Icon } from './icon';
 import { Popover } from './popover';
 
 const PRESETS = ['5m', '15m', '30m', '1h', '3h', '6h', '12h', '24h', '2d', '7d', '14d', '30d'];
+/** The server has a summary of each UTC day, so these ranges are the quickest for many services. */
+const FULL_DAYS = [7, 30];
 const INTERVALS = [0, 10, 30, 60, 300];
 /** Zooming out ends here; longer ranges can be typed. */
 const LONGEST = 90 * DAY;
@@ -34,7 +36,7 @@ function zoomedOut({ from, until }: Span): Span {
 
 /** A fixed time is edited in the zone of the viewer, whatever form it has in the address. */
 function editable(text: string): string {
-  const ms = text.includes('now') ? undefined : parseTime(text, now.value, utc.value);
+  const ms = /now|today/.test(text) ? undefined : parseTime(text, now.value, utc.value);
   return ms === undefined ? text : formatMoment(ms, utc.value);
 }
 
@@ -56,6 +58,18 @@ export function RangeForm({ value, onPick }: { value: Span; onPick(span: Span): 
             onClick={() => onPick({ from: `now-${length}`, until: 'now' })}
           >
             {length}
+          </button>
+        ))}
+        {FULL_DAYS.map((days) => (
+          <button
+            type="button"
+            class="full-days"
+            key={days}
+            title="Until the last midnight in UTC"
+            aria-pressed={value.from === `today-${days}d` && value.until === 'today'}
+            onClick={() => onPick({ from: `today-${days}d`, until: 'today' })}
+          >
+            {days} full days
           </button>
         ))}
       </div>

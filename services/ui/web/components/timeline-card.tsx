@@ -1,7 +1,10 @@
 import type { Point } from '../api/quantities';
-import { narrowsStacks, type Selection } from '../api/querier';
+import { isOfOneFunction, narrowsStacks, type Selection } from '../api/querier';
 import type { ProfileType } from '../query/profile-type';
+import { rangeOfHistory, rangeOfTimeline } from '../query/summary-ranges';
+import type { Period } from '../query/time';
 import { loadChart } from '../state/chart';
+import { useExemplarsAround, useOpenProfile } from '../state/exemplars';
 import { useLoad } from '../state/load';
 import { go, location, set } from '../state/location';
 import { requestAddress } from '../state/requests';
@@ -9,7 +12,7 @@ import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
 import { Legend } from './legend';
-import { Answer } from './notices';
+import { Answer, Problem, Progress } from './notices';
 import { Segments } from './segments';
 import { Timeline } from './timeline';
 
@@ -20,9 +23,11 @@ interface Props {
   type: ProfileType;
   /** Labels to tell series apart by. */
   labels: readonly string[];
+  /** The time of the chosen profile, once it is known. */
+  chosenTime: Period | undefined;
 }
 
-function Distribution({ selection, type, of }: Omit<Props, 'labels'> & { of: 'profiles' | 'spans' }) {
+function Distribution({ selection, type, of }: Pick<Props, 'selection' | 'type'> & { of: 'profiles' | 'spans' }) {
   const heatmap = useLoad(`${tenant.value} ${JSON.stringify(selection)} ${of}`, async (signal) => ({
     slots: await querier.heatmap(selection, of === 'spans', signal),
     range: selection.range,
@@ -68,29 +73,35 @@ function Neighbours({ points, chosen }: { points: readonly Point[]; chosen: stri
   );
 }
 
-function Rates({ selection, group }: { selection: Selection; group: string }) {
+function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chosenTime'> & { group: string }) {
+  const range = isOfOneFunction(selection) ? rangeOfHistory(selection.range) : rangeOfTimeline(selection.range);
   // A chosen profile is a point of the timeline, which goes on showing the others.
-  const all = { ...selection, profiles: [], values: undefined };
+  const all = { ...selection, range, profiles: [], values: undefined };
   const chosen = selection.profiles?.[0];
   const chart = useLoad(`${tenant.value} ${JSON.stringify(all)} by ${group}`, (signal) =>
-    loadChart(all, { group, limit: MOST_SERIES, exemplars: true }, signal),
+    loadChart(all, { group, limit: MOST_SERIES }, signal),
+  );
+  const { lookup, open } = useOpenProfile(all);
+  const nearby = useExemplarsAround(
+    all,
+    chart.data?.total.points ?? [],
+    chosen && !chart.stale ? chosenTime : undefined,
   );
   return (
     <Answer of={chart}>
       {(data) => (
         <>
+          {lookup?.loading && <Progress cancel={lookup.cancel} />}
+          {lookup?.error && <Problem error={lookup.error} retry={lookup.retry} />}
           <Timeline
             chart={data}
             deploysOf={selection}
             height={data.group ? 150 : 88}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
-            onStep={(start) => {
-              const profile = data.total.points.find(({ time }) => time === start)?.profile;
-              if (profile) set({ profile, focus: null });
-            }}
-            marked={data.total.points.filter(({ profile }) => profile === chosen).map(({ time }) => time)}
+            onStep={(start) => open({ start, end: Math.min(start + data.range.step, selection.range.end) })}
+            marked={nearby.filter(({ profile }) => profile === chosen).map(({ time }) => time)}
           />
-          {chosen && <Neighbours points={data.total.points} chosen={chosen} />}
+          {chosen && <Neighbours points={nearby} chosen={chosen} />}
           {data.group && <Legend chart={data} />}
         </>
       )}
@@ -99,7 +110,7 @@ function Rates({ selection, group }: { selection: Selection; group: string }) {
 }
 
 /** Shows the values over time: as rates, or as a distribution of single profiles or spans. */
-export function TimelineCard({ labels, ...props }: Props) {
+export function TimelineCard({ labels, chosenTime, ...props }: Props) {
   const { type } = props;
   const { params } = location.value;
   const group = params.get('group') ?? '';
@@ -132,7 +143,7 @@ export function TimelineCard({ labels, ...props }: Props) {
         )}
       </header>
       {kind === 'rate' ? (
-        <Rates key={type.id} selection={props.selection} group={group} />
+        <Rates key={type.id} selection={props.selection} chosenTime={chosenTime} group={group} />
       ) : (
         <Distribution key={`${type.id} ${kind}`} {...props} of={kind} />
       )}

@@ -75,6 +75,7 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
     `missing ${JSON.stringify(selection)}`,
     (signal) => querier.missingNames(selection, signal),
     tenant.value,
+    { priority: 'side' },
   );
   const title = `Frames without names${side ? ` in ${side === 'left' ? 'Before' : 'After'}` : ''}`;
   if (error) {

@@ -7,7 +7,7 @@ import { GrowthByFunction } from '../components/growth';
 import { TypeNotes } from '../components/left-out';
 import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
-import { Origin } from '../components/origin';
+import { Origin, useOrigin } from '../components/origin';
 import { RangePicker } from '../components/range-picker';
 import { SandwichView } from '../components/sandwich-view';
 import { Selectors } from '../components/selectors';
@@ -44,6 +44,7 @@ export function Explore() {
   const whole =
     selection && !single && !narrowsStacks(selection) && fn === null && look().view === 'both' ? selection : undefined;
   const advice = useAdvice(whole?.selector ?? '', type.onCpu ? whole?.range : undefined);
+  const origin = useOrigin(single ? selection : undefined, labels.data);
   const name = choice.service || 'all services';
   return (
     <>
@@ -71,6 +72,7 @@ export function Explore() {
           selection={fn === null ? selection : withFunction(selection, fn)}
           type={type}
           labels={[...(choice.service ? [] : ['service_name']), ...(labels.data ?? [])]}
+          chosenTime={origin?.period}
         />
       )}
       {callSite && (
@@ -81,7 +83,7 @@ export function Explore() {
           </button>
         </p>
       )}
-      {selection && single && labels.data && <Origin selection={selection} labels={labels.data} />}
+      {selection && single && <Origin selection={selection} origin={origin} />}
       {selection && fn !== null && (
         <section class="card" aria-label="Callers and callees">
           <SandwichView key={typeId} selection={selection} name={fn} type={type} question={question} />

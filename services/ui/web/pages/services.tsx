@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
-import { FleetAdvice, NoAdvice, rangeOfAdvice, useAdvice } from '../components/advice';
+import { FleetAdvice, NoAdvice, useAdvice } from '../components/advice';
 import { LabelFilter } from '../components/filters';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
@@ -153,8 +153,8 @@ export function Services() {
   const types = typesWithSums(typesOf(services.data, ''));
   const current = useCurrent();
   // The list comes first: advice reads the stacks of many services.
-  const adviceRange = range && rangeOfAdvice(range, services.data?.size ?? 0);
-  const advice = useAdvice(formatSelector(matchers), overview.data && !overview.stale ? adviceRange : undefined);
+  const adviceRange = overview.data && !overview.stale ? range : undefined;
+  const advice = useAdvice(formatSelector(matchers), adviceRange, services.data?.size);
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const names = [...(services.data?.keys() ?? [])];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;

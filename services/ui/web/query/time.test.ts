@@ -43,6 +43,14 @@ test('a range is a whole number of steps that covers what was asked', () => {
   expect(day.end - day.start).toBe(DAY);
 });
 
+test('full days end at the last midnight in UTC, and stay the same all day', () => {
+  const span = { from: 'today-30d', until: 'today' };
+  const midnight = Date.parse('2026-03-31T00:00Z');
+  for (const now of [midnight, midnight + DAY - 1])
+    expect(resolve(span, now)).toMatchObject({ start: midnight - 30 * DAY, end: midnight });
+  expect(parseTime('today-', midnight)).toBeUndefined();
+});
+
 test('a range that ends before it begins is refused', () => {
   expect(() => resolve({ from: 'now', until: 'now-1h' }, NOW)).toThrow(BadRange);
   expect(() => resolve({ from: 'soon', until: 'now' }, NOW)).toThrow(/soon/);

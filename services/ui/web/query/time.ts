@@ -1,4 +1,4 @@
-/** Times as people and URLs write them: `now-1h`, Unix seconds or milliseconds, or a date. */
+/** Times as people and URLs write them: `now-1h`, `today-7d`, Unix seconds or milliseconds, or a date. */
 
 const UNIT_MS: Record<string, number> = {
   ms: 1,
@@ -66,15 +66,19 @@ export function roughly(ms: number): string {
 /** A date, its time and its zone. A plus that was not encoded in an address arrives as a space. */
 const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?))?(Z|[-+ ]\d\d:?\d\d)?$/;
 
-/** A moment in Unix milliseconds; `undefined` if the text names none. Dates without a zone are local, or UTC if asked. */
+/**
+ * A moment in Unix milliseconds; `undefined` if the text names none. Dates without a zone are local, or UTC if asked. `today` is
+ * the last midnight in UTC, where the days of the server's summaries begin.
+ */
 export function parseTime(text: string, now: number, utc = false): number | undefined {
   const trimmed = text.trim();
-  if (trimmed === 'now') return now;
-  const relative = /^now\s*([+-])\s*(\S+)$/.exec(trimmed);
+  const relative = /^(now|today)(?:\s*([+-])\s*(\S+))?$/.exec(trimmed);
   if (relative) {
-    const distance = parseDuration(relative[2] ?? '');
+    const [, word, sign, duration = '0s'] = relative;
+    const base = word === 'now' ? now : Math.floor(now / DAY) * DAY;
+    const distance = parseDuration(duration);
     if (distance === undefined) return undefined;
-    return relative[1] === '-' ? now - distance : now + distance;
+    return sign === '-' ? base - distance : base + distance;
   }
   if (/^\d{9,11}$/.test(trimmed)) return Number(trimmed) * 1000;
   if (/^\d{12,14}$/.test(trimmed)) return Number(trimmed);
@@ -188,6 +192,8 @@ export function zoneName(utc: boolean, at = new Date()): string {
 export function describeSpan(span: Span, now: number, utc: boolean): string {
   const last = /^now-(\S+)$/.exec(span.from);
   if (last && span.until === 'now') return `Last ${last[1]}`;
+  const days = /^today-(\d+)d$/.exec(span.from)?.[1];
+  if (days && span.until === 'today') return days === '1' ? 'Last full day' : `Last ${days} full days`;
   const from = parseTime(span.from, now, utc);
   const until = parseTime(span.until, now, utc);
   if (from === undefined || until === undefined) return `${span.from} – ${span.until}`;

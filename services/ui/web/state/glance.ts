@@ -46,7 +46,7 @@ export function useVersions(selections: readonly Selection[]): Loaded<ReadonlyMa
     return new Map([...byService].map(([service, series]) => [service, versionOf(series, labels)]));
   };
   const subject = `${tenant.value} ${selections.map(({ selector }) => selector)}`;
-  return useLoad(selections.length > 0 ? JSON.stringify(selections) : undefined, ask, subject);
+  return useLoad(selections.length > 0 ? JSON.stringify(selections) : undefined, ask, subject, { priority: 'side' });
 }
 
 /** The outliers of a selection, if one of `labels` names its instances. */
@@ -64,6 +64,7 @@ export function useOutliers(selection: Selection, labels: readonly string[]): Ou
       return outliersOf(groups, group ?? '', step);
     },
     `${tenant.value} ${group} ${selection.type}${selection.selector}`,
+    { priority: 'side' },
   );
   return data;
 }

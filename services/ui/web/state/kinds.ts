@@ -1,18 +1,32 @@
 import { useRef } from 'preact/hooks';
-import { missing } from '../api/client';
+import { ApiError, missing } from '../api/client';
 import { type Cost, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
 import { type CodeOf, codeByName } from '../flame/kinds';
 import { functionOf } from '../flame/names';
+import { rangeOfKinds } from '../query/summary-ranges';
+import type { Period } from '../query/time';
 import { useLoad } from './load';
 import { client, tenant } from './session';
 
 const MOST_FUNCTIONS = 10_000;
 const NOT_YET: CodeOf = () => undefined;
 
-async function loadFunctions({ type, selector, range }: Selection, signal: AbortSignal): Promise<Cost[]> {
-  const { start, end } = lookup(range);
+async function loadFunctions(selection: Selection, signal: AbortSignal): Promise<Cost[]> {
+  const exact = lookup(selection.range);
+  const hours = rangeOfKinds(exact);
+  try {
+    return await functionsIn(selection, hours, signal);
+  } catch (error) {
+    // The whole hours may exceed the tenant's `max_query_length`.
+    const isLonger = hours.end - hours.start > exact.end - exact.start;
+    if (isLonger && error instanceof ApiError && error.status === 400) return functionsIn(selection, exact, signal);
+    throw error;
+  }
+}
+
+async function functionsIn({ type, selector }: Selection, { start, end }: Period, signal: AbortSignal) {
   const question = new URLSearchParams({
     query: type + selector,
     from: String(start),

@@ -2,7 +2,8 @@
 
 import { signal } from '@preact/signals';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { missing } from '../api/client';
+import { missing, priorities } from '../api/client';
+import type { Priority } from '../api/queue';
 import { now } from './time';
 
 export interface Loaded<T> {
@@ -33,12 +34,13 @@ export const partialAnswers = signal<readonly { lacks: string }[]>([]);
  * `key` names the question: a new one asks again, and `undefined` asks nothing. A refresh asks the same again.
  * An old answer is dropped when a new question fails, and at once when `subject` changes, such as the profile type.
  * An answer that is `timeless` is not refreshed, so a refresh cannot keep a slow one from arriving.
+ * With the priority `side`, its calls wait until the main content of the page has arrived.
  */
 export function useLoad<T>(
   key: string | undefined,
   ask: (signal: AbortSignal) => Promise<T>,
   subject = '',
-  { timeless = false } = {},
+  { timeless = false, priority = 'main' }: { timeless?: boolean; priority?: Priority } = {},
 ): Loaded<T> {
   const [state, setState] = useState<State<T>>({
     key: undefined,
@@ -57,6 +59,7 @@ export function useLoad<T>(
     if (key === undefined) return;
     const controller = new AbortController();
     running.current = controller;
+    priorities.set(controller.signal, priority);
     setState((s) => ({ ...s, loading: true, error: undefined }));
     latest.current(controller.signal).then(
       (data) => {

@@ -1,0 +1,49 @@
+/**
+ * Moves long ranges to the borders of the server's summaries. These have the load of each minute, and the functions of each hour
+ * and day. The server reads any other part from blocks, where some minutes can cost as much as their whole day.
+ */
+
+import { DAY, HOUR, MINUTE, type Period, type Range } from './time';
+
+const FIVE_MINUTES = 5 * MINUTE;
+/** With more services, the server has summaries of five minutes. */
+const FEW_SERVICES = 100;
+/** From this length, a part of an hour at each end matters little. */
+const MANY_HOURS = 12 * HOUR;
+
+const floor = (time: number, unit: number) => Math.floor(time / unit) * unit;
+const ceil = (time: number, unit: number) => Math.ceil(time / unit) * unit;
+
+/** Keeps the length, in whole steps, and moves the end forward to a multiple of `unit`. */
+function aligned({ start, end }: Period, step: number, unit: number): Range {
+  const last = ceil(end, unit);
+  return { start: last - ceil(end - start, step), end: last, step };
+}
+
+/** Long steps start at whole minutes. */
+export function rangeOfTimeline(range: Range): Range {
+  return range.step < FIVE_MINUTES ? range : aligned(range, range.step, MINUTE);
+}
+
+/** The history of a function has a point for each UTC day over weeks, and for each hour over days. */
+export function rangeOfHistory(range: Range): Range {
+  const length = range.end - range.start;
+  if (length >= 14 * DAY) return aligned(range, DAY, DAY);
+  return length >= 2 * DAY ? aligned(range, HOUR, HOUR) : range;
+}
+
+/** The whole hours that cover a long period, and so have all its functions. */
+export function rangeOfKinds({ start, end }: Period): Period {
+  return end - start < MANY_HOURS ? { start, end } : { start: floor(start, HOUR), end: ceil(end, HOUR) };
+}
+
+/**
+ * Advice for a long period has its whole hours, and the current one. For a large fleet it keeps to the summaries of five minutes,
+ * so a refresh seldom asks again.
+ */
+export function rangeOfAdvice({ start, end }: Period, services: number, now: number): Period {
+  const length = end - start;
+  const unit = services > FEW_SERVICES && length >= 2 * FIVE_MINUTES ? FIVE_MINUTES : 1;
+  if (length < MANY_HOURS) return { start: floor(start, unit), end: floor(end, unit) };
+  return { start: ceil(start, HOUR), end: end < now ? floor(end, HOUR) : ceil(end, HOUR) };
+}
