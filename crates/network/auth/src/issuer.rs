@@ -97,6 +97,9 @@ impl Issuer {
         jwt.check(&self.audiences, now_ms)?;
         check_signature(self.keys.as_ref().ok_or_else(|| invalid("its issuer has no `keys`"))?, jwt).await?;
         let permissions: Arc<[Permission]> = self.matching(jwt).map(|grant| grant.permission.clone()).collect();
+        if permissions.is_empty() && self.withholds_grant(jwt) {
+            return Err(RefusalReason::NoGrant.because("the JWT is valid, but its e-mail address is not verified"));
+        }
         if permissions.is_empty() {
             return Err(RefusalReason::NoGrant.because("the JWT is valid, but its claims match no grant"));
         }
@@ -105,7 +108,22 @@ impl Issuer {
     }
 
     pub(crate) fn matching<'a>(&'a self, jwt: &'a Jwt<'_>) -> impl Iterator<Item = &'a Grant> {
+        self.claimed(jwt).filter(|grant| !grant.names_unverified_address(jwt))
+    }
+
+    /// Returns the grants whose values the JWT has, verified or not.
+    fn claimed<'a>(&'a self, jwt: &'a Jwt<'_>) -> impl Iterator<Item = &'a Grant> {
         self.grants.iter().filter(|grant| jwt.has(&grant.claim, &grant.has))
+    }
+
+    /// Whether a grant is withheld because an e-mail address is not verified.
+    pub(crate) fn withholds_grant(&self, jwt: &Jwt<'_>) -> bool {
+        self.claimed(jwt).any(|grant| grant.names_unverified_address(jwt))
+    }
+
+    /// Whether a grant depends on an e-mail address whose state the JWT does not give.
+    pub(crate) fn lacks_verification(&self, jwt: &Jwt<'_>) -> bool {
+        !jwt.has_claim("email_verified") && self.claimed(jwt).any(|grant| jwt.has("email", &grant.has))
     }
 
     /// Returns the claims that the grants name.
@@ -142,6 +160,11 @@ pub(crate) async fn check_signature(keys: &Keys, jwt: &Jwt<'_>) -> Result<(), Au
 }
 
 impl Grant {
+    /// Providers copy the address into other claims, such as `preferred_username`. Only `sub` is their own choice.
+    fn names_unverified_address(&self, jwt: &Jwt<'_>) -> bool {
+        self.claim != "sub" && jwt.is_unverified(&self.has)
+    }
+
     fn read(entry: &GrantEntry, multitenancy: bool) -> Result<Self, CredentialsError> {
         if entry.claim.is_empty() || entry.has.is_empty() {
             return fail("`claim` and `has` must not be empty");

@@ -30,6 +30,8 @@ pub(crate) struct Jwt<'a> {
     pub signature: Vec<u8>,
     has_critical_extensions: bool,
     claims: Map<String, Value>,
+    /// The e-mail addresses that any source of the claims calls unverified.
+    unverified: Vec<String>,
 }
 
 pub(crate) fn invalid(why: &str) -> AuthRefusal {
@@ -44,13 +46,15 @@ impl<'a> Jwt<'a> {
         let (header, claims) = signed.split_once('.')?;
         let bytes = |part: &str| BASE64_URL_SAFE_NO_PAD.decode(part).ok();
         let header: Header = serde_json::from_slice(&bytes(header)?).ok()?;
+        let claims = serde_json::from_slice(&bytes(claims)?).ok()?;
         Some(Jwt {
             algorithm: header.alg,
             key_id: header.kid,
             signed,
             signature: bytes(signature)?,
             has_critical_extensions: header.crit.is_some(),
-            claims: serde_json::from_slice(&bytes(claims)?).ok()?,
+            unverified: unverified_addresses(&claims),
+            claims,
         })
     }
 
@@ -68,12 +72,19 @@ impl<'a> Jwt<'a> {
 
     /// Adds claims from another source. Those of the token take precedence.
     pub(crate) fn add_missing(&mut self, claims: Map<String, Value>) {
+        self.unverified.extend(unverified_addresses(&claims));
         for (name, value) in claims {
             let own = self.claims.entry(name).or_insert(Value::Null);
             if own.is_null() {
                 *own = value;
             }
         }
+        // One source can have the address, and the other one its flag.
+        self.unverified.extend(unverified_addresses(&self.claims));
+    }
+
+    pub(crate) fn is_unverified(&self, address: &str) -> bool {
+        self.unverified.iter().any(|unverified| unverified.eq_ignore_ascii_case(address))
     }
 
     /// Returns `sub` in a form that is safe for logs.
@@ -115,6 +126,28 @@ impl<'a> Jwt<'a> {
             Value::Number(number) => number.to_string() == wanted,
             _ => false,
         })
+    }
+}
+
+/// Finds `email` beside a false `email_verified`, also inside objects and behind a prefix, as Auth0's namespaces are.
+fn unverified_addresses(claims: &Map<String, Value>) -> Vec<String> {
+    let mut found = Vec::new();
+    for (name, value) in claims {
+        if let Value::Object(inner) = value {
+            found.extend(unverified_addresses(inner));
+        } else if name.ends_with("email") && claims.get(&format!("{name}_verified")).is_some_and(is_denial) {
+            found.extend(items(value).iter().filter_map(Value::as_str).map(str::to_owned));
+        }
+    }
+    found
+}
+
+/// Some providers, such as Cognito, send the flag as a text.
+fn is_denial(flag: &Value) -> bool {
+    match flag {
+        Value::Bool(is_true) => !is_true,
+        Value::String(text) => text.eq_ignore_ascii_case("false") || text == "0",
+        other => other.as_u64() == Some(0),
     }
 }
 

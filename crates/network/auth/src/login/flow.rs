@@ -190,7 +190,7 @@ impl<'a> Login<'a> {
         Ok(())
     }
 
-    /// Asks the provider for more claims if the ID token lacks one that a grant names. Returns why it has added none.
+    /// Asks the provider for more claims if the ID token lacks one that a grant needs. Returns why it has added none.
     async fn add_user_info(
         &self,
         jwt: &mut Jwt<'_>,
@@ -198,12 +198,16 @@ impl<'a> Login<'a> {
         tokens: &Tokens,
     ) -> Result<Option<String>, AuthRefusal> {
         let (Some(url), Some(token)) = (&endpoints.userinfo_endpoint, &tokens.access_token) else { return Ok(None) };
-        if self.issuer.claims().all(|claim| jwt.has_claim(claim)) {
+        let has_claims = self.issuer.claims().all(|claim| jwt.has_claim(claim));
+        if has_claims && !self.issuer.lacks_verification(jwt) {
             return Ok(None);
         }
-        let claims = match self.client.user_info(url, token).await? {
-            Ok(claims) => claims,
-            Err(problem) => return Ok(Some(problem)),
+        let claims = match self.client.user_info(url, token).await {
+            Ok(Ok(claims)) => claims,
+            Ok(Err(problem)) => return Ok(Some(problem)),
+            // A provider that never sends `email_verified` must work without this endpoint.
+            Err(outage) if has_claims => return Ok(Some(outage.message)),
+            Err(outage) => return Err(outage),
         };
         if claims.get("sub").and_then(|subject| subject.as_str()) != jwt.text("sub") {
             return Ok(Some("the response is about another user".into()));

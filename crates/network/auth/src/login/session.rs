@@ -58,6 +58,9 @@ impl<'a> Login<'a> {
 
     fn no_grant(&self, jwt: &Jwt<'_>, name: &str, user_info_problem: Option<String>) -> AuthRefusal {
         let mut message = format!("{name} has no access to this server, because no grant in auth.file matches");
+        if self.issuer.withholds_grant(jwt) {
+            message += "; the provider says that the e-mail address is not verified";
+        }
         let absent: BTreeSet<&str> = self.issuer.claims().filter(|claim| !jwt.has_claim(claim)).collect();
         if !absent.is_empty() {
             message += &format!("; the provider has sent no claim `{}`", Vec::from_iter(absent).join("` or `"));

@@ -213,3 +213,55 @@ fn a_wrong_setting_is_named_at_the_start() {
         assert!(error.contains(words) && !error.contains(SECRET), "{error}");
     }
 }
+
+#[tokio::test]
+async fn an_unverified_address_gets_no_grant_from_any_source() {
+    const OPS: &str = "ops@example.org";
+    let setup = Setup::new();
+    for (claim, id_token, user_info, is_granted) in [
+        ("email", json!({"email_verified": true}), None, true),
+        ("email", json!({}), None, true),
+        ("email", json!({}), Some(json!({"email": OPS})), true),
+        ("email", json!({"email_verified": false}), None, false),
+        ("email", json!({"email_verified": "false"}), None, false),
+        ("email", json!({}), Some(json!({"email_verified": false})), false),
+        ("email", json!({"email": null, "email_verified": false}), Some(json!({"email": OPS})), false),
+        (
+            "email",
+            json!({"email": null, "email_verified": true}),
+            Some(json!({"email": OPS, "email_verified": false})),
+            false,
+        ),
+        ("upn", json!({"upn": OPS, "email_verified": false}), None, false),
+        ("user.email", json!({"user": {"email": OPS, "email_verified": false}}), None, false),
+        ("sub", json!({"sub": OPS, "email_verified": false}), None, true),
+    ] {
+        setup.site.write(FILE, file(LOGIN, &READER.replace("groups", claim).replace("perf", OPS)));
+        setup.responses.lock().remove("/user");
+        if let Some(user_info) = user_info {
+            setup.responses.lock().insert("/user", with(user_info, &json!({"sub": "u"})));
+        }
+        let mut claims = json!({"sub": "u", "email": OPS});
+        claims.as_object_mut().unwrap().extend(id_token.as_object().unwrap().clone());
+        let session = setup.with_claims(claims).await;
+        assert_eq!(session.is_ok(), is_granted, "{claim}: {id_token}");
+        if !is_granted {
+            refused(session, "the e-mail address is not verified");
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_unverified_address_in_a_bearer_token_gets_no_grant() {
+    let setup = Setup::new();
+    let grant = READER.replace("groups", "email").replace("perf", "ops@example.org");
+    setup.site.write(
+        FILE,
+        format!("issuers: [{{ issuer: '{ISSUER}', audiences: [api], keys: '{ISSUER}/keys', grants: [{grant}] }}]"),
+    );
+    for is_verified in [true, false] {
+        let token =
+            setup.signer.token(&json!({"aud": "api", "email": "ops@example.org", "email_verified": is_verified}));
+        assert_eq!(bearer(&token).to(&setup.process()).await.is_ok(), is_verified);
+    }
+}
