@@ -12,7 +12,7 @@ pub(crate) fn expand(text: &str, env: &dyn Fn(&str) -> Option<String>) -> Result
         };
         let (name, default) = expression.split_once(":-").map_or((expression, None), |(n, d)| (n, Some(d)));
         if name.is_empty() || !name.bytes().all(|c| c.is_ascii_alphanumeric() || c == b'_') {
-            return Err(format!("line {}: ${{{expression}}} is neither ${{NAME}} nor ${{NAME:-default}}", line()));
+            return Err(format!("line {}: a variable is neither ${{NAME}} nor ${{NAME:-default}}", line()));
         }
         // As in a shell, `:-` also stands in for a variable that is set and empty.
         let value = env(name).filter(|v| !v.is_empty()).or_else(|| default.map(str::to_owned));

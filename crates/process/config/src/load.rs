@@ -66,9 +66,9 @@ pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
         None => {}
     }
 
-    let mut gathered = Gathered { expands: line.expand_env, ..Gathered::default() };
+    let mut gathered = Gathered::default();
     if let Some(path) = line.config_file.as_deref().filter(|p| !p.is_empty()) {
-        let tree = read_file(path, line.expand_env, world)?;
+        let tree = gathered.read_file(path, line.expand_env, world)?;
         gathered.file(path, &tree, &mut problems);
     }
     let mut lists_given = Vec::new();
@@ -94,7 +94,7 @@ pub fn load(args: &[String], world: &LoadContext) -> Result<Loaded, Fault> {
     let config = match Config::from_values(&gathered.values) {
         Ok(config) => config,
         Err(more) => {
-            problems.extend(more);
+            problems.extend(more.into_iter().map(|problem| gathered.without_variables(problem)));
             return Err(refuse(problems));
         }
     };
@@ -120,14 +120,16 @@ fn refuse(mut problems: Vec<String>) -> Fault {
     Fault::invalid(format!("the configuration cannot be used:\n  {}", problems.join("\n  ")))
 }
 
-fn read_file(path: &str, expand_env: bool, world: &LoadContext) -> Result<Content, Fault> {
-    let text = (world.read_file)(path)
-        .map_err(|e| Fault::invalid(format!("cannot read the configuration file {path}: {e}")))?;
-    let text = match expand_env {
-        true => expand::expand(&text, &world.env).map_err(|why| Fault::invalid(format!("{path}: {why}")))?,
-        false => text,
-    };
-    yaml::parse(&text).map_err(|why| Fault::invalid(format!("{path} is not valid YAML: {why}")))
+/// Replaces the reason why a value is refused, which may quote it.
+fn hidden_reason(key: &Key) -> String {
+    if let KeyStatus::Refused(why) = key.status {
+        return why.to_owned();
+    }
+    let kind = key.kind.word().replace('\\', "");
+    format!(
+        "invalid value, which is not shown because it has a variable of the environment (type: {kind}). {}",
+        key.doc.trim()
+    )
 }
 
 /// Collects values and notes.
@@ -135,11 +137,33 @@ fn read_file(path: &str, expand_env: bool, world: &LoadContext) -> Result<Conten
 struct Gathered {
     values: ConfigValues,
     noted: Vec<&'static str>,
-    /// Variables of the environment were put into the file.
-    expands: bool,
+    /// The text of the file, if variables of the environment were put into it. They can be secrets, and a mistake can move
+    /// them into any key or value. So messages quote only what this text has.
+    unexpanded: Option<String>,
+    /// The keys whose values have variables.
+    expanded_keys: Vec<&'static Key>,
 }
 
 impl Gathered {
+    fn read_file(&mut self, path: &str, expand_env: bool, world: &LoadContext) -> Result<Content, Fault> {
+        let mut text = (world.read_file)(path)
+            .map_err(|e| Fault::invalid(format!("cannot read the configuration file {path}: {e}")))?;
+        if expand_env && text.contains("${") {
+            let unexpanded = self.unexpanded.insert(text);
+            text = expand::expand(unexpanded, &world.env).map_err(|why| Fault::invalid(format!("{path}: {why}")))?;
+        }
+        yaml::parse(&text).map_err(|why| Fault::invalid(format!("{path} is not valid YAML: {why}")))
+    }
+
+    /// A problem of the typed configuration begins with its key. A rule, such as "must be set", quotes no value.
+    fn without_variables(&self, problem: String) -> String {
+        let Some((path, why)) = problem.split_once(": ") else { return problem };
+        match self.expanded_keys.iter().find(|key| path.split(' ').next() == Some(key.path)) {
+            Some(key) if !why.starts_with("must ") => format!("{path}: {}", hidden_reason(key)),
+            _ => problem,
+        }
+    }
+
     fn file(&mut self, file: &str, tree: &Content, problems: &mut Vec<String>) {
         match tree {
             Content::Scalar(Value::Null) => {}
@@ -153,8 +177,14 @@ impl Gathered {
         let Content::Map(entries) = content else { return };
         for (name, node) in entries {
             let path = if prefix.is_empty() { name.clone() } else { format!("{prefix}.{name}") };
-            let place = format!("{path} ({file}:{})", node.line);
+            let is_quotable = self.unexpanded.as_ref().is_none_or(|text| text.contains(name));
+            let shown = if is_quotable { &path } else { "a key with a variable of the environment" };
+            let place = format!("{shown} ({file}:{})", node.line);
             if let Some(key) = registry().by_path(&path) {
+                let has_variable = self.unexpanded.as_ref().is_some_and(|text| !node.content.occurs_in(text));
+                if has_variable {
+                    self.expanded_keys.push(key);
+                }
                 let set = |value| match value {
                     // Helm removes the quotes of '${KEY}', so YAML parses the JSON of the variable.
                     map @ Value::Object(_) if path == GCS_KEY => self.values.set(key, &map.to_string().into()),
@@ -166,6 +196,7 @@ impl Gathered {
                         self.note_key(key, &place);
                         self.note_variable(&node.content, &place);
                     }
+                    Err(_) if has_variable => problems.push(format!("{place}: {}", hidden_reason(key))),
                     Err(why) => problems.push(format!("{place}: {why}")),
                 }
             } else if registry().is_block(&path) && (path != ANY_VALUE || matches!(node.content, Content::Map(_))) {
@@ -204,7 +235,7 @@ impl Gathered {
     fn note_variable(&mut self, content: &Content, place: &str) {
         let Content::Scalar(Value::String(text)) = content else { return };
         let variable = text.split_once("${").and_then(|(_, rest)| rest.split_once('}'));
-        if let (false, Some((name, _))) = (self.expands, variable) {
+        if let (None, Some((name, _))) = (&self.unexpanded, variable) {
             let advice = "start with -config.expand-env=true to put variables of the environment in";
             self.values.notes.push(format!("{place}: ${{{name}}} is taken as it stands: {advice}"));
         }

@@ -42,6 +42,18 @@ impl Content {
         set(self.to_value(&as_typed)).or_else(|_| set(self.to_value(&|value, _| value.clone())))
     }
 
+    /// Whether each key and each value occurs in `source`.
+    pub(crate) fn occurs_in(&self, source: &str) -> bool {
+        match self {
+            Content::Map(entries) => {
+                entries.iter().all(|(key, node)| source.contains(key) && node.content.occurs_in(source))
+            }
+            Content::List(items) => items.iter().all(|item| item.occurs_in(source)),
+            Content::Scalar(Value::String(text)) | Content::Literal { text, .. } => source.contains(text),
+            Content::Scalar(value) => value.is_null() || source.contains(&value.to_string()),
+        }
+    }
+
     fn to_value(&self, literal: &dyn Fn(&Value, &str) -> Value) -> Value {
         match self {
             Content::Map(entries) => {
@@ -87,9 +99,25 @@ pub(crate) fn parse(text: &str) -> Result<Content, String> {
     }
     // The positions of the parser do not count a byte order mark.
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    let mut content: Content = serde_saphyr::from_str(text).map_err(|e| e.to_string())?;
+    let mut content: Content = serde_saphyr::from_str(text).map_err(|error| describe(&error))?;
     content.read_literals(text);
     Ok(content)
+}
+
+/// The parser's own messages are not used, because they quote the file, which can have secrets.
+fn describe(error: &serde_saphyr::Error) -> String {
+    use serde_saphyr::Error::{Budget, DuplicateMappingKey, MultipleDocuments, UnknownAnchor};
+    let what = match error.without_snippet() {
+        DuplicateMappingKey { .. } => "a key is repeated",
+        MultipleDocuments { .. } => "it has several documents: remove the `---`",
+        UnknownAnchor { .. } => "unknown alias: quote a value that begins with `*`",
+        Budget { .. } => "it is too large or too deeply nested",
+        _ => "check indentation, brackets and quotes",
+    };
+    match error.location() {
+        Some(place) => format!("line {}, column {}: {what}", place.line(), place.column()),
+        None => what.to_owned(),
+    }
 }
 
 impl<'de> Deserialize<'de> for Content {

@@ -408,3 +408,24 @@ fn a_secret_of_the_wrong_type_is_not_quoted() {
     let said = refused("-config.file=c", &world(&[("c", "storage: {s3: {secret_access_key: [hunter2]}}")], &[]));
     assert!(said.contains("storage.s3.secret_access_key") && !said.contains("hunter2"), "{said}");
 }
+
+#[test]
+fn no_error_quotes_a_variable_of_the_environment() {
+    for (file, says) in [
+        ("storage:\n  s3:\n    secret_access_key: ${S}\n   region: a\n", "not valid YAML: line 4"),
+        ("storage:\n  s3:\n    insecure: true\n      ${S}\n", "storage.s3.insecure (c.yaml:3): invalid value"),
+        ("storage: {s3: {secret_access_key:${S}}}", "(c.yaml:1): there is no such key"),
+        ("storage: {s3: {secret_access_key: ${S}}}", "(c.yaml:1): there is no such key"),
+        ("storage: {s3: {secret_access_key: *${S}}}", "not valid YAML"),
+        ("storage: {prefix: &a '${S}', backend: *a}", "filesystem | s3"),
+        ("${S}: 1\n${S}: 2\n", "a key is repeated"),
+        ("target: ${S}", "target: invalid value"),
+        ("server: {tls_min_version: '${S}', http_tls_config: {cert_file: a, key_file: b}}", "tls_min_version"),
+        ("limits: {ingestion_relabeling_rules: [{action: '${S}'}]}", "invalid value"),
+        ("storage: {prefix: '${S}', backend: tape}", "\"tape\" is not one of"),
+    ] {
+        let said =
+            refused("-config.file=c.yaml -config.expand-env", &world(&[("c.yaml", file)], &[("S", "hush1,hush2")]));
+        assert!(said.contains(says) && !said.contains("hush"), "{file}: {said}");
+    }
+}
