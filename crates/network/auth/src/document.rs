@@ -83,7 +83,7 @@ pub(crate) fn line_of<T>(entry: &Spanned<T>) -> String {
 
 /// Parses YAML. A text that has only comments gives the default.
 pub(crate) fn parse<T: DeserializeOwned + Default>(text: &str) -> Result<T, CredentialsError> {
-    if text.lines().map(str::trim).all(|line| line.is_empty() || line.starts_with('#') || line == "---") {
+    if text.split(['\n', '\r']).map(str::trim).all(|line| line.is_empty() || line.starts_with('#') || line == "---") {
         return Ok(T::default());
     }
     serde_saphyr::from_str(text).map_err(|error| {
@@ -154,4 +154,15 @@ pub(crate) fn permission(
         (false, _) => TenantScope::only(listed),
     };
     Ok(Permission { roles, tenants })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_comment_ends_at_a_carriage_return() {
+        let document: Document = parse("# access\ranonymous:\r  roles: [reader]\r").unwrap();
+        assert_eq!(document.anonymous.unwrap().value.roles, ["reader"]);
+    }
 }

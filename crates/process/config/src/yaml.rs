@@ -94,7 +94,7 @@ pub(crate) fn parse(text: &str) -> Result<Content, String> {
         let line = line.trim();
         line.is_empty() || line.starts_with('#') || line == "---"
     };
-    if text.lines().all(blank) {
+    if text.split(['\n', '\r']).all(blank) {
         return Ok(Content::Scalar(Value::Null));
     }
     // The positions of the parser do not count a byte order mark.

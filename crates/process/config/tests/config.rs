@@ -429,3 +429,21 @@ fn no_error_quotes_a_variable_of_the_environment() {
         assert!(said.contains(says) && !said.contains("hush"), "{file}: {said}");
     }
 }
+
+#[test]
+fn a_file_with_carriage_returns_as_line_ends_is_read() {
+    let world = world(&[("c.yaml", "# ports\rserver:\r  http_listen_port: 7\r")], &[]);
+    assert_eq!(run("-config.file=c.yaml", &world).server.http_listen_port, 7);
+}
+
+#[test]
+fn words_and_numbers_in_relabeling_rules_need_no_quotes() {
+    let quoted = "limits:
+  ingestion_relabeling_rules:
+    - { source_labels: ['on', '1'], separator: '0', regex: 'true', action: drop }
+    - { target_label: 'y', regex: '8080', replacement: '012345678901' }
+    - { target_label: shard, regex: '1.10', modulus: 4, action: hashmod }
+";
+    let limits = |file: &str| run("-config.file=c.yaml", &world(&[("c.yaml", file)], &[])).limits;
+    assert_eq!(limits(&quoted.replace('\'', "")), limits(quoted));
+}

@@ -10,7 +10,11 @@ use std::sync::LazyLock;
 
 use flamestore_model::{LabelsBuilder, re2};
 use regex::{Regex, RegexBuilder};
-use serde::{Deserialize, Serialize};
+use serde::de::Error;
+use serde::{Deserialize, Deserializer, Serialize};
+use serde_json::Value;
+
+use crate::limit_value::LimitValue;
 
 /// Largest compiled regular expression of a rule, in bytes.
 pub const MAX_REGEX_BYTES: usize = 1 << 20;
@@ -47,16 +51,28 @@ pub enum Action {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 struct RuleText {
-    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[serde(skip_serializing_if = "Vec::is_empty", deserialize_with = "texts")]
     source_labels: Vec<String>,
+    #[serde(deserialize_with = "scalar")]
     separator: String,
+    #[serde(deserialize_with = "scalar")]
     regex: String,
-    #[serde(skip_serializing_if = "is_zero")]
+    #[serde(skip_serializing_if = "is_zero", deserialize_with = "scalar")]
     modulus: u64,
-    #[serde(skip_serializing_if = "String::is_empty")]
+    #[serde(skip_serializing_if = "String::is_empty", deserialize_with = "scalar")]
     target_label: String,
+    #[serde(deserialize_with = "scalar")]
     replacement: String,
     action: Action,
+}
+
+/// Rules often have texts without quotes that YAML takes for something else, as in `regex: true`.
+fn scalar<'de, D: Deserializer<'de>, T: LimitValue>(from: D) -> Result<T, D::Error> {
+    T::read(&Value::deserialize(from)?).map_err(Error::custom)
+}
+
+fn texts<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<String>, D::Error> {
+    Vec::<Value>::deserialize(from)?.iter().map(|value| String::read(value).map_err(Error::custom)).collect()
 }
 
 fn is_zero(n: &u64) -> bool {
