@@ -112,6 +112,20 @@ class Rendered(unittest.TestCase):
         for service in of_kind(objects, "Service").values():
             self.assertFalse(service["spec"]["selector"].items() <= labels.items())
 
+    def test_the_profiler_gets_more_rights_only_on_request(self) -> None:
+        def context(**values: object) -> Manifest:
+            daemons = of_kind(render({"ebpf": {"enabled": True, **values}}), "DaemonSet")
+            found: Manifest = daemons["ebpf"]["spec"]["template"]["spec"]["containers"][0]["securityContext"]
+            return found
+
+        usual = context()
+        self.assertNotIn("SYS_ADMIN", usual["capabilities"]["add"])
+        self.assertIs(usual["allowPrivilegeEscalation"], False)
+        self.assertEqual(context(securityContext=None, extraCapabilities=None), usual)
+        self.assertEqual(context(extraCapabilities=["SYS_ADMIN"])["capabilities"]["add"], [*usual["capabilities"]["add"], "SYS_ADMIN"])
+        del usual["allowPrivilegeEscalation"]
+        self.assertEqual(context(securityContext={"privileged": True}), usual | {"privileged": True})
+
     def test_the_data_source_leads_to_the_query_frontend_and_holds_no_token(self) -> None:
         (source,) = config(render(roles() | {"dataSource": {"enabled": True}, "auth": {"enabled": True}}), "datasource")["datasources"]
         self.assertEqual(source["url"], "http://flamestore-query-frontend.default.svc:4040")

@@ -213,6 +213,10 @@ ebpf:
   tenant: ""
   # Overrides of the Collector's configuration: {receivers: {profiling: {samples_per_second: 50}}}.
   config: {}
+  # Nodes with kernel.perf_event_paranoid above 2, the default of Debian and Ubuntu, need [SYS_ADMIN].
+  extraCapabilities: []
+  # Overrides of the container's security context: {privileged: true}. A list replaces that of the chart.
+  securityContext: {}
   # `auto` is 100m of CPU, and 256Mi of memory with a limit of 1Gi.
   resources:
     requests:

@@ -83,3 +83,29 @@ service:
 {{- $from := printf "resource.attributes[%q]" (last .) -}}
 set(resource.attributes[{{ first . | quote }}], {{ $from }}) where {{ $from }} != nil and {{ $from }} != ""
 {{- end }}
+
+{{/* The defaults are not in values.yaml, because an upgrade with --reuse-values would not get them. */}}
+{{- define "flamestore.ebpfDefaultSecurityContext" -}}
+runAsUser: 0
+runAsGroup: 0
+capabilities:
+  drop: [ALL]
+  add: [BPF, CHECKPOINT_RESTORE, DAC_READ_SEARCH, IPC_LOCK, PERFMON, SYSLOG, SYS_PTRACE, SYS_RESOURCE]
+seLinuxOptions:
+  type: spc_t
+seccompProfile:
+  type: Unconfined
+appArmorProfile:
+  type: Unconfined
+{{- end }}
+
+{{- define "flamestore.ebpfSecurityContext" -}}
+{{- $context := mustMergeOverwrite (include "flamestore.ebpfDefaultSecurityContext" . | fromYaml) (deepCopy (default (dict) .Values.ebpf.securityContext)) }}
+{{- $added := concat (default (list) $context.capabilities.add) .Values.ebpf.extraCapabilities | uniq }}
+{{- $_ := set $context.capabilities "add" $added }}
+{{- /* Kubernetes rejects `false` beside these rights. */}}
+{{- if not (or (hasKey $context "allowPrivilegeEscalation") $context.privileged (has "CAP_SYS_ADMIN" $added)) }}
+{{- $_ := set $context "allowPrivilegeEscalation" false }}
+{{- end }}
+{{- toYaml $context }}
+{{- end }}

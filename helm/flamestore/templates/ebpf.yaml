@@ -6,6 +6,9 @@
 {{- $https := eq (include "flamestore.scheme" .) "https" }}
 {{- $config := mustMergeOverwrite (include "flamestore.ebpfConfig" . | fromYaml) $s.config | toYaml }}
 {{- $hasAppArmorField := semverCompare ">=1.30-0" .Capabilities.KubeVersion.Version }}
+{{- $context := include "flamestore.ebpfSecurityContext" . | fromYaml }}
+{{- $isUnconfined := eq $context.appArmorProfile.type "Unconfined" }}
+{{- if not $hasAppArmorField }}{{ $_ := unset $context "appArmorProfile" }}{{ end }}
 # The profiler has its own account, so that it does not get the cloud identity with access to the bucket.
 apiVersion: v1
 kind: ServiceAccount
@@ -47,7 +50,7 @@ spec:
     metadata:
       annotations:
         checksum/config: {{ sha256sum $config }}
-        {{- if not $hasAppArmorField }}
+        {{- if and $isUnconfined (not $hasAppArmorField) }}
         container.apparmor.security.beta.kubernetes.io/profiler: unconfined
         {{- end }}
         {{- with $s.podAnnotations }}
@@ -86,20 +89,7 @@ spec:
             {{- end }}
           # The profiler loads programs into the kernel, and reads the memory and the files of all processes.
           securityContext:
-            runAsUser: 0
-            runAsGroup: 0
-            allowPrivilegeEscalation: false
-            capabilities:
-              drop: [ALL]
-              add: [BPF, CHECKPOINT_RESTORE, DAC_READ_SEARCH, IPC_LOCK, PERFMON, SYSLOG, SYS_PTRACE, SYS_RESOURCE]
-            seLinuxOptions:
-              type: spc_t
-            seccompProfile:
-              type: Unconfined
-            {{- if $hasAppArmorField }}
-            appArmorProfile:
-              type: Unconfined
-            {{- end }}
+            {{- toYaml $context | nindent 12 }}
           {{- with $s.resources }}
           resources:
             {{- include "flamestore.resources" (dict "resources" . "autoscaled" false) | nindent 12 }}
