@@ -3,6 +3,7 @@
 use std::thread;
 
 use flamestore_clock::{Clock, SystemClock};
+use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::CPU;
 use flamestore_tests::history::{CAUSE, FLAGS, Past};
 use flamestore_tests::kinds::{self, Kind};
@@ -179,4 +180,55 @@ fn the_slots_of_all_queriers_are_used() {
         cluster.of_role("ingester").for_each(|ingester| ingester.signal("CONT"));
         calls.into_iter().for_each(|call| drop(call.join().unwrap().unwrap()));
     });
+}
+
+/// Pushes a minute of one core, in equal parts for each of 1,000 endpoints.
+fn push_large(client: &Client, pod: i64, time_ms: i64) {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.period("cpu", "nanoseconds", 1);
+    writer.time_nanos(time_ms * 1_000_000);
+    writer.duration_nanos(60_000_000_000);
+    let main = writer.frame("main");
+    for endpoint in 0..1000 {
+        writer.sample(&[main], &[60_000_000], &[EncodedLabel::Text { key: "endpoint", text: &endpoint.to_string() }]);
+    }
+    let seconds = time_ms / 1000;
+    let path = format!("/ingest?name=large%7Bpod%3D{pod}%7D&format=pprof&from={seconds}&until={}", seconds + 60);
+    let (status, text) = client.post(&path, "application/octet-stream", &[], &writer.finish()).unwrap();
+    assert_eq!(status, 200, "{text}");
+}
+
+#[test]
+fn all_store_gateways_share_the_timeline_of_a_large_service() {
+    let past = Past::start();
+    let mut cluster = Cluster::start(&past, &["-distributor.ingestion-rate-limit-mb=1000"]);
+    let distributor = at(&mut cluster.members, "distributor").server.client();
+    for pod in 0..10 {
+        // The first pod lacks a minute, in which only the pods of other store-gateways have data.
+        for minute in (0..if (1..3).contains(&pod) { 6 } else { 25 }).filter(|minute| (pod, *minute) != (0, 10)) {
+            push_large(&distributor, pod, past.time_ms(minute));
+        }
+    }
+    cluster.members.push(Member::start("ingester-1", "ingester", &cluster.flags, &cluster.members));
+    cluster.members.iter_mut().find(|member| member.name == "ingester-0").unwrap().server.stop();
+    push_large(&distributor, 9, past.time_ms(25));
+
+    let request = json!({
+        "profileTypeID": CPU,
+        "labelSelector": "{service_name=\"large\"}",
+        "start": past.time_ms(0),
+        "end": past.time_ms(26),
+    });
+    let before = cluster.calls("store-gateway", "Read");
+    let answer = cluster.frontend.call("querier.v1.QuerierService/SelectQuantities", &request);
+    let after = cluster.calls("store-gateway", "Read");
+    assert!(after.iter().zip(&before).all(|(after, before)| after > before), "{before:?}, then {after:?}");
+    let minutes = f64::from(8 * 25 + 2 * 6);
+    for (field, expected) in
+        [("amount", minutes * 6e10), ("profiledSeconds", minutes * 60.0), ("coverage", minutes / (minutes + 1.0))]
+    {
+        let found = answer["total"]["summary"][field].as_f64().unwrap();
+        assert!((found / expected - 1.0).abs() < 1e-9, "{field} is {found} instead of {expected}");
+    }
 }

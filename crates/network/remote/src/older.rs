@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use async_trait::async_trait;
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, AnswerStream, PointMemory, Query, QueryResult, Reader, Scope, produce,
+    Answer, AnswerPart, AnswerSender, AnswerStream, Query, QueryResult, Reader, Scope, produce, timed_points,
 };
 use flamestore_flamegraph::SampleTable;
 use flamestore_model::{Fault, FaultId, Matcher, Select, TenantId, TimeRange, TreeQuery};
@@ -22,6 +22,8 @@ pub const AMOUNTS_SINCE: u32 = 5;
 pub const STAND_INS_SINCE: u32 = 5;
 /// The first protocol whose distributors share their targets.
 pub(crate) const TARGETS_SINCE: u32 = 5;
+/// The first protocol whose store-gateways sum a share of the instances.
+pub const INSTANCE_SHARES_SINCE: u32 = 6;
 /// The first protocol with durations of points.
 const DURATIONS_SINCE: u32 = 2;
 /// Shorter ranges are not halved.
@@ -49,8 +51,11 @@ impl Reader for OlderPeer<'_> {
                     AnswerPart::last(query.sum(points, part_bytes, out).await?)
                 }
                 Query::Quantities(query) => {
-                    let memory = PointMemory::new(&self.peer.memory, self.peer.memory.max_bytes());
-                    AnswerPart::last(query.sum(self, tenant, &memory).await?)
+                    let max_bytes = self.peer.memory.max_bytes();
+                    let (mut points, rest) = timed_points(self, tenant, &query.points, max_bytes).await?.split();
+                    points.extend_from_slice(&query.more);
+                    let sum = query.sum(points, max_bytes).await?;
+                    AnswerPart::last(rest.map(|()| sum))
                 }
                 Query::Samples(query) => AnswerPart::last(self.samples(tenant, query, out).await?),
                 _ => self.peer.read_one(tenant, self.scope, query).await?,

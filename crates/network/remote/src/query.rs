@@ -1,7 +1,7 @@
 //! Encodes and decodes queries and their scopes.
 
 use flamestore_contract::{
-    BlockRef, DeletedProfiles, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack,
+    BlockRef, DeletedProfiles, InstanceShare, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack,
 };
 use flamestore_model::{
     Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
@@ -49,10 +49,12 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
             add_filter(points, &mut message);
             message.steps = pack(&(grid, options))?.into();
         }
-        Query::Quantities(QuantityQuery { points, steps, more }) => {
+        Query::Quantities(QuantityQuery { points, steps, more, share }) => {
             add_filter(points, &mut message);
             message.steps = pack(steps)?.into();
             message.more_points = Some(points_to_wire(more));
+            message.share_count = share.count;
+            message.share_index = share.index;
         }
         Query::Cost { exact, .. } => message.exact = *exact,
         Query::Labels(query) => match &query.wanted {
@@ -124,7 +126,11 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
         }
         Kind::Quantities => {
             let more = points_from_wire(more_points.unwrap_or_default())?.into();
-            Query::Quantities(QuantityQuery { points: tree(query, select)?, steps: unpack(&steps)?, more })
+            let share = InstanceShare { index: query.share_index, count: query.share_count.max(1) };
+            if share.index >= share.count {
+                return Err(malformed("a share of instances"));
+            }
+            Query::Quantities(QuantityQuery { points: tree(query, select)?, steps: unpack(&steps)?, more, share })
         }
         Kind::Samples => Query::Samples(tree(query, select)?),
         Kind::Unspecified => return Err(malformed("a kind of query")),
@@ -274,7 +280,11 @@ mod tests {
             Query::Cost { select, exact: true },
             Query::Bounds { from_nanos: -4 },
             Query::Series(SeriesQuery::new(query(), Grid { start_ms: 1, end_ms: 9, step_ms: 2 }, Default::default())),
-            Query::Quantities(QuantityQuery { more: [more].into(), ..QuantityQuery::new(query(), steps) }),
+            Query::Quantities(QuantityQuery {
+                more: [more].into(),
+                share: InstanceShare { index: 1, count: 3 },
+                ..QuantityQuery::new(query(), steps)
+            }),
             Query::Samples(query()),
         ] {
             let back = from_wire(to_wire(&asked).unwrap()).unwrap();

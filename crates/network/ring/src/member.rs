@@ -40,8 +40,8 @@ impl fmt::Display for MemberState {
 /// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
 /// 4: it also reads version 3 of the index. 5: its quantities conserve work, it adds up the types of a word, it reads
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
-/// another ingester has stored.
-pub const PROTOCOL: u32 = 5;
+/// another ingester has stored. 6: it sums a share of the instances of a query.
+pub const PROTOCOL: u32 = 6;
 
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_model::labels::names;
-use flamestore_model::{Labels, ProfileId, TimeRange};
+use flamestore_model::{Label, Labels, ProfileId, TimeRange};
 
 /// Number of profiles that are grouped at the same time. Grouping needs several times their memory.
 const WINDOW_PROFILES: usize = 10_000;
@@ -43,7 +43,7 @@ pub(crate) fn windows(times_nanos: impl Iterator<Item = i64>) -> Vec<TimeRange> 
 pub(crate) struct WholeProfile {
     pub(crate) time_nanos: i64,
     pub(crate) value: i64,
-    labels: Labels,
+    pub(crate) labels: Labels,
 }
 
 impl WholeProfile {
@@ -76,6 +76,13 @@ impl<Cell: Ord> ProfileCells<Cell> {
     }
 }
 
-fn common(a: &Labels, b: &Labels) -> Labels {
-    Labels::from_pairs(a.iter().filter(|l| b.get(&l.name) == Some(&*l.value)).map(|l| (&*l.name, &*l.value)))
+/// Returns the labels that both have, with the same value.
+pub(crate) fn common(a: &Labels, b: &Labels) -> Labels {
+    let is_common = |label: &Label| b.get(&label.name) == Some(&*label.value);
+    if a.iter().all(is_common) {
+        return a.clone();
+    }
+    let mut labels = a.to_builder();
+    labels.retain(is_common);
+    labels.build()
 }

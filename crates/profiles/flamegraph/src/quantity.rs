@@ -1,20 +1,27 @@
 //! Rates and levels: the one definition of the numbers that people read. See docs/reference/quantities.md.
 //!
-//! The steps, for each service and with the profiles that [`context`] names:
+//! The steps, with the profiles that [`context`] names:
 //!
-//! 1. [`instances`] finds the series that belong to one process.
+//! 1. [`catalog`] finds the series that belong to one process. [`fold`] collects their rows, and takes one instance at a time
+//!    through the next steps.
 //! 2. [`readings`] gives each profile its place in time. [`schedule`] finds the interval where a profile does not tell it.
 //! 3. [`presence`] finds the time in which an instance ran, or lacks data. That changes no amount.
 //! 4. [`sum`] integrates the readings over the steps of a range, and [`weights`] plans a flame graph with the same
 //!    weights. [`mod@loads`] integrates them for a summary instead.
 
+mod catalog;
 mod context;
 mod extent;
-mod instances;
+mod finder;
+mod fold;
+mod instance;
 mod loads;
+mod placement;
 mod presence;
 mod readings;
+mod rows;
 mod schedule;
+mod sets;
 mod sum;
 mod totals;
 mod weights;
@@ -24,11 +31,17 @@ use flamestore_model::{Annotation, ProfileId};
 use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
-pub use context::{SHORTEST_WINDOW_NANOS, keep_needed, near_range, reach_range, read_range};
+pub use catalog::{SeriesCatalog, service_of};
+pub use context::{near_range, reach_range, read_range};
 pub use extent::CoveredTime;
+pub use finder::{InstanceFinder, SeriesInstance};
+pub use fold::{Fold, FoldOptions, InstanceSum, SeriesPlace};
+pub use instance::Instance;
+pub(crate) use instance::{Part, SeriesGroup};
 pub use loads::{InstanceLoad, LoadSum, WindowLoad};
-pub use readings::needs_schedule;
-pub use sum::{QuantitySum, working_bytes};
+pub use readings::points_need_schedule;
+pub use rows::ProfileRows;
+pub use sum::QuantitySum;
 pub use weights::{TreePart, TreePlan, tolerated_error};
 
 /// Data of at most this length is a short run, if its range is more than twice as long.
@@ -47,6 +60,9 @@ pub struct QuantityOptions {
     /// The range ends in the present, so no stored work is after it.
     #[serde(default)]
     pub ends_now: bool,
+    /// The labels that [`QuantitySum::tree_plans_by`] will get. `None` allows all, and keeps the weights of each series.
+    #[serde(default)]
+    pub plans_by: Option<Vec<String>>,
 }
 
 /// The quantities of a selection.

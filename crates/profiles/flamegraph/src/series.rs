@@ -1,12 +1,13 @@
 //! Time series of profile totals on a grid.
 
 use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 
-use flamestore_model::{Annotation, Point, ProfileId, SeriesPoints, TimeRange};
+use flamestore_model::{Annotation, Labels, Note, Point, ProfileId, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use crate::group::{LabelList, ProfileCells, key_of, windows};
+use crate::group::{LabelList, ProfileCells, WholeProfile, common, key_of, windows};
+use crate::quantity::{Instance, Part, ProfileRows, SeriesGroup};
 use crate::summary::SectionLoad;
 
 /// Maximum number of annotations of one point. If there are more, the first in sort order are kept.
@@ -46,6 +47,22 @@ impl Grid {
         let steps = if after_start <= 0 { 0 } else { (after_start + step - 1) / step };
         let point = i128::from(self.start_ms) + steps * i128::from(self.step_ms.max(1));
         i64::try_from(point).unwrap_or(i64::MAX).min(self.end_ms.max(self.start_ms))
+    }
+
+    /// Divides rows into runs that count at the same point. They are nearly sorted, so few runs need a division.
+    fn runs<T>(self, mut rows: &[T], time_nanos: impl Fn(&T) -> i64) -> impl Iterator<Item = (i64, &[T])> {
+        let nanos = |point: i64| point.saturating_mul(1_000_000);
+        let mut point = self.start_ms;
+        std::iter::from_fn(move || {
+            let (first, later) = rows.split_first()?;
+            let time = time_nanos(first);
+            let next = point.saturating_add(self.step_ms).min(self.end_ms);
+            point = if nanos(point) < time && time <= nanos(next) { next } else { self.point_of(time) };
+            let step = time..=nanos(point);
+            let run;
+            (run, rows) = rows.split_at(1 + later.iter().take_while(|row| step.contains(&time_nanos(row))).count());
+            Some((point, run))
+        })
     }
 }
 
@@ -132,22 +149,10 @@ impl SeriesSum {
         let SeriesSum { grid, options, groups } = self;
         for s in series {
             let group = groups.entry(key_of(&s.labels, &options.group_by)).or_default();
-            let mut points = &s.points[..];
-            // The points are nearly sorted, so most follow one of the same step.
-            while let [first, later @ ..] = points {
-                let time_ms = grid.point_of(first.time_nanos);
-                let step = first.time_nanos..=time_ms.saturating_mul(1_000_000);
-                let in_step;
-                (in_step, points) =
-                    points.split_at(1 + later.iter().take_while(|it| step.contains(&it.time_nanos)).count());
-                group.slots.entry(time_ms).or_default().sum +=
-                    in_step.iter().map(|it| i128::from(it.total)).sum::<i128>();
-            }
-            for note in &s.notes {
-                if let Some(slot) = group.slots.get_mut(&grid.point_of(note.time_nanos)) {
-                    annotate(&mut slot.annotations, &note.annotation);
-                }
-            }
+            let sum_of = |run: &[Point]| run.iter().map(|point| i128::from(point.total)).sum();
+            let runs = grid.runs(&s.points, |point| point.time_nanos);
+            group.add_sums(runs.map(|(point, run)| PointSum { point, sum: sum_of(run), count: 0 }));
+            group.add_notes(*grid, &s.notes);
         }
         if options.aggregation == Aggregation::Average {
             self.count_profiles(series);
@@ -155,6 +160,70 @@ impl SeriesSum {
         if self.options.exemplars {
             self.choose_exemplars(series);
         }
+    }
+
+    /// Adds rows of one series to a sum that does not [need whole profiles](SeriesOptions::needs_whole_profiles). Returns the
+    /// memory by which it has grown.
+    pub fn add_rows(&mut self, labels: &Labels, rows: &ProfileRows) -> usize {
+        let group = self.groups.entry(key_of(labels, &self.options.group_by)).or_default();
+        let mut totals = rows.totals.iter();
+        let added = group.add_sums(self.grid.runs(&rows.times, |time| *time).map(|(point, run)| {
+            let sum = totals.by_ref().take(run.len()).map(|total| i128::from(*total)).sum();
+            PointSum { point, sum, count: 0 }
+        }));
+        group.add_notes(self.grid, &rows.notes);
+        added
+    }
+
+    /// Adds the whole profiles of an instance. Returns the memory by which the sum has grown.
+    pub fn add_instance(&mut self, instance: &Instance<'_>) -> usize {
+        let time_of = |part: &Part| instance.profile_of(*part).time;
+        let mut added = 0;
+        let mut groups = instance.groups(Some(&self.options.group_by));
+        while let Some(SeriesGroup { labels, series, parts }) = groups.next_group() {
+            let group = self.groups.entry(labels).or_default();
+            let mut parts: Vec<Part> = parts.iter().filter(|part| instance.contains(time_of(part))).copied().collect();
+            parts.sort_by_key(time_of);
+            added += group.add_sums(self.grid.runs(&parts, time_of).map(|(point, run)| {
+                let sum = run.iter().map(|part| i128::from(part.total)).sum();
+                PointSum { point, sum, count: run.len() as u64 }
+            }));
+            let notes = series.iter().flat_map(|one| &one.notes);
+            group.add_notes(self.grid, notes.filter(|note| instance.contains(note.time_nanos)));
+            if !self.options.exemplars {
+                continue;
+            }
+            for (point, run) in self.grid.runs(&parts, time_of) {
+                let largest = run.iter().max_by_key(|part| (part.total, Reverse(instance.profile_of(**part).id)));
+                let Some(&part) = largest else { continue };
+                let profile = instance.profile_of(part);
+                if group.is_new_exemplar(point, part.total, profile.id) {
+                    let labels = series.iter().filter(|one| instance.has_row(one, part)).map(|one| one.labels.clone());
+                    let labels = labels.reduce(|a, b| common(&a, &b)).unwrap_or_default();
+                    let whole = WholeProfile { time_nanos: profile.time, value: part.total, labels };
+                    added += group.set_exemplar(point, profile.id, &whole, &self.options);
+                }
+            }
+        }
+        added
+    }
+
+    /// Removes groups until they exceed `max_bytes`, and returns them.
+    #[must_use]
+    pub fn take_groups(&mut self, max_bytes: usize) -> SeriesSum {
+        let mut taken = SeriesSum::new(self.grid, self.options.clone());
+        let mut bytes = 0;
+        while bytes <= max_bytes
+            && let Some((labels, group)) = self.groups.pop_first()
+        {
+            bytes += group.bytes();
+            taken.groups.insert(labels, group);
+        }
+        taken
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.groups.is_empty()
     }
 
     /// Adds the profiles of a section in a range. That is exact for sums if no point of the grid lies within a row.
@@ -308,11 +377,55 @@ pub(crate) fn annotate(annotations: &mut BTreeSet<Annotation>, annotation: &Anno
     }
 }
 
+/// Some profiles that count at the same point.
+struct PointSum {
+    point: i64,
+    sum: i128,
+    count: u64,
+}
+
+impl Slot {
+    fn add(&mut self, more: &PointSum) {
+        self.sum += more.sum;
+        self.count += more.count;
+    }
+}
+
+impl Exemplar {
+    fn bytes(&self) -> usize {
+        let texts = self.labels.iter().map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len());
+        size_of::<(i64, Exemplar)>() + texts.sum::<usize>()
+    }
+}
+
 impl Group {
     fn bytes(&self) -> usize {
-        let labels = self.exemplars.values().flat_map(|exemplar| &exemplar.labels);
-        let texts: usize = labels.map(|pair| size_of_val(pair) + pair.0.len() + pair.1.len()).sum();
-        self.slots.len() * size_of::<(i64, Slot)>() + self.exemplars.len() * size_of::<(i64, Exemplar)>() + texts
+        self.slots.len() * size_of::<(i64, Slot)>() + self.exemplars.values().map(Exemplar::bytes).sum::<usize>()
+    }
+
+    /// Returns the memory of the new slots. Most sums belong to the slot after the previous one, which needs no search.
+    fn add_sums(&mut self, sums: impl Iterator<Item = PointSum>) -> usize {
+        let before = self.slots.len();
+        let mut later = btree_map::RangeMut::<i64, Slot>::default();
+        for more in sums {
+            if let Some((&point, slot)) = later.next()
+                && point == more.point
+            {
+                slot.add(&more);
+            } else {
+                self.slots.entry(more.point).or_default().add(&more);
+                later = self.slots.range_mut(more.point.saturating_add(1)..);
+            }
+        }
+        (self.slots.len() - before) * size_of::<(i64, Slot)>()
+    }
+
+    fn add_notes<'a>(&mut self, grid: Grid, notes: impl IntoIterator<Item = &'a Note>) {
+        for note in notes {
+            if let Some(slot) = self.slots.get_mut(&grid.point_of(note.time_nanos)) {
+                annotate(&mut slot.annotations, &note.annotation);
+            }
+        }
     }
 
     /// The choice does not depend on the order of profiles.
@@ -325,11 +438,23 @@ impl Group {
     fn choose_exemplars(&mut self, profiles: ProfileCells<i64>, options: &SeriesOptions) {
         for ((point, profile_id), whole) in profiles.0 {
             if self.is_new_exemplar(point, whole.value, profile_id) {
-                let time_ms = whole.time_nanos.div_euclid(1_000_000);
-                let labels = whole.labels(&options.group_by);
-                self.exemplars.insert(point, Exemplar { time_ms, profile_id, value: whole.value, labels });
+                self.set_exemplar(point, profile_id, &whole, options);
             }
         }
+    }
+
+    /// Returns its memory if the point had none.
+    fn set_exemplar(
+        &mut self,
+        point: i64,
+        profile_id: ProfileId,
+        whole: &WholeProfile,
+        options: &SeriesOptions,
+    ) -> usize {
+        let time_ms = whole.time_nanos.div_euclid(1_000_000);
+        let exemplar = Exemplar { time_ms, profile_id, value: whole.value, labels: whole.labels(&options.group_by) };
+        let bytes = exemplar.bytes();
+        if self.exemplars.insert(point, exemplar).is_none() { bytes } else { 0 }
     }
 
     fn points(mut self, options: &SeriesOptions) -> Vec<SeriesPoint> {

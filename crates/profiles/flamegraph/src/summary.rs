@@ -141,7 +141,7 @@ impl LoadRow {
         last.add(&self);
     }
 
-    fn add(&mut self, other: &LoadRow) {
+    pub(crate) fn add(&mut self, other: &LoadRow) {
         self.amount += other.amount;
         self.measured_amount += other.measured_amount;
         self.instance_seconds += other.instance_seconds;

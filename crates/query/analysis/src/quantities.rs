@@ -110,7 +110,8 @@ impl Session {
         let Some(range) = request.range else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
-        let mut query = quantity_query(wanted, range, Some(range), QuantityOptions::default());
+        let options = QuantityOptions { plans_by: Some(Vec::new()), ..QuantityOptions::default() };
+        let mut query = quantity_query(wanted, range, Some(range), options);
         query.steps.has_weights = true;
         let sum = self.read(Query::Quantities(query)).await?.quantities()?.value;
         let (plan, quantities) = blocking(move || (sum.tree_plan(), sum.finish())).await?;

@@ -10,7 +10,6 @@ mod stream;
 mod summary;
 mod sums;
 mod timed_points;
-mod windows;
 pub mod write;
 
 pub use merge::{MergeLimits, Merger, combine, whole};
@@ -23,7 +22,6 @@ pub use summary::{
     AmountDecoder, BlockSize, CachedResult, CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, ResultCache,
     SummaryFiles, SummarySearch, TotalDecoder,
 };
-pub use sums::{QuantityQuery, QuantitySteps, SeriesQuery};
-pub use timed_points::timed_points;
-pub use windows::{PointMemory, PointWindow, PointWindows};
+pub use sums::{InstanceShare, QuantityQuery, QuantitySteps, SeriesQuery};
+pub use timed_points::{can_exclude_series, other_series, timed_points};
 pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

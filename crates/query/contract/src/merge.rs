@@ -10,9 +10,6 @@ use futures::stream::FuturesUnordered;
 use crate::read::{Answer, Query, QueryResult, mismatch};
 use crate::stream::{AnswerPart, AnswerSender, AnswerStream, next_part};
 
-/// Time series cannot be reduced like trees, so they may have this size, a million points, even if a query has less memory.
-const MIN_SERIES_BYTES: usize = 64 << 20;
-
 /// Merges the results of one query. A single result is returned unchanged.
 #[derive(Debug)]
 pub struct Merger {
@@ -75,7 +72,7 @@ impl Merger {
             }
             (Some(QueryResult::Series(sum)), QueryResult::Series(more)) => {
                 sum.merge(more);
-                budget::within(sum.bytes(), max_bytes.max(MIN_SERIES_BYTES))
+                budget::within(sum.bytes(), max_bytes.max(budget::MIN_SERIES_BYTES))
             }
             (Some(QueryResult::Quantities(sum)), QueryResult::Quantities(more)) => sum.merge(*more, max_bytes),
             _ => Err(mismatch()),

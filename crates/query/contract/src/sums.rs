@@ -2,18 +2,18 @@
 //!
 //! The process that has the profiles computes these sums, so that only their steps travel.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySum, read_range};
 use flamestore_flamegraph::series::{Grid, SeriesOptions, SeriesSum};
-use flamestore_model::{Fault, QuantityKind, SeriesPoints, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, QuantityKind, SeriesPoints, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 
-use crate::read::{Answer, QueryResult, Reader};
+use crate::read::{Answer, QueryResult};
 use crate::stream::{AnswerPart, AnswerSender, AnswerStream};
-use crate::windows::{PointMemory, PointWindow, PointWindows};
 
 #[derive(Debug, Clone)]
 pub struct SeriesQuery {
@@ -31,6 +31,25 @@ pub struct QuantityQuery {
     /// Further profiles that count. A reader needs all profiles of an instance to know its intervals and gaps, so it gets
     /// those that other readers have.
     pub more: Arc<[SeriesPoints]>,
+    pub share: InstanceShare,
+}
+
+/// One of several equal parts of the selected instances. The readers of all parts get the same blocks and the same further
+/// profiles. Their merged sum needs [`QuantitySum::end_services`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct InstanceShare {
+    pub index: u32,
+    pub count: u32,
+}
+
+impl InstanceShare {
+    pub const ALL: InstanceShare = InstanceShare { index: 0, count: 1 };
+
+    /// Returns its part of a list of instances. It has neighbours, because they share pages.
+    pub fn of(self, instances: usize) -> Range<usize> {
+        let start = |index: u32| instances * index as usize / self.count as usize;
+        start(self.index)..start(self.index + 1)
+    }
 }
 
 /// The form of a sum of quantities.
@@ -92,7 +111,12 @@ impl QuantityQuery {
     /// The time range of `profiles` is ignored.
     pub fn new(mut profiles: TreeQuery, steps: QuantitySteps) -> Self {
         profiles.select.range = read_range(steps.window);
-        QuantityQuery { points: TreeQuery { timed: true, group_by: None, ..profiles }, steps, more: Arc::default() }
+        QuantityQuery {
+            points: TreeQuery { timed: true, group_by: None, ..profiles },
+            steps,
+            more: Arc::default(),
+            share: InstanceShare::ALL,
+        }
     }
 
     pub fn empty_sum(&self, max_bytes: usize) -> QuantitySum {
@@ -102,21 +126,11 @@ impl QuantityQuery {
         if *has_weights { sum.with_weights() } else { sum }
     }
 
-    /// Computes the sum from the points of a reader.
-    pub async fn sum(
-        &self,
-        reader: &dyn Reader,
-        tenant: &TenantId,
-        memory: &PointMemory,
-    ) -> Result<Answer<QueryResult>, Fault> {
-        let mut sum = self.empty_sum(memory.max_bytes);
-        let mut merged = Answer::whole(());
-        let mut windows = PointWindows::new(reader, tenant, &self.points, self.steps.window, &self.more, memory);
-        while let Some(found) = windows.next().await? {
-            let PointWindow { window, series } = merged.add(found);
-            let selector = self.points.select.selector.clone();
-            sum = blocking(move || sum.add(window, &series, &selector).map(|()| sum)).await??;
-        }
-        Ok(merged.map(|()| QueryResult::Quantities(Box::new(sum))))
+    /// Computes the sum from all its [points](crate::timed_points()).
+    pub async fn sum(&self, series: Vec<SeriesPoints>, max_bytes: usize) -> Result<QueryResult, Fault> {
+        let mut sum = self.empty_sum(max_bytes);
+        let window = self.steps.window;
+        let selector = self.points.select.selector.clone();
+        blocking(move || sum.add(window, &series, &selector).map(|()| QueryResult::Quantities(Box::new(sum)))).await?
     }
 }

@@ -20,7 +20,7 @@ pub const VERSION: u32 = 1;
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 7;
+pub const REVISION: u32 = 8;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
@@ -291,13 +291,17 @@ impl Table {
                 column("sample_count", Delta),
                 column("first_sample", Delta),
                 column("total_value", Plain),
+                column("instance.id", Delta),
+                column("instance.has_unique_times", Plain),
+                column("instance.has_durations", Plain),
             ],
             Table::Profiles => vec![
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
                 column("profile_row", Delta),
                 column("time", Delta),
-                column("duration_nanos", Dictionary),
+                // Measured durations fill a dictionary of a megabyte, which each read of a few pages would decode.
+                column("duration_nanos", Delta),
                 // A page has several profile types of a service, so zstd can compress the ids that the types of one
                 // pprof share.
                 ids("profile_id", 3).with_pages(16 << 10),
@@ -387,7 +391,11 @@ impl Table {
                  required int32 first_profile (INTEGER(32,false));
                  required int64 sample_count (INTEGER(64,false));
                  required int64 first_sample (INTEGER(64,false));
-                 required int64 total_value;"
+                 required int64 total_value;
+                 required group instance {
+                   required int32 id (INTEGER(32,false));
+                   required boolean has_unique_times;
+                   required boolean has_durations; }"
             }
             Table::Profiles => {
                 "required binary profile_type (STRING);

@@ -373,6 +373,11 @@ pub fn meta_key(tenant: &TenantId, ulid: Ulid) -> String {
 }
 
 impl DatasetMeta {
+    /// Estimates how many of some rows belong to one profile type.
+    pub fn per_type(&self, rows: Rows) -> u64 {
+        rows.count / self.profile_types.len().max(1) as u64
+    }
+
     pub fn range(&self) -> TimeRange {
         TimeRange { from_nanos: self.min_time_nanos, to_nanos: self.max_time_nanos }
     }

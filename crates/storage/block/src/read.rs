@@ -13,6 +13,7 @@ mod details;
 mod file;
 mod footer;
 mod hidden;
+mod ids;
 mod inside;
 mod labels;
 mod local;
@@ -22,6 +23,8 @@ mod pages;
 mod pick;
 mod pieces;
 mod rollup;
+mod rows;
+mod runs;
 mod sampled;
 mod samples;
 mod series;
@@ -46,11 +49,14 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 
 pub use ahead::{QueryPlace, SumsAhead};
+pub use batches::batches_of;
 pub use cache::BlockCache;
 pub use file::WHOLE_FILE_BYTES;
 pub use hidden::Hidden;
 pub use inside::{ColumnChunk, ParquetLayout, RowGroup};
 pub use naming::{NameSources, Naming};
+pub use rows::{FetchedRows, MAX_FETCHED_ROWS, ProfileIds};
+pub use runs::{RunStart, SeriesRun};
 pub use sampled::SampleRead;
 pub use samples::FETCH_ROWS;
 pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, SummaryReader};
@@ -60,6 +66,7 @@ use crate::meta::{DatasetMeta, Meta};
 use batches::{Keeps, batches, read_all};
 use pick::Detail;
 use pieces::Matching;
+use sums::ProfileSamples;
 use symbols::StackNames;
 
 /// Loads something for each dataset of a batch.
@@ -185,14 +192,7 @@ impl Block {
     /// without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
         let filter = &Filter::new(&query.select);
-        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
-        self.read_profiles(filter, |matching| self.points_of(matching, filter, query, detail).boxed()).await
-    }
-
-    /// Like [`Block::points`], without ids and durations.
-    pub async fn totals(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
-        let filter = &Filter::new(&query.select);
-        self.read_profiles(filter, |matching| self.points_of(matching, filter, query, Detail::Totals).boxed()).await
+        self.read_profiles(filter, |matching| self.points_of(matching, filter, query).boxed()).await
     }
 
     async fn points_of(
@@ -200,12 +200,13 @@ impl Block {
         matching: Vec<Matching>,
         filter: &Filter<'_>,
         query: &TreeQuery,
-        detail: Detail,
     ) -> Result<Vec<SeriesPoints>, Fault> {
+        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
         let picked = self.pick(&matching, filter, detail).await?;
         let mut sums = None;
         if query.reads_samples() {
-            sums = Some(self.profile_sums(&matching, &picked, filter, &query.stacks).await?.into_iter());
+            let samples = ProfileSamples::of(&matching, &picked);
+            sums = Some(self.profile_sums(samples, filter, &query.stacks).await?.into_iter());
         }
         let mut found = Vec::new();
         for (of, picked) in matching.iter().zip(picked) {

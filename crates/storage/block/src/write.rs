@@ -5,6 +5,7 @@
 
 mod in_memory;
 mod input;
+mod instances;
 mod pieces;
 mod renumber;
 mod rollup;
@@ -156,9 +157,9 @@ impl Writer<'_> {
         self.report_progress()?;
         self.series.dataset()?;
         self.profiles.dataset()?;
-        let mut writing = Writing { writer: self, service, surveys: survey.series.iter(), series: None, open: None };
+        let mut writing = Writing { writer: self, service, survey, written: 0, series: None, open: None };
         dataset.profiles(Pass::Write, &mut writing)?;
-        if writing.surveys.next().is_some() {
+        if writing.written < survey.series.len() {
             return Err(changed());
         }
         self.report_progress()?;
@@ -221,7 +222,9 @@ impl Writer<'_> {
 struct Writing<'w, 't> {
     writer: &'w mut Writer<'t>,
     service: ByteArray,
-    surveys: std::slice::Iter<'w, runs::SeriesSurvey>,
+    survey: &'w Survey,
+    /// The number of series so far.
+    written: usize,
     /// The current series as long as it has no profile.
     series: Option<(Labels, ByteArray)>,
     /// Profile type and id of the current series after its first profile.
@@ -241,8 +244,10 @@ impl ProfileSink for Writing<'_, '_> {
     fn profile(&mut self, profile: &ProfileInput<'_>) -> Result<(), Fault> {
         let writer = &mut *self.writer;
         if let Some((labels, profile_type)) = self.series.take() {
-            let survey = self.surveys.next().ok_or_else(changed)?;
-            let id = writer.series.series(&self.service, &profile_type, &labels, survey)?;
+            let survey = self.survey.series.get(self.written).ok_or_else(changed)?;
+            let instance = self.survey.instances.get(self.written).ok_or_else(changed)?;
+            self.written += 1;
+            let id = writer.series.series(&self.service, &profile_type, &labels, survey, instance)?;
             if let Some(roll_ups) = &mut writer.roll_ups {
                 roll_ups.series(&self.service, &profile_type, id)?;
             }

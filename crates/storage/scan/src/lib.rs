@@ -1,8 +1,10 @@
 //! Runs queries on heads and blocks ([`ReadContext::read`]). This crate does not know the index, the log or other
 //! processes.
 
+mod block_reads;
 mod config;
 mod details;
+mod fold;
 mod naming;
 mod observe;
 mod read_context;

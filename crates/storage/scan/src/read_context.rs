@@ -7,7 +7,7 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
-use flamestore_contract::{AnswerPart, AnswerSender, PointMemory, Query, QueryResult, Reader};
+use flamestore_contract::{AnswerPart, AnswerSender, Query, QueryResult, Reader};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, Symbolizers, TenantId};
 use flamestore_objstore::Bucket;
@@ -24,6 +24,9 @@ use crate::select::trees::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
+/// A query of very many series may use this multiple of the memory of a query, and at most this share of that of the process.
+const LARGE_FACTOR: usize = 8;
+
 /// The dependencies and limits of queries.
 pub struct ReadContext {
     pub bucket: Bucket,
@@ -36,7 +39,8 @@ pub struct ReadContext {
     pub(crate) memory: Budget,
     /// Memory limits for merged results.
     pub(crate) bounds: Arc<Bounds>,
-    pub point_memory: PointMemory,
+    /// Further memory for the rows of one query of very many series.
+    pub large_memory: Budget,
     pub(crate) max_parallel_blocks: usize,
     pub(crate) naming: Arc<NamingContext>,
 }
@@ -77,6 +81,7 @@ impl ReadContext {
         symbolizers: Option<Arc<dyn Symbolizers>>,
     ) -> Arc<Self> {
         let reading = memory.part("queries", config.max_query_memory_bytes);
+        let large_bytes = config.max_merge_bytes.saturating_mul(LARGE_FACTOR).min(memory.whole_bytes() / LARGE_FACTOR);
         Arc::new(ReadContext {
             naming: NamingContext::new(symbolizers, reading.clone(), memory.part("head_names", usize::MAX)),
             bucket,
@@ -92,7 +97,7 @@ impl ReadContext {
                 scratch: Scratch::new(config.scratch_dir.clone(), "pyroscopedb.data_path"),
                 overflow: None,
             }),
-            point_memory: PointMemory::new(memory, config.max_merge_bytes),
+            large_memory: memory.part("queries", large_bytes),
             max_parallel_blocks: config.max_parallel_blocks,
         })
     }
@@ -134,7 +139,7 @@ impl ReadContext {
                     }
                     Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
                     Query::Series(query) => Box::pin(self.series(tenant, snapshot, query, out)).await?,
-                    Query::Quantities(query) => self.quantities(tenant, snapshot, query).await?,
+                    Query::Quantities(query) => Box::pin(self.quantities(tenant, snapshot, query)).await?,
                     Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
                 };
                 out.send(AnswerPart::last(answer)).await;

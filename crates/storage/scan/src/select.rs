@@ -10,7 +10,7 @@ mod labels;
 pub(crate) mod lists;
 pub(crate) mod memory;
 pub(crate) mod profile_batch;
-pub(crate) mod quantities;
+mod quantities;
 mod samples;
 mod series;
 pub(crate) mod trees;

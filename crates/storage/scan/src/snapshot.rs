@@ -1,9 +1,11 @@
 //! The heads and blocks that one query reads.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use flamestore_block::Block;
+use flamestore_block::meta::DatasetMeta;
 use flamestore_contract::Query;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Completeness, Missing, Select, TimeRange};
@@ -26,6 +28,30 @@ impl ReadSnapshot {
     pub(crate) fn completeness(&self) -> Completeness {
         self.partial.then_some(Missing::Block).into_iter().collect()
     }
+}
+
+/// Returns the selected services of the blocks that overlap the range.
+pub(crate) fn selected_datasets<'a>(
+    blocks: &'a [Arc<Block>],
+    select: &'a Select,
+) -> impl Iterator<Item = &'a DatasetMeta> {
+    blocks.iter().filter(|block| block.meta().range().overlaps(select.range)).flat_map(move |block| {
+        let is_selected = move |(at, dataset): &(usize, &DatasetMeta)| {
+            block.has_dataset(*at) && select.selector.admits(SERVICE_NAME, &dataset.service_name)
+        };
+        block.meta().datasets.iter().enumerate().filter(is_selected).map(|(_, dataset)| dataset)
+    })
+}
+
+/// Returns the blocks that have services in a range of names, without their other services.
+pub(crate) fn restricted(blocks: &[Arc<Block>], services: &RangeInclusive<Arc<str>>) -> Vec<Arc<Block>> {
+    let of_block = |block: &Arc<Block>| {
+        let datasets = &block.meta().datasets;
+        let first = datasets.partition_point(|dataset| *dataset.service_name < **services.start());
+        let end = datasets.partition_point(|dataset| *dataset.service_name <= **services.end());
+        (first < end).then(|| Arc::new(block.restricted_to(std::slice::from_ref(&(first..end)))))
+    };
+    blocks.iter().filter_map(of_block).collect()
 }
 
 /// The heads of all services of a tenant.

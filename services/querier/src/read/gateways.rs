@@ -5,22 +5,24 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_block::{Block, Meta, Ulid};
-use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, Query, Scope, produce};
+use flamestore_block::{Block, Hidden, Meta, Ulid};
+use flamestore_contract::{AnswerStream, BlockRef, DeletedProfiles, InstanceShare, Query, Scope, produce};
 use flamestore_index::hidden;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, TenantId};
-use flamestore_remote::{Failover, STREAMS_SINCE, no_member};
-use flamestore_ring::{Ring, Role};
+use flamestore_remote::{Failover, INSTANCE_SHARES_SINCE, STREAMS_SINCE, no_member};
+use flamestore_ring::{Ring, Role, key};
 use futures::StreamExt;
 
-use super::layout::{Layout, Owner, window_of};
+use super::layout::{Layout, Owner, member_indexes, window_of};
 use super::sources::Sources;
 
 /// Maximum number of store-gateways that are tried for the same blocks.
 const MAX_GATEWAYS: usize = 3;
 /// Number of `meta.json` files that a read fetches concurrently.
 const PARALLEL_METAS: usize = 64;
+/// A further store-gateway takes a share of a service for each this many rows, which are about 5 ms of work.
+const ROWS_PER_SHARE: u64 = 64 << 10;
 
 /// The unit that one store-gateway reads.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,8 +30,8 @@ pub(super) enum Division {
     /// All services of a time window.
     Time,
     ServicesAndTime,
-    /// Some services at all times.
-    Services,
+    /// Some services, or some instances of a large one, at all times.
+    Instances,
 }
 
 impl Division {
@@ -49,12 +51,15 @@ pub(super) struct Share {
     ring: Arc<Ring>,
     pub(super) owner: Owner,
     blocks: Vec<BlockRef>,
+    pub(super) instances: InstanceShare,
 }
 
 pub(super) struct Shares {
     pub(super) shares: Vec<Share>,
     /// The layout of all blocks, if they are divided by services only.
     pub(super) layout: Option<Layout>,
+    /// The estimated rows of profiles, if instances are divided among several store-gateways.
+    pub(super) profiles: Option<u64>,
 }
 
 impl Sources<'_> {
@@ -72,7 +77,7 @@ impl Sources<'_> {
             |meta: &&Meta| queries.iter().any(|it| it.select().is_none_or(|it| meta.may_have(it, Some(it.range))));
         let blocks: Vec<&Meta> = self.listed.blocks.iter().filter(may_have).collect();
         let Some(newest) = blocks.iter().map(|meta| window_of(meta)).max() else {
-            return Ok(Shares { shares: Vec::new(), layout: None });
+            return Ok(Shares { shares: Vec::new(), layout: None, profiles: None });
         };
         if ring.is_empty() {
             return Err(no_member(Role::StoreGateway));
@@ -82,13 +87,25 @@ impl Sources<'_> {
         let mut layouts = BTreeMap::new();
         let mut shares = BTreeMap::new();
         let details = if is_divided { self.details(tenant, &blocks).await } else { HashMap::new() };
+        let blocks: Vec<&Meta> =
+            blocks.into_iter().map(|meta| details.get(&meta.ulid).map_or(meta, Arc::as_ref)).collect();
+        let block_ref =
+            |meta: &Meta, datasets| block_ref(meta, hidden.get(&meta.ulid).map_or(&[], |it| &it[..]), datasets);
+        let rows = (is_divided && division == Division::Instances).then(|| rows_by_service(&blocks, queries));
+        let profiles = rows.as_ref().map(|rows| rows.values().sum());
+        if let Some(owners) = rows.and_then(|rows| owners_of_instances(tenant, &blocks, rows, &ring)) {
+            let blocks: Vec<BlockRef> = blocks.iter().map(|meta| block_ref(meta, Vec::new())).collect();
+            let count = owners.len() as u32;
+            let shares = (0..count).zip(owners).map(|(index, owner)| Share {
+                ring: ring.clone(),
+                owner,
+                blocks: blocks.clone(),
+                instances: InstanceShare { index, count },
+            });
+            return Ok(Shares { shares: shares.collect(), layout: None, profiles });
+        }
         for meta in blocks {
-            let meta = details.get(&meta.ulid).map_or(meta, |details| details);
-            // Without the names of its services, a block cannot be given to their owners.
-            if meta.is_brief() && is_divided && division == Division::Services {
-                return Box::pin(self.shares(tenant, queries, Division::Time)).await;
-            }
-            let window = if division == Division::Services { newest } else { window_of(meta) };
+            let window = if division == Division::Instances { newest } else { window_of(meta) };
             let layout = layouts.entry(window).or_insert_with(|| {
                 let cuts = if is_divided {
                     self.shared.ranges.cuts(tenant, self.listed, &details, window)
@@ -96,11 +113,8 @@ impl Sources<'_> {
                     Arc::default()
                 };
                 // A range of services keeps its owner, and its cached results, when a new window begins.
-                Layout::new(tenant, if division == Division::Services { 0 } else { window }, cuts, &ring)
+                Layout::new(tenant, if division == Division::Instances { 0 } else { window }, cuts, &ring)
             });
-            let deleted = hidden.get(&meta.ulid).into_iter().flat_map(|hidden| hidden.iter());
-            let deleted: Vec<_> =
-                deleted.map(|h| DeletedProfiles { selector: h.selector.clone(), range: h.range }).collect();
             for (owner, datasets) in if is_divided && !meta.is_brief() {
                 divide(meta, queries, layout)
             } else {
@@ -110,12 +124,13 @@ impl Sources<'_> {
                     ring: ring.clone(),
                     owner,
                     blocks: Vec::new(),
+                    instances: InstanceShare::ALL,
                 });
-                share.blocks.push(BlockRef { id: meta.ulid.0, deleted: deleted.clone(), datasets });
+                share.blocks.push(block_ref(meta, datasets));
             }
         }
-        let layout = layouts.remove(&newest).filter(|_| division == Division::Services);
-        Ok(Shares { shares: shares.into_values().collect(), layout })
+        let layout = layouts.remove(&newest).filter(|_| division == Division::Instances);
+        Ok(Shares { shares: shares.into_values().collect(), layout, profiles })
     }
 
     /// Loads the details of brief blocks: of the selected ones, and of those whose services the layout needs. The store-gateway
@@ -151,7 +166,7 @@ impl Sources<'_> {
         queries: Cow<'a, [Query]>,
     ) -> AnswerStream<'a> {
         produce(move |out| async move {
-            let Share { ring, owner, blocks } = share;
+            let Share { ring, owner, blocks, .. } = share;
             let peers = &*self.shared.peers;
             let mut members = Vec::from_iter(ring.members().nth(owner.member));
             for other in ring.owners(owner.key) {
@@ -166,6 +181,44 @@ impl Sources<'_> {
     }
 }
 
+fn block_ref(meta: &Meta, hidden: &[Hidden], datasets: Vec<Range<usize>>) -> BlockRef {
+    let deleted = hidden.iter().map(|it| DeletedProfiles { selector: it.selector.clone(), range: it.range });
+    BlockRef { id: meta.ulid.0, deleted: deleted.collect(), datasets }
+}
+
+/// Returns the store-gateways that share the instances of all blocks, if one large service has most of the selected rows.
+/// `None` if the blocks are divided by services.
+fn owners_of_instances(
+    tenant: &TenantId,
+    blocks: &[&Meta],
+    rows: BTreeMap<&str, u64>,
+    ring: &Ring,
+) -> Option<Vec<Owner>> {
+    let all_rows: u64 = rows.values().sum();
+    let (service, most_rows) = rows.into_iter().max_by_key(|(_, rows)| *rows).unwrap_or_default();
+    let can_share = ring.members().all(|member| member.protocol >= INSTANCE_SHARES_SINCE);
+    let count = if can_share && most_rows > all_rows / 2 { (most_rows / ROWS_PER_SHARE).max(1) } else { 1 };
+    // Without the names of its services, a block cannot be given to their owners.
+    if count == 1 && !blocks.iter().any(|meta| meta.is_brief()) {
+        return None;
+    }
+    let key = key(&[tenant.as_str(), service]);
+    Some(member_indexes(ring, key).take(count as usize).map(|member| Owner { member, key }).collect())
+}
+
+/// Estimates the rows of profiles of each selected service.
+fn rows_by_service<'a>(blocks: &[&'a Meta], queries: &[Query]) -> BTreeMap<&'a str, u64> {
+    let mut rows = BTreeMap::<&str, u64>::new();
+    for dataset in blocks.iter().flat_map(|meta| meta.datasets.iter()).filter(|it| selects(queries, &it.service_name)) {
+        *rows.entry(&dataset.service_name).or_default() += dataset.per_type(dataset.rows.profiles);
+    }
+    rows
+}
+
+fn selects(queries: &[Query], service: &str) -> bool {
+    queries.iter().filter_map(Query::select).any(|select| select.selector.admits(SERVICE_NAME, service))
+}
+
 /// Returns the owners of the selected services of a block, each with its datasets. A single owner gets the whole block, so
 /// that its cached results do not depend on the layout.
 fn divide(meta: &Meta, queries: &[Query], layout: &Layout) -> Vec<(Owner, Vec<Range<usize>>)> {
@@ -173,7 +226,7 @@ fn divide(meta: &Meta, queries: &[Query], layout: &Layout) -> Vec<(Owner, Vec<Ra
     let mut previous = None;
     for (at, dataset) in meta.datasets.iter().enumerate() {
         let service = &dataset.service_name;
-        if !queries.iter().filter_map(Query::select).any(|select| select.selector.admits(SERVICE_NAME, service)) {
+        if !selects(queries, service) {
             continue;
         }
         let owner = layout.owner(service);

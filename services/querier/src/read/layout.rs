@@ -78,15 +78,18 @@ pub(super) struct Owner {
     pub(super) key: u64,
 }
 
+/// The owners of a key, as indexes among the members of the ring.
+pub(super) fn member_indexes(ring: &Ring, key: u64) -> impl Iterator<Item = usize> {
+    ring.owners(key).filter_map(|owner| ring.members().position(|member| member.id == owner.id))
+}
+
 impl Layout {
     /// Each range goes to its first owner on the ring that has less than an equal share. The ring must have a member.
     pub(super) fn new(tenant: &TenantId, window: i64, cuts: Cuts, ring: &Ring) -> Self {
         let (mut counts, most) = (vec![0; ring.len()], (cuts.len() + 1).div_ceil(ring.len()));
         let owner = |range: usize| {
             let key = key(&[tenant.as_str(), &window.to_string(), &range.to_string()]);
-            let mut members =
-                ring.owners(key).filter_map(|owner| ring.members().position(|member| member.id == owner.id));
-            let member = members.find(|member| counts[*member] < most).unwrap_or(0);
+            let member = member_indexes(ring, key).find(|member| counts[*member] < most).unwrap_or(0);
             counts[member] += 1;
             Owner { member, key }
         };

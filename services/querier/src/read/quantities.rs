@@ -1,19 +1,22 @@
 //! Computes rates and levels where the blocks are.
 //!
-//! The interval and the gaps of an instance follow from all its profiles, so one process must see them all. The
-//! store-gateway of a service reads its blocks of the whole range, gets the last minutes from the ingesters with the query,
-//! and returns the sums of the steps.
+//! The interval and the gaps of an instance follow from all its profiles, so one process must see them all. A store-gateway
+//! reads some services, or some instances of a large one, in the blocks of the whole range. It gets the last minutes from the
+//! ingesters with the query, and returns the sums of the steps.
 
 use std::collections::BTreeMap;
+use std::slice;
+use std::sync::Arc;
+use std::time::Duration;
 
 use flamestore_contract::{
-    Answer, AnswerPart, AnswerSender, QuantityQuery, Query, QueryResult, combine, produce, timed_points,
+    Answer, AnswerPart, AnswerSender, AnswerStream, QuantityQuery, Query, QueryResult, Reader, combine, next_part,
+    produce, timed_points,
 };
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, SeriesPoints, TenantId};
+use flamestore_model::{Fault, FaultId, Point, SeriesPoints, TenantId};
 use flamestore_remote::AMOUNTS_SINCE;
 use flamestore_ring::Role;
-use flamestore_tasks::blocking;
 use futures::{StreamExt, TryStreamExt, stream};
 
 use super::gateways::{Division, Shares};
@@ -22,6 +25,12 @@ use super::sources::Sources;
 
 /// Number of queries whose points are read from the ingesters concurrently.
 const PARALLEL_READS: usize = 4;
+/// Maximum time that a query of very many series waits for the others.
+const MAX_WAIT: Duration = Duration::from_secs(300);
+/// The points for a store-gateway must fit into one message.
+const MAX_POINT_BYTES: usize = 384 << 20;
+
+type Points = Answer<Vec<SeriesPoints>>;
 
 impl Sources<'_> {
     /// All queries must be for quantities.
@@ -31,94 +40,116 @@ impl Sources<'_> {
         queries: &[Query],
         out: &AnswerSender,
     ) -> Result<(), Fault> {
+        match self.start(tenant, queries, self.usual_bytes(queries)).await {
+            Ok(mut answers) => {
+                while let Some(answer) = answers.try_next().await? {
+                    out.send(answer).await;
+                }
+            }
+            Err(fault) if fault.id == FaultId::MergeTooLarge => {
+                for query in queries {
+                    out.send(self.with_many_points(tenant, query).await?).await;
+                }
+            }
+            Err(fault) => return Err(fault),
+        }
+        Ok(())
+    }
+
+    /// The memory for the points of each query.
+    fn usual_bytes(&self, queries: &[Query]) -> usize {
+        self.shared.max_merge_bytes.min(MAX_POINT_BYTES) / queries.len()
+    }
+
+    /// Runs a query whose recent points exceed the usual memory. Only one runs at a time.
+    async fn with_many_points(&self, tenant: &TenantId, query: &Query) -> Result<AnswerPart, Fault> {
+        let large = &self.shared.reads.large_memory;
+        let busy = || Fault::of(FaultId::MemoryFull, "other queries of very many series use the memory: retry later");
+        let memory = large.reserve(large.max_bytes(), MAX_WAIT).await.ok_or_else(busy)?;
+        let max_bytes = memory.bytes().max(self.shared.max_merge_bytes).min(MAX_POINT_BYTES);
+        next_part(&mut self.start(tenant, slice::from_ref(query), max_bytes).await?).await
+    }
+
+    /// Reads the recent points, at most `max_bytes` for each query. Returns one part for each query.
+    async fn start<'s>(
+        &'s self,
+        tenant: &'s TenantId,
+        queries: &'s [Query],
+        max_bytes: usize,
+    ) -> Result<AnswerStream<'s>, Fault> {
         let sums: Vec<&QuantityQuery> = queries
             .iter()
             .filter_map(|query| if let Query::Quantities(query) = query { Some(query) } else { None })
             .collect();
-        let Shares { shares, layout } = self.shares(tenant, queries, Division::Services).await?;
-        // Reading samples costs far more than sending points, so a few services over a long range are spread by time.
-        let is_better_by_time = sums.iter().any(|query| query.points.reads_samples())
-            && self.shares(tenant, queries, Division::ServicesAndTime).await?.shares.len() > shares.len();
+        let Shares { shares, layout, profiles } = self.shares(tenant, queries, Division::Instances).await?;
+        // Summing samples costs far more than sending their points, which spread by time and are cached.
+        let has_few_points =
+            profiles.is_some_and(|profiles| profiles <= (self.usual_bytes(queries) / 4 / size_of::<Point>()) as u64);
         let has_older = self.shared.cluster.ring(Role::StoreGateway).members().any(|it| it.protocol < AMOUNTS_SINCE);
-        if is_better_by_time || has_older || (layout.is_none() && !shares.is_empty()) {
-            return self.sum_here(tenant, &sums, out).await;
+        if has_older || (has_few_points && sums.iter().any(|query| query.points.reads_samples())) {
+            let all = points_of(self.cluster, tenant, &sums, max_bytes).await?;
+            return Ok(self.sum_here(sums, all));
         }
-        let recent = match self.recent_points(tenant, &sums).await {
-            Err(fault) if fault.id == FaultId::MergeTooLarge => return self.sum_here(tenant, &sums, out).await,
-            recent => recent?,
-        };
+        let recent = points_of(&Ingesters(Sources { ..*self }), tenant, &sums, max_bytes).await?;
         // The queries of each store-gateway, and the points of services without blocks.
-        let mut by_member: BTreeMap<usize, Vec<Query>> =
-            shares.iter().map(|it| (it.owner.member, Vec::new())).collect();
+        let mut of_shares = vec![Vec::new(); shares.len()];
         let mut own = Vec::with_capacity(sums.len());
         for (query, answer) in sums.iter().zip(recent) {
             let (points, rest) = answer.split();
-            let mut of_member: BTreeMap<usize, Vec<SeriesPoints>> = BTreeMap::new();
+            // Without a layout, each store-gateway gets all points.
+            let mut by_owner = BTreeMap::<Option<usize>, Vec<SeriesPoints>>::new();
             for series in points {
                 let service = series.labels.get(SERVICE_NAME).unwrap_or_default();
-                of_member
-                    .entry(layout.as_ref().map_or(0, |layout| layout.owner(service).member))
-                    .or_default()
-                    .push(series);
+                let owner = layout.as_ref().map(|layout| layout.owner(service).member);
+                by_owner.entry(owner).or_default().push(series);
             }
-            for (member, queries) in &mut by_member {
-                let more = of_member.remove(member).unwrap_or_default().into();
-                queries.push(Query::Quantities(QuantityQuery { more, ..(*query).clone() }));
+            let of_all =
+                if shares.is_empty() { Arc::default() } else { by_owner.remove(&None).unwrap_or_default().into() };
+            for (share, queries) in shares.iter().zip(&mut of_shares) {
+                let more = by_owner.remove(&Some(share.owner.member)).map_or_else(|| Arc::clone(&of_all), Arc::from);
+                queries.push(Query::Quantities(QuantityQuery { more, share: share.instances, ..(*query).clone() }));
             }
-            own.push(rest.map(|()| of_member.into_values().flatten().collect::<Vec<_>>()));
+            own.push(rest.map(|()| by_owner.into_values().flatten().collect()));
         }
-        if own.iter().any(|own| !self.shared.reads.point_memory.fits(&own.value)) {
-            drop((own, by_member));
-            return self.sum_here(tenant, &sums, out).await;
-        }
-        let mut sources = vec![produce(|out| async move { self.sum_points(&sums, own, &out).await })];
-        for (share, queries) in shares.into_iter().zip(by_member.into_values()) {
+        let mut sources = vec![self.sum_here(sums, own)];
+        for (share, queries) in shares.into_iter().zip(of_shares) {
             sources.push(self.gateway(tenant, share, queries.into()));
         }
-        combine(queries, sources, self.merge_limits(), out).await
+        let merged = produce(|out| async move { combine(queries, sources, self.merge_limits(), &out).await });
+        Ok(merged.map_ok(with_ended_services).boxed())
     }
 
-    /// Returns the points that the ingesters have for each query.
-    async fn recent_points(
-        &self,
-        tenant: &TenantId,
-        sums: &[&QuantityQuery],
-    ) -> Result<Vec<Answer<Vec<SeriesPoints>>>, Fault> {
-        let ingesters = Ingesters(Sources { ..*self });
-        let max_bytes = self.shared.max_merge_bytes / sums.len();
-        let mut reads = Vec::with_capacity(sums.len());
-        for query in sums {
-            reads.push(timed_points(&ingesters, tenant, &query.points, query.steps.window, max_bytes));
-        }
-        stream::iter(reads).buffered(PARALLEL_READS).try_collect().await
-    }
-
-    async fn sum_points(
-        &self,
-        sums: &[&QuantityQuery],
-        each: Vec<Answer<Vec<SeriesPoints>>>,
-        out: &AnswerSender,
-    ) -> Result<(), Fault> {
-        for (query, answer) in sums.iter().zip(each) {
-            let (points, rest) = answer.split();
-            let mut result = None;
-            if !points.is_empty() {
-                let mut sum = query.empty_sum(self.shared.max_merge_bytes);
-                let window = query.steps.window;
-                let selector = query.points.select.selector.clone();
-                let sum = blocking(move || sum.add(window, &points, &selector).map(|()| sum)).await??;
-                result = Some(QueryResult::Quantities(Box::new(sum)));
+    fn sum_here<'s>(&'s self, sums: Vec<&'s QuantityQuery>, each: Vec<Points>) -> AnswerStream<'s> {
+        produce(|out| async move {
+            for (query, answer) in sums.into_iter().zip(each) {
+                let (points, rest) = answer.split();
+                let mut result = None;
+                if !points.is_empty() {
+                    result = Some(query.sum(points, self.shared.max_merge_bytes).await?);
+                }
+                out.send(AnswerPart { answer: rest.map(|()| result), is_last: true, memory: None }).await;
             }
-            out.send(AnswerPart { answer: rest.map(|()| result), is_last: true, memory: None }).await;
-        }
-        Ok(())
+            Ok(())
+        })
     }
+}
 
-    /// Reads the points of all sources, in as many windows as they need.
-    async fn sum_here(&self, tenant: &TenantId, sums: &[&QuantityQuery], out: &AnswerSender) -> Result<(), Fault> {
-        for query in sums {
-            out.send(AnswerPart::last(query.sum(self.cluster, tenant, &self.shared.reads.point_memory).await?)).await;
-        }
-        Ok(())
+async fn points_of(
+    reader: &dyn Reader,
+    tenant: &TenantId,
+    sums: &[&QuantityQuery],
+    max_bytes: usize,
+) -> Result<Vec<Points>, Fault> {
+    let mut reads = Vec::with_capacity(sums.len());
+    for query in sums {
+        reads.push(timed_points(reader, tenant, &query.points, max_bytes));
     }
+    stream::iter(reads).buffered(PARALLEL_READS).try_collect().await
+}
+
+fn with_ended_services(mut part: AnswerPart) -> AnswerPart {
+    if let Some(QueryResult::Quantities(sum)) = &mut part.answer.value {
+        sum.end_services();
+    }
+    part
 }

@@ -23,6 +23,7 @@ pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesReq
         stacks: stack_selector(r.stack_trace_selector.as_ref())?.0,
     };
     let options = QuantityOptions {
+        plans_by: None,
         step_ms: if r.step == 0.0 { None } else { step_ms(r.step)? },
         group_by: r.group_by.clone(),
         limit: r.limit as usize,

@@ -30,10 +30,6 @@ impl Extent {
         self.from <= time && time < self.until
     }
 
-    pub(super) fn covers(self, other: Extent) -> bool {
-        self.from <= other.from && other.until <= self.until
-    }
-
     /// The time that both have. `None` if there is none.
     pub(super) fn cut(self, other: Extent) -> Option<Extent> {
         let common = Extent { from: self.from.max(other.from), until: self.until.min(other.until) };
@@ -56,6 +52,19 @@ pub(super) fn unite(extents: &mut Vec<Extent>) {
         }
         touches
     });
+}
+
+/// Adds an extent to a list, which is [united](unite) whenever it would grow.
+pub(super) fn cover(covered: &mut Vec<Extent>, extent: Extent) {
+    if let Some(last) = covered.last_mut().filter(|last| last.until == extent.from) {
+        last.until = extent.until;
+        return;
+    }
+    if covered.len() == covered.capacity() {
+        unite(covered);
+        covered.reserve(covered.len());
+    }
+    covered.push(extent);
 }
 
 /// The time in which a selection has data.
@@ -99,6 +108,11 @@ impl Steps {
     /// Without a length, the range is one step.
     pub(super) fn new(range: Extent, step_ms: Option<i64>) -> Self {
         Steps { range, nanos: step_ms.map_or(i64::MAX, |ms| ms.max(1).saturating_mul(MILLISECOND)) }
+    }
+
+    /// The length of a step.
+    pub(super) fn seconds(self) -> f64 {
+        self.nanos as f64 / SECOND as f64
     }
 
     pub(super) fn count(self) -> usize {

@@ -1,16 +1,12 @@
 //! Integrates the readings of a service over buckets of time, for a summary.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::slice;
+use std::collections::BTreeMap;
 
-use flamestore_model::{Labels, Selector, SeriesPoints, TimeRange};
+use flamestore_model::{Labels, TimeRange};
 
-use super::extent::Extent;
-use super::instances::Service;
-use super::presence::Presence;
-use super::readings::{Instance, Reading};
+use super::extent::{Extent, cover, unite};
+use super::instance::Instance;
 use super::weights::{TOLERATED_IN_HOURS, TreePlan, Weights};
-use super::{QuantityKind, presence, readings};
 use crate::group::LabelList;
 use crate::summary::LoadRow;
 
@@ -30,68 +26,65 @@ pub struct InstanceLoad {
     pub load: WindowLoad,
 }
 
-/// Computes the loads of a service from consecutive parts of a window.
+/// Computes the loads of a service from its instances.
 pub struct LoadSum {
-    kind: QuantityKind,
     bucket_nanos: i64,
     weights: Weights,
-    pub whole: WindowLoad,
-    /// Those that ran in the window, once for each part.
-    pub instances: Vec<InstanceLoad>,
+    /// The time in which any instance ran.
+    covered: Vec<Extent>,
+    /// Those that ran in the window, each with its gaps.
+    instances: Vec<(InstanceLoad, Vec<Extent>)>,
+    /// The gaps of those that did not.
+    other_gaps: Vec<Extent>,
 }
 
 impl LoadSum {
-    pub fn new(kind: QuantityKind, window: TimeRange, bucket_nanos: i64) -> Self {
+    pub fn new(window: TimeRange, bucket_nanos: i64) -> Self {
         let weights = Weights::new(Extent::of(window));
-        LoadSum { kind, bucket_nanos, weights, whole: WindowLoad::default(), instances: Vec::new() }
+        LoadSum { bucket_nanos, weights, covered: Vec::new(), instances: Vec::new(), other_gaps: Vec::new() }
     }
 
-    /// `series` has all timed points of one service in the [`read_range`](super::read_range) of the part.
-    pub fn add(&mut self, part: TimeRange, series: &[&SeriesPoints]) {
-        let part = Extent::of(part);
-        let service = Service::of(series, &Selector::default());
-        let instances = readings::of_service(&service, self.kind, None);
-        let presences = presence::within(part, &instances);
-        let has_note = |one: &&&SeriesPoints| one.notes.iter().any(|note| part.contains(note.time_nanos));
-        let annotated: BTreeSet<&Labels> = series.iter().filter(has_note).map(|one| &one.labels).collect();
-
-        let mut rows = Rows::new(&presence::covered(&presences), self.bucket_nanos);
-        for (instance, presence) in instances.iter().zip(&presences) {
-            rows.add_instance(instance, presence, part);
-            presence.missing.iter().for_each(|gap| rows.spread(*gap, |row, seconds| row.instance_seconds += seconds));
-            let load = self.load_of(instance, presence, part);
-            if load.times.is_none() && presence.running.is_empty() {
-                continue;
-            }
-            let parts = instance.readings.iter().flat_map(|reading| reading.parts);
-            let numbers: BTreeSet<u32> = parts.map(|part| part.series).collect();
-            let series: Vec<Labels> = numbers.into_iter().map(|at| service.series[at as usize].clone()).collect();
-            let has_annotations = series.iter().any(|labels| annotated.contains(labels));
-            self.whole.times = self.whole.times.into_iter().chain(load.times).reduce(TimeRange::span);
-            self.instances.push(InstanceLoad { series, load: WindowLoad { has_annotations, ..load } });
+    pub fn add(&mut self, instance: &Instance<'_>) {
+        // No label that divides a service into groups divides an instance.
+        self.weights.add(instance, Some(&[]));
+        if !instance.is_present() {
+            self.other_gaps.extend(&instance.presence.missing);
+            return;
         }
-        self.weights.add(part, &service.series, instances.iter().flat_map(|instance| &instance.readings));
-
-        for row in rows.rows {
-            row.append_to(&mut self.whole.rows, row.from_nanos == part.from && part.from % self.bucket_nanos != 0);
-        }
-        self.whole.has_annotations |= !annotated.is_empty();
-    }
-
-    fn load_of(&self, instance: &Instance<'_>, presence: &Presence, part: Extent) -> WindowLoad {
-        let mut own = Rows::new(&presence::covered(slice::from_ref(presence)), self.bucket_nanos);
-        own.add_instance(instance, presence, part);
-        let gaps = presence.missing.iter().map(|gap| LoadRow {
-            from_nanos: gap.from,
-            until_nanos: gap.until,
-            instance_seconds: gap.seconds(),
-            ..LoadRow::default()
-        });
-        own.rows.extend(gaps);
-        LoadRow::unite(&mut own.rows);
-        let times = instance.readings.iter().map(Reading::time).filter(|time| part.contains(*time));
+        instance.presence.covered.iter().for_each(|extent| cover(&mut self.covered, *extent));
+        let mut rows = Rows::new(&instance.presence.covered, self.bucket_nanos);
+        rows.add_instance(instance);
+        let times = instance.readings.iter().map(|reading| reading.time).filter(|time| instance.contains(*time));
         let times = times.map(|time| TimeRange { from_nanos: time, to_nanos: time }).reduce(TimeRange::span);
-        WindowLoad { rows: own.rows, times, has_annotations: false }
+        let load = WindowLoad { rows: rows.rows, times, has_annotations: instance.notes().next().is_some() };
+        let series = instance.series().map(|series| series.labels.clone()).collect();
+        self.instances.push((InstanceLoad { series, load }, instance.presence.missing.clone()));
+    }
+
+    /// Returns the load of the service, and those of its instances. An instance can have several consecutive ones.
+    pub fn take_loads(&mut self) -> (WindowLoad, Vec<InstanceLoad>) {
+        unite(&mut self.covered);
+        let mut rows = Rows::new(&self.covered, self.bucket_nanos);
+        for gap in self.instances.iter().flat_map(|(_, gaps)| gaps).chain(&self.other_gaps) {
+            rows.spread(*gap, |row, seconds| row.instance_seconds += seconds);
+        }
+        let mut whole = WindowLoad::default();
+        let mut instances = Vec::new();
+        for (mut instance, gaps) in self.instances.drain(..) {
+            let load = &mut instance.load;
+            load.rows.iter().for_each(|row| rows.add_row(row));
+            whole.times = whole.times.into_iter().chain(load.times).reduce(TimeRange::span);
+            whole.has_annotations |= load.has_annotations;
+            load.rows.extend(gaps.iter().flat_map(|gap| gap.within(&self.covered)).map(|gap| LoadRow {
+                from_nanos: gap.from,
+                until_nanos: gap.until,
+                instance_seconds: gap.seconds(),
+                ..LoadRow::default()
+            }));
+            LoadRow::unite(&mut load.rows);
+            instances.push(instance);
+        }
+        (WindowLoad { rows: rows.rows, ..whole }, instances)
     }
 
     /// Returns the merges that divide the amount among the stacks.
@@ -125,25 +118,31 @@ impl Rows {
         Rows { rows, bucket_nanos }
     }
 
-    fn add_instance(&mut self, instance: &Instance<'_>, presence: &Presence, window: Extent) {
-        for (extent, count) in &presence.running {
+    fn add_instance(&mut self, instance: &Instance<'_>) {
+        for (extent, count) in &instance.presence.running {
             self.spread(*extent, |row, seconds| {
                 row.profiled_seconds += count * seconds;
                 row.instance_seconds += count * seconds;
             });
         }
-        instance.readings.iter().for_each(|reading| self.add_reading(reading, window));
+        for (reading, part) in instance.readings.iter().zip(&instance.whole) {
+            self.spread(reading.extent, |row, seconds| {
+                let amount = part.total as f64 * reading.factor * seconds;
+                row.amount += amount;
+                row.measured_amount += amount * reading.measured_share;
+            });
+            if instance.contains(reading.time) {
+                self.counting(reading.time).add(&LoadRow { total: part.total, profiles: 1, ..LoadRow::default() });
+            }
+        }
     }
 
-    fn add_reading(&mut self, reading: &Reading<'_>, window: Extent) {
-        let total = reading.total();
-        self.spread(reading.extent, |row, seconds| {
-            let amount = total as f64 * reading.factor * seconds;
-            row.amount += amount;
-            row.measured_amount += amount * reading.measured_share;
-        });
-        if window.contains(reading.time()) {
-            self.count(reading.time(), total);
+    /// Adds a row of an instance, which lies within one row of its service.
+    fn add_row(&mut self, own: &LoadRow) {
+        if own.from_nanos == own.until_nanos {
+            self.counting(own.from_nanos).add(own);
+        } else {
+            self.spread(Extent { from: own.from_nanos, until: own.until_nanos }, |row, _| row.add(own));
         }
     }
 
@@ -157,16 +156,14 @@ impl Rows {
         }
     }
 
-    /// Counts a profile. It gets a row without a length if its time is the end of the covered time, or the start of a bucket:
-    /// a point of `SelectSeries` includes the end of its step.
-    fn count(&mut self, time: i64, total: i64) {
+    /// Returns the row that counts the profiles of a time. It has no length if that time is the end of the covered time, or the
+    /// start of a bucket: a point of `SelectSeries` includes the end of its step.
+    fn counting(&mut self, time: i64) -> &mut LoadRow {
         let at = self.rows.partition_point(|row| row.from_nanos < time && row.until_nanos <= time);
         let is_on_border = time % self.bucket_nanos == 0;
         if self.rows.get(at).is_none_or(|row| row.from_nanos > time || (is_on_border && row.until_nanos > time)) {
             self.rows.insert(at, LoadRow { from_nanos: time, until_nanos: time, ..LoadRow::default() });
         }
-        let row = &mut self.rows[at];
-        row.total = row.total.saturating_add(total);
-        row.profiles += 1;
+        &mut self.rows[at]
     }
 }

@@ -5,12 +5,14 @@
 
 use flamestore_model::labels::names;
 use flamestore_model::senders::Timing;
-use flamestore_model::{Point, SeriesPoints};
+use flamestore_model::{Labels, SeriesPoints};
+use foldhash::fast::RandomState;
+use hashbrown::HashMap;
 
 use super::QuantityKind;
 use super::extent::{Extent, SECOND};
-use super::instances::{Part, Service};
 use super::presence::MAX_GAP;
+use super::rows::{InstanceRows, Profile};
 use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
 /// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
@@ -23,19 +25,27 @@ const JITTER_FRACTION: i64 = 1000;
 const MAX_DURATION: i64 = 86_400 * SECOND;
 
 /// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
-pub fn needs_schedule(series: &SeriesPoints) -> bool {
-    let timing = Timing::of(&series.labels);
-    timing.interval_nanos.is_none() && (timing.pauses || series.points.iter().any(|point| duration(point).is_none()))
+pub(super) fn needs_schedule(labels: &Labels, has_durations: bool) -> bool {
+    let timing = Timing::of(labels);
+    timing.interval_nanos.is_none() && (timing.pauses || !has_durations)
 }
 
-fn duration(point: &Point) -> Option<i64> {
-    Some(point.duration_nanos).filter(|nanos| (1..=MAX_DURATION).contains(nanos))
+/// The same for a series in memory.
+pub fn points_need_schedule(series: &SeriesPoints) -> bool {
+    needs_schedule(&series.labels, series.points.iter().all(|point| duration(point.duration_nanos).is_some()))
+}
+
+pub(super) fn duration(stored_nanos: i64) -> Option<i64> {
+    (1..=MAX_DURATION).contains(&stored_nanos).then_some(stored_nanos)
 }
 
 /// One profile of an instance.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Reading<'a> {
-    pub(super) parts: &'a [Part<'a>],
+pub(super) struct Reading {
+    /// The index in [`InstanceRows::profiles`].
+    pub(super) profile: u32,
+    /// The stored time of the profile.
+    pub(super) time: i64,
     /// The time that the profile stands for. Never empty.
     pub(super) extent: Extent,
     /// A stored value times this factor is the rate or the level.
@@ -48,102 +58,111 @@ pub(super) struct Reading<'a> {
     pub(super) is_sampled: bool,
 }
 
-impl Reading<'_> {
-    /// The stored time of the profile.
-    pub(super) fn time(&self) -> i64 {
-        self.parts[0].time
-    }
-
-    pub(super) fn total(&self) -> i64 {
-        self.parts.iter().map(|part| part.point.total).fold(0, i64::saturating_add)
+impl Reading {
+    /// Whether a range has a part of its amount, or its stored time.
+    pub(super) fn is_in(&self, range: Extent) -> bool {
+        range.contains(self.time) || self.extent.cut(range).is_some()
     }
 }
 
-/// A process, or several with equal labels.
-pub(super) struct Instance<'a> {
-    pub(super) kind: QuantityKind,
-    pub(super) timing: Timing,
-    /// Sorted by their start.
-    pub(super) readings: Vec<Reading<'a>>,
+/// The series that have a row of a profile.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Holders {
+    None,
+    Unselected,
+    Selected,
 }
 
-/// `present` is the end of the range if that is now.
-pub(super) fn of_service<'a>(service: &'a Service<'a>, kind: QuantityKind, present: Option<i64>) -> Vec<Instance<'a>> {
-    let instances = service.parts.chunk_by(|a, b| a.instance == b.instance);
-    instances.map(|parts| Profiles::new(service, parts, kind).into_instance(present)).collect()
+/// Returns the readings of the selected profiles, sorted by their start. `present` is the end of the range if that is now.
+pub(super) fn of_instance(
+    rows: &InstanceRows,
+    kind: QuantityKind,
+    timing: Timing,
+    present: Option<i64>,
+) -> Vec<Reading> {
+    let profiles = &rows.profiles.all;
+    let mut holders = vec![Holders::None; profiles.len()];
+    for series in &rows.series {
+        let holder = if series.is_selected { Holders::Selected } else { Holders::Unselected };
+        for row in &series.rows {
+            holders[row.profile as usize] = holder.max(holders[row.profile as usize]);
+        }
+    }
+    let time_of = |profile: &u32| profiles[*profile as usize].time;
+    let mut order = Vec::from_iter(0..profiles.len() as u32);
+    order.retain(|profile| holders[*profile as usize] != Holders::None);
+    if !profiles.is_sorted_by(|a, b| a.time < b.time) {
+        order.sort_by_key(|profile| (time_of(profile), &profiles[*profile as usize].id));
+    }
+    let mut times: Vec<i64> = order.iter().map(time_of).collect();
+    times.dedup();
+    let processes = if times.len() < order.len() { processes_by_time(rows) } else { HashMap::default() };
+
+    let rules = Rules { profiles, kind, timing, present, kept_shares: kept_shares(rows) };
+    let mut readings = Vec::with_capacity(order.len());
+    for (at, simultaneous) in order.chunk_by(|a, b| time_of(a) == time_of(b)).enumerate() {
+        let selected = simultaneous.iter().filter(|profile| holders[**profile as usize] == Holders::Selected);
+        let mut instances = 1.0;
+        if simultaneous.len() > 1 {
+            let count = selected.clone().count();
+            instances = processes.get(&times[at]).map_or(1, |processes| count.min(*processes)) as f32 / count as f32;
+        }
+        for profile in selected {
+            let reading = rules.reading(*profile, Schedule { times: &times, at }, instances);
+            if reading.extent.nanos() > 0 {
+                readings.push(reading);
+            }
+        }
+    }
+    if !readings.is_sorted_by_key(|reading| reading.extent.from) {
+        readings.sort_by_key(|reading| reading.extent.from);
+    }
+    if kind == QuantityKind::Level {
+        for at in 0..readings.len() {
+            readings[at].extent.until = continued_until(&readings, at);
+        }
+    }
+    readings
 }
 
 /// Returns the end of the time in which the process of a reading ran: the start of the reading that continues it, or else
 /// its own end. Clocks and uploads have some jitter, so a reading continues another one if it starts within half a length
 /// of its end.
-pub(super) fn continued_until(readings: &[Reading<'_>], at: usize) -> i64 {
+#[inline]
+pub(super) fn continued_until(readings: &[Reading], at: usize) -> i64 {
     let Extent { until, .. } = readings[at].extent;
-    let later = &readings[at + 1..];
-    // Usually the next reading is the first that starts after the end.
-    let first_after = match later {
-        [next, ..] if next.extent.from >= until => 0,
-        _ => later.partition_point(|other| other.extent.from < until),
+    let nearer = |a: &Reading, b: &Reading| std::cmp::min_by_key(a.extent.from, b.extent.from, |it| it.abs_diff(until));
+    let nearest = match &readings[at + 1..] {
+        [] => return until,
+        [next] => next.extent.from,
+        // This is the usual case, which needs no search.
+        [next, second, ..] if second.extent.from >= until => nearer(next, second),
+        later => {
+            let first_after = later.partition_point(|other| other.extent.from < until);
+            nearer(&later[first_after - 1], &later[first_after.min(later.len() - 1)])
+        }
     };
-    let candidates = later.iter().skip(first_after.saturating_sub(1)).take(2).map(|other| other.extent.from);
     let tolerance = (readings[at].extent.nanos() / 2).min(MAX_INTERVAL / 2).unsigned_abs();
-    candidates.filter(|from| from.abs_diff(until) < tolerance).min_by_key(|from| from.abs_diff(until)).unwrap_or(until)
+    if nearest.abs_diff(until) < tolerance { nearest } else { until }
 }
 
-/// The profiles of one instance.
-struct Profiles<'a> {
-    service: &'a Service<'a>,
-    parts: &'a [Part<'a>],
+/// The facts about an instance that its readings depend on.
+struct Rules<'a> {
+    profiles: &'a [Profile],
     kind: QuantityKind,
     timing: Timing,
-    schedule: Schedule,
-    /// The times of the profiles that sampling has stripped of their stacks, sorted.
-    stripped: Vec<i64>,
+    present: Option<i64>,
+    /// By profile, unless it is 1.
+    kept_shares: HashMap<u32, f64, RandomState>,
 }
 
-impl<'a> Profiles<'a> {
-    fn new(service: &'a Service<'a>, parts: &'a [Part<'a>], kind: QuantityKind) -> Self {
-        let Part { instance, series, .. } = parts[0];
-        let first_unselected = service.unselected.partition_point(|(other, _)| *other < instance);
-        let unselected = service.unselected[first_unselected..].iter().take_while(|(other, _)| *other == instance);
-        let schedule = Schedule::new(parts.iter().map(|part| part.time).chain(unselected.map(|(_, time)| *time)));
-        let is_stripped = |part: &&Part<'_>| service.series[part.series as usize].get(names::SAMPLED).is_some();
-        let may_be_stripped = if service.kept_shares.is_empty() { &[] } else { parts };
-        let stripped = may_be_stripped.iter().filter(is_stripped).map(|part| part.time).collect();
-        Profiles { service, parts, kind, timing: Timing::of(service.series[series as usize]), schedule, stripped }
-    }
-
-    fn into_instance(self, present: Option<i64>) -> Instance<'a> {
-        let mut readings = Vec::with_capacity(self.parts.len());
-        for simultaneous in self.parts.chunk_by(|a, b| a.time == b.time) {
-            let instances = share_of_instance(simultaneous);
-            let profiles = simultaneous.chunk_by(Part::is_same_profile);
-            readings.extend(profiles.filter_map(|parts| self.reading(parts, instances)));
-        }
-        // A file that was just uploaded can have the time of its upload as its start.
-        for reading in readings.iter_mut().filter(|_| self.kind == QuantityKind::Rate) {
-            let Some(present) = present.filter(|present| reading.extent.contains(*present)) else { continue };
-            let is_over = match duration(reading.parts[0].point) {
-                Some(nanos) => nanos >= reading.extent.nanos(),
-                None => self.schedule.usual_interval(reading.time()).is_none(),
-            };
-            if is_over {
-                reading.extent = Extent { from: present - reading.extent.nanos(), until: present };
-            }
-        }
-        readings.sort_by_key(|reading| reading.extent.from);
-        if self.kind == QuantityKind::Level {
-            for at in 0..readings.len() {
-                readings[at].extent.until = continued_until(&readings, at);
-            }
-        }
-        Instance { kind: self.kind, timing: self.timing, readings }
-    }
-
-    fn reading(&self, parts: &'a [Part<'a>], instances: f32) -> Option<Reading<'a>> {
-        let Part { time, point, .. } = parts[0];
-        let duration = duration(point);
-        let kept_share = self.kept_share(&parts[0]);
-        let length = self.length(time, duration, kept_share < 1.0);
+impl Rules<'_> {
+    #[inline]
+    fn reading(&self, profile: u32, schedule: Schedule<'_>, instances: f32) -> Reading {
+        let Profile { time, duration: stored_nanos, .. } = self.profiles[profile as usize];
+        let duration = duration(stored_nanos);
+        let kept_share = self.kept_shares.get(&profile).copied().unwrap_or(1.0);
+        let length = self.length(schedule, duration, kept_share < 1.0);
         let (from, length, factor, measured_share) = match self.kind {
             QuantityKind::Rate => {
                 let measured = duration.unwrap_or(length);
@@ -153,7 +172,7 @@ impl<'a> Profiles<'a> {
                 (from, length, factor, kept_share * measured as f64 / length as f64)
             }
             QuantityKind::Level if kept_share < 1.0 => {
-                let held = self.until_next(time).unwrap_or(length).max(length);
+                let held = until_next(schedule).unwrap_or(length).max(length);
                 (time, held, 1.0, length as f64 / held as f64)
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
@@ -161,59 +180,82 @@ impl<'a> Profiles<'a> {
         let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE)) };
         // A longer profile keeps its amount and its cost for each instance.
         let compression = if self.kind == QuantityKind::Rate { length as f64 / extent.nanos() as f64 } else { 1.0 };
-        (extent.nanos() > 0).then_some(Reading {
-            parts,
-            extent,
+        Reading {
+            profile,
+            time,
+            extent: self.before_present(extent, duration, schedule),
             factor: factor * compression,
             measured_share,
             instances: instances * compression as f32,
             is_sampled: kept_share < 1.0,
-        })
-    }
-
-    /// The length of time that a profile stands for.
-    fn length(&self, time: i64, duration: Option<i64>, is_sampled: bool) -> i64 {
-        let declared = self.timing.interval_nanos.map(|nanos| nanos.min(LONGEST_PROFILE));
-        // Sampling leaves no plan, but the distances are multiples of the interval.
-        let planned = |of_all: fn(&Schedule, i64) -> Option<i64>| match is_sampled {
-            true => self.schedule.shortest_interval(time),
-            false => of_all(&self.schedule, time),
-        };
-        let Some(duration) = duration else {
-            let until_next = || self.until_next(time).filter(|_| self.kind == QuantityKind::Level);
-            let rare = || until_next().filter(|nanos| *nanos > MAX_INTERVAL);
-            return declared.or_else(|| planned(Schedule::usual_interval)).or_else(rare).unwrap_or(DEFAULT_INTERVAL);
-        };
-        let has_pause = |interval: &i64| interval - duration > duration / JITTER_FRACTION;
-        let scraped = || self.timing.pauses.then(|| planned(Schedule::fixed_interval)).flatten().filter(has_pause);
-        declared.or_else(scraped).unwrap_or(duration).max(duration)
-    }
-
-    fn until_next(&self, time: i64) -> Option<i64> {
-        Some(self.schedule.after(time)?.saturating_sub(time)).filter(|nanos| *nanos <= MAX_GAP)
-    }
-
-    /// The share of the profiles that sampling has kept. It is 1 if the selection has the others too, without their stacks.
-    fn kept_share(&self, part: &Part<'_>) -> f64 {
-        if self.service.kept_shares.is_empty() {
-            return 1.0;
         }
-        let first_near = self.stripped.partition_point(|time| *time < part.time.saturating_sub(NEIGHBOURHOOD));
-        let has_others =
-            self.stripped.get(first_near).is_some_and(|time| time.abs_diff(part.time) <= NEIGHBOURHOOD as u64);
-        self.service.kept_shares.get(&(part.series, part.time)).filter(|_| !has_others).copied().unwrap_or(1.0)
+    }
+
+    /// A file that was just uploaded can have the time of its upload as its start.
+    fn before_present(&self, extent: Extent, duration: Option<i64>, schedule: Schedule<'_>) -> Extent {
+        let Some(present) = self.present else { return extent };
+        if self.kind == QuantityKind::Level || !extent.contains(present) {
+            return extent;
+        }
+        let is_over = match duration {
+            Some(nanos) => nanos >= extent.nanos(),
+            None => schedule.usual_interval().is_none(),
+        };
+        if is_over { Extent { from: present - extent.nanos(), until: present } } else { extent }
+    }
+
+    /// The length of time that a profile stands for. Sampling leaves no plan, but the distances are multiples of the interval.
+    fn length(&self, schedule: Schedule<'_>, duration: Option<i64>, is_sampled: bool) -> i64 {
+        if let Some(declared) = self.timing.interval_nanos {
+            return declared.min(LONGEST_PROFILE).max(duration.unwrap_or(0));
+        }
+        let Some(duration) = duration else {
+            let interval = if is_sampled { schedule.shortest_interval() } else { schedule.usual_interval() };
+            let rare =
+                || until_next(schedule).filter(|nanos| self.kind == QuantityKind::Level && *nanos > MAX_INTERVAL);
+            return interval.or_else(rare).unwrap_or(DEFAULT_INTERVAL);
+        };
+        if !self.timing.pauses {
+            return duration;
+        }
+        let interval = if is_sampled { schedule.shortest_interval() } else { schedule.fixed_interval() };
+        interval.filter(|interval| interval - duration > duration / JITTER_FRACTION).unwrap_or(duration)
     }
 }
 
-/// Profiles of one instance at one time are processes with equal labels if they are in one series, and otherwise threads.
-/// Returns the number of instances that each counts as.
-fn share_of_instance(simultaneous: &[Part<'_>]) -> f32 {
-    let profiles = simultaneous.chunk_by(Part::is_same_profile).count();
-    if profiles == 1 {
-        return 1.0;
+fn until_next(schedule: Schedule<'_>) -> Option<i64> {
+    schedule.until_next().filter(|nanos| *nanos <= MAX_GAP)
+}
+
+/// Returns, by profile, the share of such profiles that sampling has kept. A profile has none if the selection has the
+/// others too, without their stacks.
+fn kept_shares(rows: &InstanceRows) -> HashMap<u32, f64, RandomState> {
+    let stripped = rows.selected().filter(|series| series.labels.get(names::SAMPLED).is_some());
+    let mut stripped: Vec<i64> = stripped.flat_map(|series| &series.rows).map(|row| rows.time_of(row)).collect();
+    stripped.sort_unstable();
+    let mut shares = HashMap::default();
+    for series in rows.selected() {
+        for note in &series.notes {
+            let Some(share) = note.annotation.kept_share() else { continue };
+            let time = note.time_nanos;
+            let first_near = stripped.partition_point(|other| *other < time.saturating_sub(NEIGHBOURHOOD));
+            if stripped.get(first_near).is_none_or(|other| other.abs_diff(time) > NEIGHBOURHOOD.unsigned_abs()) {
+                shares.extend(rows.at_time(series, time).map(|row| (row.profile, share)));
+            }
+        }
     }
-    let mut series: Vec<u32> = simultaneous.iter().map(|part| part.series).collect();
-    series.sort_unstable();
-    let processes = series.chunk_by(|a, b| a == b).map(<[u32]>::len).max().unwrap_or(1);
-    processes.min(profiles) as f32 / profiles as f32
+    shares
+}
+
+/// Profiles of one instance at one time are processes with equal labels if they are in one series, and otherwise threads.
+/// Returns the number of processes at each time that has several.
+fn processes_by_time(rows: &InstanceRows) -> HashMap<i64, usize, RandomState> {
+    let mut processes = HashMap::default();
+    for series in rows.selected() {
+        for same in series.rows.chunk_by(|a, b| rows.time_of(a) == rows.time_of(b)).filter(|same| same.len() > 1) {
+            let most = processes.entry(rows.time_of(&same[0])).or_insert(0);
+            *most = same.len().max(*most);
+        }
+    }
+    processes
 }

@@ -11,47 +11,46 @@ const MIN_INTERVAL: i64 = SECOND / 2;
 pub(super) const NEIGHBOURS: usize = 4;
 pub(super) const NEIGHBOURHOOD: i64 = 2 * MAX_INTERVAL;
 
-/// The distinct times of all profiles of an instance, sorted.
-pub(super) struct Schedule(Vec<i64>);
+/// The time of one profile among those of its instance.
+#[derive(Clone, Copy)]
+pub(super) struct Schedule<'a> {
+    /// The distinct times of all profiles, sorted.
+    pub(super) times: &'a [i64],
+    pub(super) at: usize,
+}
 
-impl Schedule {
-    pub(super) fn new(times: impl Iterator<Item = i64>) -> Self {
-        let mut times: Vec<i64> = times.collect();
-        times.sort();
-        times.dedup();
-        Schedule(times)
-    }
-
-    /// The median distance between the profiles around a time.
-    pub(super) fn usual_interval(&self, time: i64) -> Option<i64> {
+impl Schedule<'_> {
+    /// The median distance between the profiles around the time.
+    pub(super) fn usual_interval(self) -> Option<i64> {
         let mut distances = Distances::default();
-        median(self.distances(time, &mut distances))
+        median(self.distances(&mut distances))
     }
 
     /// The same if the profiles follow a fixed plan. Otherwise their distances are idle time: a profile without samples is
     /// not stored. Two profiles are no plan.
-    pub(super) fn fixed_interval(&self, time: i64) -> Option<i64> {
+    pub(super) fn fixed_interval(self) -> Option<i64> {
         let mut distances = Distances::default();
-        let distances = self.distances(time, &mut distances);
+        let distances = self.distances(&mut distances);
         let interval = median(distances)?;
         let on_plan = distances.iter().filter(|distance| distance.abs_diff(interval) <= (interval / 10).unsigned_abs());
         (on_plan.count() >= 2 && distances[0] >= interval - interval / 10).then_some(interval)
     }
 
-    /// The shortest distance between the profiles around a time.
-    pub(super) fn shortest_interval(&self, time: i64) -> Option<i64> {
-        self.distances(time, &mut Distances::default()).first().copied().filter(is_interval)
+    /// The shortest distance between the profiles around the time.
+    pub(super) fn shortest_interval(self) -> Option<i64> {
+        self.distances(&mut Distances::default()).first().copied().filter(is_interval)
     }
 
-    /// The time of the next profile.
-    pub(super) fn after(&self, time: i64) -> Option<i64> {
-        self.0.get(self.0.partition_point(|other| *other <= time)).copied()
+    /// The distance to the next profile.
+    pub(super) fn until_next(self) -> Option<i64> {
+        Some(self.times.get(self.at + 1)?.saturating_sub(self.times[self.at]))
     }
 
-    /// Returns the distances between the profiles around a time, sorted.
-    fn distances<'d>(&self, time: i64, distances: &'d mut Distances) -> &'d [i64] {
-        let at = self.0.partition_point(|other| *other < time);
-        let around = &self.0[at.saturating_sub(NEIGHBOURS)..self.0.len().min(at + NEIGHBOURS + 1)];
+    /// Returns the distances between the profiles around the time, sorted.
+    fn distances(self, distances: &mut Distances) -> &[i64] {
+        let Schedule { times, at } = self;
+        let time = times[at];
+        let around = &times[at.saturating_sub(NEIGHBOURS)..times.len().min(at + NEIGHBOURS + 1)];
         let is_near = |other: &i64| other.abs_diff(time) <= NEIGHBOURHOOD.unsigned_abs();
         let mut count = 0;
         for pair in around.windows(2).filter(|pair| pair.iter().all(is_near)) {

@@ -5,29 +5,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
-use super::extent::{CoveredTime, Extent, MILLISECOND, Steps, unite};
-use super::instances::{Part, Service, by_service};
-use super::presence::{self, Presence};
-use super::readings::{self, Reading};
+use super::catalog::SeriesCatalog;
+use super::extent::{CoveredTime, Extent, MILLISECOND, Steps, cover, unite};
+use super::fold::{FoldOptions, InstanceSum};
+use super::instance::{Instance, SeriesGroup};
+use super::placement::{Placement, place};
 use super::totals::Totals;
 use super::weights::{TreePlan, Weights};
-use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, StepExemplar};
+use super::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use crate::budget;
-use crate::group::{LabelList, key_of};
+use crate::group::LabelList;
 use crate::series::annotate;
 use crate::summary::{LoadRow, SectionLoad};
 
-/// Memory for each point of the service that is being added: its part, its reading, and its time in a schedule.
-const BYTES_PER_POINT: usize = size_of::<Part<'_>>() + size_of::<Reading<'_>>() + size_of::<i64>();
-
-/// Returns the memory for adding profiles to a sum. Services are added one at a time, so the largest one decides.
-pub fn working_bytes(series: &[SeriesPoints]) -> usize {
-    let points = |service: &Vec<&SeriesPoints>| service.iter().map(|one| one.points.len()).sum::<usize>();
-    by_service(series).iter().map(points).max().unwrap_or(0).saturating_mul(BYTES_PER_POINT)
-}
-
-/// Computes the quantities of a range. The range can be added in several windows, and sums of different services or
-/// tenants can be merged.
+/// Computes the quantities of a range. Sums of different instances, or of different windows of the range, can be merged.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct QuantitySum {
     kind: QuantityKind,
@@ -39,13 +30,59 @@ pub struct QuantitySum {
     /// The index in `groups` by labels.
     numbers: BTreeMap<LabelList, usize>,
     groups: Vec<Totals>,
-    /// Memory of `numbers` and `groups`.
+    /// Memory of `numbers`, `groups` and `gaps`.
     bytes: usize,
     annotations: BTreeMap<usize, BTreeSet<Annotation>>,
     weights: Option<Weights>,
     /// The duration of the longest profile in the range.
     #[serde(default)]
     longest_nanos: i64,
+    /// By service, until [`QuantitySum::end_services`].
+    #[serde(default)]
+    gaps: BTreeMap<String, ServiceGaps>,
+}
+
+/// A gap is missing data only while another instance of its service has some, so it waits for all instances.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct ServiceGaps {
+    covered: Vec<Extent>,
+    instances: Vec<InstanceGaps>,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+struct InstanceGaps {
+    /// Indexes in [`QuantitySum::groups`].
+    groups: Vec<usize>,
+    missing: Vec<Extent>,
+}
+
+impl InstanceSum for QuantitySum {
+    fn add_instance(&mut self, instance: &Instance<'_>) -> Result<(), Fault> {
+        if let Some(weights) = &mut self.weights {
+            weights.add(instance, self.options.plans_by.as_deref());
+            budget::within(weights.bytes(), self.max_bytes)?;
+        }
+        if !instance.is_present() {
+            return Ok(());
+        }
+        for note in instance.notes() {
+            annotate(self.annotations.entry(self.steps.index_of(note.time_nanos)).or_default(), &note.annotation);
+        }
+        let in_window = instance.readings.iter().filter(|reading| reading.is_in(instance.window));
+        self.longest_nanos = in_window.map(|reading| reading.extent.nanos()).fold(self.longest_nanos, i64::max);
+        let placements = place(instance, self.steps);
+        self.total.add_instance(instance, &placements, &instance.whole);
+        let groups = self.add_to_groups(instance, &placements)?;
+
+        let gaps = self.gaps.entry(instance.service().to_owned()).or_default();
+        instance.presence.covered.iter().for_each(|extent| cover(&mut gaps.covered, *extent));
+        if !instance.presence.missing.is_empty() {
+            let missing = instance.presence.missing.clone();
+            self.bytes += size_of::<InstanceGaps>() + size_of_val(&*groups) + size_of_val(&*missing);
+            gaps.instances.push(InstanceGaps { groups, missing });
+        }
+        budget::within(self.bytes, self.max_bytes)
+    }
 }
 
 impl QuantitySum {
@@ -65,6 +102,7 @@ impl QuantitySum {
             annotations: BTreeMap::new(),
             weights: None,
             longest_nanos: 0,
+            gaps: BTreeMap::new(),
         }
     }
 
@@ -74,36 +112,39 @@ impl QuantitySum {
         QuantitySum { weights: Some(Weights::new(self.steps.range)), ..self }
     }
 
-    /// Adds a window of the range. `series` has all timed points of one tenant in [`read_range`](super::read_range), with
-    /// all labels. Series that `selector` does not match only show the [schedule](super::needs_schedule) of their instances.
+    /// The options of a fold that adds a window of the range to this sum.
+    pub fn fold_options(&self, window: TimeRange) -> FoldOptions {
+        let range = TimeRange { from_nanos: self.steps.range.from, to_nanos: self.steps.range.until - 1 };
+        FoldOptions { kind: self.kind, range, window: window.cut(range), ends_now: self.options.ends_now }
+    }
+
+    /// Adds a window of the range. `series` has all timed points of some services in [`read_range`](super::read_range), with
+    /// all labels. Series that `selector` does not match only show the schedule of their instances.
     ///
     /// # Errors
     /// The groups need more memory than allowed.
     pub fn add(&mut self, window: TimeRange, series: &[SeriesPoints], selector: &Selector) -> Result<(), Fault> {
-        let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
-        let present = self.options.ends_now.then_some(self.steps.range.until);
-        for found in by_service(series) {
-            let service = Service::of(&found, selector);
-            let instances = readings::of_service(&service, self.kind, present);
-            if let Some(weights) = &mut self.weights {
-                weights.add(window, &service.series, instances.iter().flat_map(|instance| &instance.readings));
-                budget::within(weights.bytes(), self.max_bytes)?;
-            }
-            let mut group_of = vec![None; service.series.len()];
-            for (instance, presence) in instances.iter().zip(presence::within(window, &instances)) {
-                let has_profile = || instance.readings.iter().any(|reading| window.contains(reading.time()));
-                if !presence.running.is_empty() || has_profile() {
-                    let groups = self.groups_of(&instance.readings, &service, &mut group_of)?;
-                    self.add_instance(&presence, &groups)?;
-                    self.add_readings(&instance.readings, &group_of, window);
+        let mut catalog = SeriesCatalog::new(self.fold_options(window), selector.clone());
+        catalog.add_points(series);
+        let mut fold = catalog.into_fold();
+        for instance in 0..fold.instance_count() {
+            fold.finish(instance, self)?;
+        }
+        self.end_services();
+        Ok(())
+    }
+
+    /// Counts the missing data. The sum must have all selected instances of its services.
+    pub fn end_services(&mut self) {
+        for ServiceGaps { mut covered, instances } in std::mem::take(&mut self.gaps).into_values() {
+            unite(&mut covered);
+            for InstanceGaps { groups, missing } in instances {
+                for gap in missing.iter().flat_map(|gap| gap.within(&covered)) {
+                    self.total.add_missing(gap);
+                    groups.iter().for_each(|group| self.groups[*group].add_missing(gap));
                 }
             }
         }
-        let series = series.iter().filter(|one| !one.notes.is_empty() && selector.matches(&one.labels));
-        for note in series.flat_map(|one| &one.notes).filter(|note| window.contains(note.time_nanos)) {
-            annotate(self.annotations.entry(self.steps.index_of(note.time_nanos)).or_default(), &note.annotation);
-        }
-        Ok(())
     }
 
     /// Adds the selected sections of one service, as far as they are in a window. A load that reaches over the end of a step or
@@ -153,30 +194,26 @@ impl QuantitySum {
         budget::within(self.bytes, self.max_bytes)
     }
 
-    /// Returns the groups of an instance, and enters the group of each of its series. A series that has no profile in the
-    /// range belongs to no group, unless the instance is idle for the whole range.
-    fn groups_of(
-        &mut self,
-        readings: &[Reading<'_>],
-        service: &Service<'_>,
-        group_of: &mut [Option<usize>],
-    ) -> Result<BTreeSet<usize>, Fault> {
-        let mut found = BTreeSet::new();
+    /// Returns the groups of an instance. It counts in each of them for all its time: a sample label that a profile lacks has
+    /// the value 0. A series that has no profile in the range belongs to no group, unless the instance is idle in all of it.
+    fn add_to_groups(&mut self, instance: &Instance<'_>, placements: &[Placement]) -> Result<Vec<usize>, Fault> {
+        let mut numbers = Vec::new();
         if self.options.group_by.is_empty() {
-            return Ok(found);
+            return Ok(numbers);
         }
-        let range = self.steps.range;
-        let is_in_range = |reading: &Reading<'_>| reading.extent.cut(range).is_some() || range.contains(reading.time());
-        let is_idle = !readings.iter().any(is_in_range);
-        for part in readings.iter().filter(|reading| is_idle || is_in_range(reading)).flat_map(|r| r.parts) {
-            let series = part.series as usize;
-            if group_of[series].is_none() {
-                let group = self.group(key_of(service.series[series], &self.options.group_by))?;
-                group_of[series] = Some(group);
-                found.insert(group);
+        let is_idle = !instance.series().any(|series| series.is_in_range);
+        let mut groups = instance.groups(Some(&self.options.group_by));
+        while let Some(SeriesGroup { labels, series, parts }) = groups.next_group() {
+            if is_idle || series.iter().any(|series| series.is_in_range) {
+                let number = self.group(labels)?;
+                let totals = &mut self.groups[number];
+                self.bytes -= totals.bytes();
+                totals.add_instance(instance, placements, parts);
+                self.bytes += totals.bytes();
+                numbers.push(number);
             }
         }
-        Ok(found)
+        Ok(numbers)
     }
 
     fn group(&mut self, labels: LabelList) -> Result<usize, Fault> {
@@ -192,62 +229,6 @@ impl QuantitySum {
         Ok(self.groups.len() - 1)
     }
 
-    /// An instance counts in each of its groups for all its time: a sample label that a profile lacks has the value 0.
-    fn add_instance(&mut self, presence: &Presence, groups: &BTreeSet<usize>) -> Result<(), Fault> {
-        self.total.add_instance(presence);
-        for group in groups {
-            let group = &mut self.groups[*group];
-            self.bytes -= group.bytes();
-            group.add_instance(presence);
-            self.bytes += group.bytes();
-            budget::within(self.bytes, self.max_bytes)?;
-        }
-        Ok(())
-    }
-
-    fn add_readings(&mut self, readings: &[Reading<'_>], group_of: &[Option<usize>], window: Extent) {
-        let mut by_group = Vec::new();
-        let mut overlaps = Vec::new();
-        // The step in which the last reading has ended. Most readings are within that.
-        let mut last = None::<(usize, Extent)>;
-        for reading in readings {
-            let Part { time, point, .. } = reading.parts[0];
-            overlaps.clear();
-            match (reading.extent.cut(window), last) {
-                (Some(extent), Some((step, around))) if around.covers(extent) => {
-                    overlaps.push((step, extent.seconds()))
-                }
-                (Some(extent), _) => {
-                    overlaps.extend(self.steps.overlaps(extent));
-                    last = Some(self.steps.around(extent.until - 1));
-                }
-                (None, _) if window.contains(time) => {}
-                (None, _) => continue,
-            }
-            self.longest_nanos = self.longest_nanos.max(reading.extent.nanos());
-            let add = |to: &mut Totals, total: i64| {
-                let profile =
-                    StepExemplar { profile_id: point.profile_id, time_ms: time.div_euclid(MILLISECOND), total };
-                to.add(&overlaps, total as f64 * reading.factor, reading.measured_share, profile);
-                if window.contains(time) {
-                    to.count(total);
-                }
-            };
-            if let [part] = reading.parts {
-                add(&mut self.total, point.total);
-                group_of[part.series as usize].into_iter().for_each(|group| add(&mut self.groups[group], point.total));
-                continue;
-            }
-            add(&mut self.total, reading.total());
-            by_group.clear();
-            by_group.extend(reading.parts.iter().filter_map(|p| Some((group_of[p.series as usize]?, p.point.total))));
-            by_group.sort_unstable();
-            for parts in by_group.chunk_by(|a, b| a.0 == b.0) {
-                add(&mut self.groups[parts[0].0], parts.iter().map(|part| part.1).fold(0, i64::saturating_add));
-            }
-        }
-    }
-
     /// Adds a sum with the same range and options.
     ///
     /// # Errors
@@ -256,10 +237,20 @@ impl QuantitySum {
         self.max_bytes = max_bytes;
         self.total.merge(&other.total);
         self.longest_nanos = self.longest_nanos.max(other.longest_nanos);
+        let mut new_numbers = BTreeMap::new();
         for (labels, number) in other.numbers {
             let group = self.group(labels)?;
+            new_numbers.insert(number, group);
             let more = other.groups.get(number);
             self.groups[group].merge(more.ok_or_else(|| Fault::corrupt("a sum of quantities lacks a group"))?);
+        }
+        for (service, more) in other.gaps {
+            let gaps = self.gaps.entry(service).or_default();
+            gaps.covered.extend(more.covered);
+            for InstanceGaps { groups, missing } in more.instances {
+                let groups = groups.iter().filter_map(|number| new_numbers.get(number)).copied().collect();
+                gaps.instances.push(InstanceGaps { groups, missing });
+            }
         }
         for (step, more) in other.annotations {
             more.iter().for_each(|annotation| annotate(self.annotations.entry(step).or_default(), annotation));

@@ -2,7 +2,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::extent::{Extent, MILLISECOND, Steps, unite};
+use super::extent::{Extent, MILLISECOND, Steps, cover, unite};
+use super::instance::{Instance, Part};
+use super::placement::Placement;
 use super::presence::Presence;
 use super::{QuantityKind, QuantityPoint, QuantitySeries, StepExemplar, Summary, is_short_run};
 use crate::summary::LoadRow;
@@ -70,19 +72,41 @@ impl Totals {
         self.cells.iter().map(|cell| cell.amount).sum()
     }
 
-    /// Counts a profile that starts in the range.
-    pub(super) fn count(&mut self, total: i64) {
-        self.sum += total as f64;
-        self.profiles += 1;
+    /// Adds an instance with some parts of its profiles. Its window must be within the range.
+    pub(super) fn add_instance(&mut self, instance: &Instance<'_>, placements: &[Placement], parts: &[Part]) {
+        self.add_presence(&instance.presence);
+        let mut sum = 0.0;
+        let mut profiles = 0;
+        for &part in parts {
+            let reading = &instance.readings[part.reading as usize];
+            if instance.contains(reading.time) {
+                sum += part.total as f64;
+                profiles += 1;
+            }
+            let Placement { step, seconds, more_steps, last_seconds } = placements[part.reading as usize];
+            if seconds > 0.0 {
+                self.add_part(instance, part, step as usize, seconds);
+            }
+            for more in 0..more_steps {
+                let seconds = if more + 1 < more_steps { self.steps.seconds() } else { last_seconds };
+                self.add_part(instance, part, (step + more + 1) as usize, seconds);
+            }
+        }
+        self.sum += sum;
+        self.profiles += profiles;
     }
 
-    /// Adds a rate or level that holds for some seconds of some steps.
-    pub(super) fn add(&mut self, overlaps: &[(usize, f64)], value: f64, measured_share: f64, profile: StepExemplar) {
-        for &(step, seconds) in overlaps {
-            let amount = value * seconds;
-            self.cells[step].amount += amount;
-            self.estimated += amount * (1.0 - measured_share);
-            self.offer_exemplar(step, amount, profile);
+    /// Adds a rate or level that holds for some seconds of a step.
+    #[inline(always)]
+    fn add_part(&mut self, instance: &Instance<'_>, part: Part, step: usize, seconds: f64) {
+        let reading = &instance.readings[part.reading as usize];
+        let amount = part.total as f64 * reading.factor * seconds;
+        self.cells[step].amount += amount;
+        self.estimated += amount * (1.0 - reading.measured_share);
+        if self.exemplars.get(step).is_some_and(|best| best.is_none_or(|(most, _)| amount >= most)) {
+            let profile_id = instance.profile_of(part).id;
+            let time_ms = reading.time.div_euclid(MILLISECOND);
+            self.offer_exemplar(step, amount, StepExemplar { profile_id, time_ms, total: part.total });
         }
     }
 
@@ -94,16 +118,19 @@ impl Totals {
         }
     }
 
-    /// The presence must be within the range.
-    pub(super) fn add_instance(&mut self, presence: &Presence) {
+    fn add_presence(&mut self, presence: &Presence) {
         for (extent, instances) in &presence.running {
             for (step, seconds) in self.steps.overlaps(*extent) {
                 self.cells[step].profiled += instances * seconds;
                 self.cells[step].alive += instances * seconds;
             }
-            self.cover(*extent);
         }
-        for (step, seconds) in presence.missing.iter().flat_map(|extent| self.steps.overlaps(*extent)) {
+        presence.covered.iter().for_each(|extent| cover(&mut self.covered, *extent));
+    }
+
+    /// Adds a time in which an instance lacks data while another one of its service has some.
+    pub(super) fn add_missing(&mut self, gap: Extent) {
+        for (step, seconds) in self.steps.overlaps(gap) {
             self.cells[step].alive += seconds;
         }
     }
@@ -125,21 +152,9 @@ impl Totals {
                 self.estimated += (load.amount - load.measured_amount) * share;
             }
             if !load.is_gap() {
-                self.cover(extent);
+                cover(&mut self.covered, extent);
             }
         }
-    }
-
-    fn cover(&mut self, extent: Extent) {
-        if let Some(last) = self.covered.last_mut().filter(|last| last.until == extent.from) {
-            last.until = extent.until;
-            return;
-        }
-        if self.covered.len() == self.covered.capacity() {
-            unite(&mut self.covered);
-            self.covered.reserve(self.covered.len());
-        }
-        self.covered.push(extent);
     }
 
     /// Adds the totals of other profiles.
@@ -152,7 +167,7 @@ impl Totals {
         for (step, (amount, profile)) in other.exemplars.iter().enumerate().filter_map(|(at, it)| Some((at, (*it)?))) {
             self.offer_exemplar(step, amount, profile);
         }
-        other.covered.iter().for_each(|extent| self.cover(*extent));
+        other.covered.iter().for_each(|extent| cover(&mut self.covered, *extent));
         self.estimated += other.estimated;
         self.sum += other.sum;
         self.profiles += other.profiles;

@@ -5,7 +5,8 @@
 
 mod plan;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use flamestore_model::{Labels, TimeRange};
 use foldhash::fast::RandomState;
@@ -13,9 +14,9 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use super::extent::Extent;
-use super::readings::Reading;
+use super::instance::{Instance, Part, SeriesGroup};
 use super::schedule::MAX_INTERVAL;
-use crate::group::{LabelList, key_of};
+use crate::group::{LabelList, common, key_of};
 pub(super) use plan::TOLERATED_IN_HOURS;
 use plan::{Planner, TOLERATED_ERROR};
 pub use plan::{TreePart, TreePlan, tolerated_error};
@@ -31,8 +32,12 @@ struct Entry {
     weighted: f64,
 }
 
+/// The weights of one series, or of several of one instance.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct SeriesWeights {
+    /// The names of the labels in which these series differ.
+    #[serde(default)]
+    varying: BTreeSet<Arc<str>>,
     /// The profiles far from both ends of the range.
     inner: Vec<Entry>,
     /// The other profiles, one in each entry.
@@ -82,21 +87,28 @@ impl Weights {
         self.entries * size_of::<Entry>() + size_of_val(&*self.series)
     }
 
-    /// Adds the readings of a service whose time is in the window. The first and the last window also take those outside of
-    /// the range.
-    pub(super) fn add<'a>(
-        &mut self,
-        window: Extent,
-        series: &[&Labels],
-        readings: impl Iterator<Item = &'a Reading<'a>>,
-    ) {
-        let numbers: Vec<usize> = series.iter().map(|labels| self.number_of(labels)).collect();
+    /// Keeps the series of an instance apart only if they differ in one of the labels `plans_by`, or if there is no such list.
+    pub(super) fn add(&mut self, instance: &Instance<'_>, plans_by: Option<&[String]>) {
+        let mut groups = instance.groups(plans_by);
+        while let Some(SeriesGroup { series, parts, .. }) = groups.next_group() {
+            let labels = series[1..].iter().fold(series[0].labels.clone(), |labels, one| common(&labels, &one.labels));
+            let number = self.number_of(&labels);
+            let names = series.iter().flat_map(|one| &one.labels).map(|label| &label.name);
+            self.series[number].1.varying.extend(names.filter(|name| labels.get(name).is_none()).cloned());
+            self.add_parts(instance, parts, number);
+        }
+    }
+
+    /// Adds the profiles whose time is in the window. The first and the last window also take those outside of the range.
+    fn add_parts(&mut self, instance: &Instance<'_>, parts: &[Part], number: usize) {
         let range = self.range;
         // A profile whose time is its end can straddle the start of the range up to here.
         let inner = range.from.saturating_add(MAX_INTERVAL)..self.outer_from;
-        for reading in readings {
-            let time = reading.time();
-            if !window.contains(time.clamp(range.from, range.until - 1)) {
+        let to = &mut self.series[number].1;
+        for part in parts {
+            let reading = &instance.readings[part.reading as usize];
+            let time = reading.time;
+            if !instance.contains(time.clamp(range.from, range.until - 1)) {
                 continue;
             }
             let weight = reading.factor * reading.extent.cut(range).map_or(0.0, Extent::seconds);
@@ -110,9 +122,8 @@ impl Weights {
                     self.straddling_from = self.straddling_from.min(time);
                 }
             }
-            for part in reading.parts.iter().filter(|part| part.point.total > 0) {
-                let to = &mut self.series[numbers[part.series as usize]].1;
-                let stored = part.point.total as f64;
+            if part.total > 0 {
+                let stored = part.total as f64;
                 to.stored += stored;
                 to.nominal += stored * reading.factor * reading.extent.seconds();
                 to.timed += stored * reading.extent.seconds();
@@ -140,6 +151,7 @@ impl Weights {
         for (labels, more) in other.series {
             let number = self.number_of(&labels);
             let to = &mut self.series[number].1;
+            to.varying.extend(more.varying);
             to.stored += more.stored;
             to.nominal += more.nominal;
             to.timed += more.timed;

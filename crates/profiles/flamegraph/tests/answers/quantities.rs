@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_flamegraph::TreeMerger;
 use flamestore_flamegraph::quantity::{
-    Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, keep_needed, near_range, read_range,
+    Quantities, QuantityKind, QuantityOptions, QuantitySeries, QuantitySum, read_range,
 };
 use flamestore_model::{FaultId, Labels, Point, ProfileId, ProfileType, Selector, SeriesPoints, TimeRange};
 use proptest::prelude::*;
@@ -60,7 +60,7 @@ impl Store {
         series.filter(|series| !series.points.is_empty()).collect()
     }
 
-    /// Adds the windows between consecutive limits, as the query-frontend does.
+    /// Adds the windows between consecutive limits.
     fn sum(&self, kind: QuantityKind, limits_ms: &[i64], options: QuantityOptions) -> QuantitySum {
         let whole = range(limits_ms[0], limits_ms[limits_ms.len() - 1]);
         let mut sum = QuantitySum::new(kind, whole, options, MAX_BYTES).with_weights();
@@ -243,7 +243,7 @@ proptest! {
     }
 
     #[test]
-    fn a_window_depends_only_on_the_points_that_are_kept_for_it(
+    fn the_windows_of_a_range_add_up_to_it(
         runs in prop::collection::vec(
             (0..2usize, 0..3600i64, 1..120i64, prop::sample::select(&[10, 15, 60, 290][..]), any::<bool>()),
             1..6,
@@ -261,19 +261,12 @@ proptest! {
                 store.split(&pod.to_string(), (start + at * interval) * 1000, duration_ms, parts);
             }
         }
-        let window = range(from * 1000, (from + length) * 1000);
-        let summary = |series: &[SeriesPoints]| {
-            let mut sum = QuantitySum::new(kind, window, QuantityOptions::default(), MAX_BYTES);
-            sum.add(window, series, &Selector::default()).unwrap();
-            let it = sum.finish().total.summary;
-            [it.amount, it.measured_amount, it.covered_seconds, it.profiled_seconds, it.coverage, it.sum]
+        let summary = |limits: &[i64]| {
+            let it = store.sum(kind, limits, QuantityOptions::default()).finish().total.summary;
+            [it.amount, it.measured_amount, it.covered_seconds, it.profiled_seconds, it.sum]
         };
-        let mut series = store.read(read_range(window));
-        let near = near_range(window);
-        series.iter_mut().for_each(|one| one.points.retain(|it| it.time_nanos + it.duration_nanos >= near.from_nanos));
-        let of_all = summary(&series);
-        series.iter_mut().for_each(|one| keep_needed(&mut one.points, window));
-        let of_kept = summary(&series);
+        let of_all = summary(&[-3_600_000, 86_400_000]);
+        let of_kept = summary(&[-3_600_000, from * 1000, (from + length) * 1000, 86_400_000]);
         let is_same = of_all.iter().zip(of_kept).all(|(all, kept)| (all - kept).abs() <= all.abs() * 1e-9);
         prop_assert!(is_same, "{of_all:?} and {of_kept:?}");
     }
@@ -419,6 +412,13 @@ fn a_sender_can_say_that_it_pauses() {
     store.pod("a", [0], 10, 5);
     let summary = store.ask(QuantityKind::Rate, [300, 900], 60, &[]).total.summary;
     assert_close([summary.mean, summary.amount, summary.measured_amount], [0.5, 150.0, 2.5]);
+}
+
+#[test]
+fn a_declared_interval_of_an_hour_reaches_a_later_range() {
+    let mut store = Store::of(&[("profile_interval", "1h")]);
+    store.pod("a", [0], 10, 5);
+    assert_close([store.ask(QuantityKind::Rate, [3000, 4000], 60, &[]).total.summary.amount], [300.0]);
 }
 
 #[test]

@@ -226,7 +226,7 @@ impl Session {
         for (service, range) in &rest {
             let mut query = all.query(*range);
             narrowed(&mut query.points.select, *service);
-            query.steps.options.group_by.clear();
+            query.steps.options.plans_by = Some(std::mem::take(&mut query.steps.options.group_by));
             query.steps.has_weights = true;
             queries.push(Query::Quantities(query));
         }

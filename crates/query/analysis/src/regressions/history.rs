@@ -8,8 +8,7 @@ use flamestore_detect::{
     Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::budget;
-use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, working_bytes};
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::labels::names;
 use flamestore_model::measure::Measure;
@@ -255,7 +254,6 @@ impl StoredHistory<'_> {
             return finished(self.session.read(Query::Quantities(query)).await?).await;
         };
         let series = points.series.clone();
-        budget::within(working_bytes(&series), self.session.max_bytes)?;
         let mut sum = query.empty_sum(self.session.max_bytes);
         blocking(move || {
             sum.add(query.steps.window, &series, &Selector::default())?;

@@ -23,11 +23,8 @@ pub(crate) fn batches<T>(items: impl IntoIterator<Item = T>, rows: impl Fn(&T) -
     batches_of(BATCH_ROWS, items, rows)
 }
 
-pub(crate) fn batches_of<T>(
-    max_rows: u64,
-    items: impl IntoIterator<Item = T>,
-    rows: impl Fn(&T) -> u64,
-) -> Vec<Vec<T>> {
+/// Divides items into consecutive batches of at most `max_rows`. A larger item is alone.
+pub fn batches_of<T>(max_rows: u64, items: impl IntoIterator<Item = T>, rows: impl Fn(&T) -> u64) -> Vec<Vec<T>> {
     let mut batches = Vec::<Vec<T>>::new();
     let mut remaining_rows = 0;
     for item in items {

@@ -7,6 +7,7 @@ use crate::meta::DatasetMeta;
 use crate::read::batches::{Keeps, MAX_PARALLEL_BATCHES};
 use crate::read::pick::Detail;
 use crate::read::pieces::Matching;
+use crate::read::sums::ProfileSamples;
 use crate::read::{Block, hidden};
 
 impl Block {
@@ -37,7 +38,8 @@ impl Block {
             let picked = self.pick(&matching, filter, detail).await?;
             let mut sums = Vec::new();
             if filter.looks_at_samples() {
-                sums = self.profile_sums(&matching, &picked, filter, &StackFilter::default()).await?;
+                sums =
+                    self.profile_sums(ProfileSamples::of(&matching, &picked), filter, &StackFilter::default()).await?;
             }
             let mut sums = sums.into_iter();
             for (of, picked) in matching.iter().zip(&picked) {

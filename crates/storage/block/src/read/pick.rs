@@ -6,10 +6,10 @@ use std::ops::Range;
 use flamestore_model::{Annotation, Fault, Filter, Point, ProfileId, TimeRange};
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
-use parquet::data_type::FixedLenByteArray;
 
 use crate::layout::Table;
 use crate::read::batches::{ROWS_PER_PROFILE, batches, read_all};
+use crate::read::ids::decode_ids;
 use crate::read::object::united;
 use crate::read::pieces::{Matching, Piece, joined};
 use crate::read::series::SeriesRow;
@@ -21,8 +21,6 @@ use crate::refusal::corrupt;
 pub(crate) enum Detail {
     /// Only the rows of their samples.
     Samples,
-    /// The time and the total of each profile. Its id would be most of the bytes.
-    Totals,
     /// Each profile, without its duration.
     Profiles,
     /// Each profile, with its duration.
@@ -33,7 +31,7 @@ pub(crate) enum Detail {
 #[derive(Debug, Default)]
 pub(crate) struct Picked {
     pub(crate) series: Vec<PickedSeries>,
-    /// The profiles in the order of their series. Empty if the caller needs only sample ranges. Durations and ids are 0
+    /// The profiles in the order of their series. Empty if the caller needs only sample ranges. Durations are 0
     /// unless the [`Detail`] has them.
     pub(crate) profiles: Vec<Point>,
     /// Those of each profile. Empty if the file has none.
@@ -140,8 +138,7 @@ impl Block {
         for (pieces, query) in batch.iter().flat_map(|each| each.iter().zip(queries)) {
             reads.extend(to_read(pieces).map(|piece| (piece.clone(), query.filter.select().range)));
         }
-        let has_ids = matches!(detail, Detail::Profiles | Detail::Durations)
-            || queries.iter().any(|query| query.filter.looks_at_ids());
+        let has_ids = detail != Detail::Samples || queries.iter().any(|query| query.filter.looks_at_ids());
         let mut columns = match reads.is_empty() {
             true => FilterColumns::default(),
             false => self.read_columns(reads, has_ids, detail).await?,
@@ -172,15 +169,11 @@ impl Block {
             let samples = columns.u32s("sample_count", &all)?;
             let (runs, rows): (VecDeque<Run>, Vec<_>) = in_range(&pieces, &all, &times, &samples).unzip();
             let rows = joined(rows.into_iter().filter(|rows| !rows.is_empty()));
-            let id = |id: FixedLenByteArray| {
-                id.data().try_into().map(ProfileId).map_err(|_| corrupt(columns.name(), "a profile id is too short"))
-            };
-            let ids = if has_ids { columns.fixed("profile_id", &rows)? } else { Vec::new() };
             Ok(FilterColumns {
                 times,
                 samples,
                 runs,
-                ids: ids.into_iter().map(id).collect::<Result<_, _>>()?,
+                ids: if has_ids { decode_ids(&columns, &rows)? } else { Vec::new() },
                 totals: if points { columns.i64s("total_value", &rows)? } else { Vec::new() },
                 durations: if durations { columns.i64s("duration_nanos", &rows)? } else { Vec::new() },
                 annotations: if points { annotations::of(&columns, &rows)? } else { Vec::new() },

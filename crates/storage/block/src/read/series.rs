@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use flamestore_flamegraph::quantity::SeriesInstance;
 use flamestore_model::{Fault, LabelsRef, PackedLabels, TimeRange};
 use flamestore_tasks::try_blocking;
 use parquet::data_type::ByteArray;
@@ -26,6 +27,8 @@ pub(crate) struct SeriesRow {
     pub(crate) profiles: u64,
     pub(crate) first_sample: u64,
     pub(crate) samples: u64,
+    /// Blocks of versions before 0.5 lack it.
+    pub(crate) instance: Option<SeriesInstance>,
 }
 
 #[derive(Debug)]
@@ -51,7 +54,7 @@ impl SeriesRows {
     }
 }
 
-pub(crate) const PATHS: [&str; 9] = [
+pub(crate) const PATHS: [&str; 12] = [
     "profile_type",
     "labels.key_value.key",
     "labels.key_value.value",
@@ -61,6 +64,9 @@ pub(crate) const PATHS: [&str; 9] = [
     "first_profile",
     "sample_count",
     "first_sample",
+    "instance.id",
+    "instance.has_unique_times",
+    "instance.has_durations",
 ];
 
 impl Block {
@@ -106,6 +112,7 @@ pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<S
     let first_profile = columns.u32s("first_profile", rows)?;
     let samples = columns.i64s("sample_count", rows)?;
     let first_sample = columns.i64s("first_sample", rows)?;
+    let instances = instances(columns, rows)?;
     if labels.len() != min_time.len() || types.len() != min_time.len() {
         return Err(corrupt(columns.name(), "the numbers of series and label sets differ"));
     }
@@ -122,9 +129,24 @@ pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<S
             profiles: u64::from(profiles[i] as u32),
             first_sample: first_sample[i] as u64,
             samples: samples[i] as u64,
+            instance: instances.get(i).copied(),
         });
     }
     Ok(SeriesRows { rows: out, labels })
+}
+
+/// The result is empty if the file has no instances.
+fn instances(columns: &Checked, rows: &[std::ops::Range<u64>]) -> Result<Vec<SeriesInstance>, Fault> {
+    if !columns.has("instance.id") {
+        return Ok(Vec::new());
+    }
+    let ids = columns.u32s("instance.id", rows)?.into_iter().map(i32::cast_unsigned);
+    let unique_times = columns.bools("instance.has_unique_times", rows)?;
+    let durations = columns.bools("instance.has_durations", rows)?;
+    let each = ids.zip(unique_times).zip(durations);
+    Ok(each
+        .map(|((id, has_unique_times), has_durations)| SeriesInstance { id, has_unique_times, has_durations })
+        .collect())
 }
 
 /// Adds the labels of each row, decoded from the two columns of the map.

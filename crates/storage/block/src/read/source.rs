@@ -5,7 +5,7 @@
 //! dataset stays in memory for it.
 
 mod profiles;
-mod rows;
+pub(super) mod rows;
 mod symbols;
 
 use std::collections::BTreeMap;

@@ -31,6 +31,19 @@ struct Reads {
     rows: Vec<(Table, Vec<Range<u64>>)>,
 }
 
+/// The rows of the samples of each of some profiles of a dataset.
+pub(crate) struct ProfileSamples {
+    pub(crate) dataset: usize,
+    pub(crate) rows: Vec<Range<u64>>,
+}
+
+impl ProfileSamples {
+    pub(crate) fn of(matching: &[Matching], picked: &[Picked]) -> Vec<Self> {
+        let each = matching.iter().zip(picked);
+        each.map(|(of, picked)| ProfileSamples { dataset: of.dataset, rows: picked.samples.clone() }).collect()
+    }
+}
+
 /// Whether each stack of a dataset matches a filter.
 type WantedStacks = Vec<bool>;
 
@@ -125,33 +138,30 @@ impl Block {
         Ok(sums)
     }
 
-    /// Returns the sum of the matching samples of each picked profile of all datasets, or `None` if it has none.
+    /// Returns the sum of the matching samples of each profile of all datasets, or `None` if it has none.
     pub(crate) async fn profile_sums(
         &self,
-        matching: &[Matching],
-        picked: &[Picked],
+        datasets: Vec<ProfileSamples>,
         filter: &Filter<'_>,
         stacks: &StackFilter,
     ) -> Result<Vec<Option<i64>>, Fault> {
-        let datasets =
-            matching.iter().map(|of| of.dataset).zip(picked).filter(|(_, picked)| !picked.samples.is_empty());
+        let datasets = datasets.into_iter().filter(|of| !of.rows.is_empty());
         let symbol_rows = |dataset: usize| if stacks.wants_all() { 0 } else { self.symbol_rows(dataset) };
-        let all =
-            batches(datasets, |(dataset, picked)| row_count(&picked.samples).saturating_add(symbol_rows(*dataset)));
+        let all = batches(datasets, |of| row_count(&of.rows).saturating_add(symbol_rows(of.dataset)));
         read_all(all.into_iter().map(|batch| self.scan_profile_sums(batch, filter, stacks).boxed()).collect()).await
     }
 
     async fn scan_profile_sums(
         &self,
-        batch: Vec<(usize, &Picked)>,
+        batch: Vec<ProfileSamples>,
         filter: &Filter<'_>,
         stacks: &StackFilter,
     ) -> Result<Vec<Option<i64>>, Fault> {
-        let datasets: Vec<usize> = batch.iter().map(|(dataset, _)| *dataset).collect();
+        let datasets: Vec<usize> = batch.iter().map(|of| of.dataset).collect();
         let wanted = self.wanted_stacks(&datasets, stacks).await?;
         let (mut ranges, mut positions) = (Vec::new(), Vec::new());
-        for (position, (_, picked)) in batch.iter().enumerate() {
-            ranges.extend_from_slice(&picked.samples);
+        for (position, of) in batch.into_iter().enumerate() {
+            ranges.extend(of.rows);
             positions.resize(ranges.len(), position);
         }
         let object = self.meta.key(Table::Samples.file());

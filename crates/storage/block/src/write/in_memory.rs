@@ -62,7 +62,7 @@ impl DatasetStream for InMemoryDataset<'_> {
     }
 
     fn profiles(&mut self, pass: Pass, to: &mut dyn ProfileSink) -> Result<(), Fault> {
-        if pass == Pass::Survey {
+        if pass != Pass::Write {
             return self.survey(to);
         }
         let input = self.input;

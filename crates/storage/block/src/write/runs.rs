@@ -3,11 +3,13 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use flamestore_flamegraph::quantity::SeriesInstance;
 use flamestore_model::{Fault, Labels, ProfileId};
 use foldhash::fast::RandomState;
 use hashbrown::{HashMap, HashSet};
 
 use crate::write::input::ProfileInput;
+use crate::write::instances::InstanceSurvey;
 use crate::write::stream::{DatasetStream, Pass, ProfileSink};
 
 /// Smaller row groups are combined, because each adds a few hundred bytes to the footer.
@@ -46,6 +48,8 @@ pub(crate) struct Survey {
     pub(crate) runs: Vec<Run>,
     /// The series with profiles.
     pub(crate) series: Vec<SeriesSurvey>,
+    /// The instance of each of these series.
+    pub(crate) instances: Vec<SeriesInstance>,
     pub(crate) profiles: u64,
     pub(crate) samples: u64,
     pub(crate) spans: bool,
@@ -61,6 +65,7 @@ pub(crate) struct Survey {
 struct SurveyState {
     labels: HashMap<String, HashSet<String, RandomState>, RandomState>,
     distinct: Distinct,
+    instances: InstanceSurvey,
     series: Option<(String, Labels)>,
     /// Time and id of the last profile of the current series.
     at: Option<(i64, ProfileId)>,
@@ -76,6 +81,7 @@ impl Survey {
             run.few_values = seen.distinct.few(run.samples);
         }
         survey.labels = seen.labels.into_iter().map(|(name, values)| (name, values.len() as u64)).collect();
+        survey.instances = seen.instances.finish(dataset)?;
         Ok(survey)
     }
 
@@ -120,7 +126,7 @@ impl ProfileSink for Survey {
         }
         self.seen.series = Some((profile_type.to_owned(), labels.clone()));
         self.seen.at = None;
-        Ok(())
+        self.seen.instances.series(labels, profile_type)
     }
 
     fn profile(&mut self, profile: &ProfileInput<'_>) -> Result<(), Fault> {
@@ -152,7 +158,7 @@ impl ProfileSink for Survey {
         self.spans |= profile.span_ids.iter().any(|id| *id != 0);
         self.traces |= profile.trace_ids.iter().any(|id| *id != 0);
         self.annotations |= !profile.annotations.is_empty();
-        Ok(())
+        self.seen.instances.profile(profile)
     }
 }
 

@@ -1,5 +1,6 @@
 //! Writes series.parquet and profiles.parquet.
 
+use flamestore_flamegraph::quantity::SeriesInstance;
 use flamestore_model::{Fault, Labels};
 use parquet::data_type::ByteArray;
 
@@ -11,6 +12,8 @@ use crate::write::table::{EncodeOptions, Encoded, TableWriter};
 pub(crate) struct Series {
     table: TableWriter,
     next_id: u32,
+    /// The id of the first series of the current dataset.
+    first_id: u32,
     first_profile: u32,
     first_sample: u64,
 }
@@ -18,10 +21,11 @@ pub(crate) struct Series {
 impl Series {
     pub(crate) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
         let table = TableWriter::new(Table::Series, options)?;
-        Ok(Series { table, next_id: 0, first_profile: 0, first_sample: 0 })
+        Ok(Series { table, next_id: 0, first_id: 0, first_profile: 0, first_sample: 0 })
     }
 
     pub(crate) fn dataset(&mut self) -> Result<(), Fault> {
+        self.first_id = self.next_id;
         self.table.dataset()
     }
 
@@ -32,6 +36,7 @@ impl Series {
         profile_type: &ByteArray,
         labels: &Labels,
         survey: &SeriesSurvey,
+        instance: &SeriesInstance,
     ) -> Result<u32, Fault> {
         let id = self.next_id;
         let g = self.table.next_row()?;
@@ -48,6 +53,9 @@ impl Series {
         g.u64(10, survey.samples);
         g.u64(11, self.first_sample);
         g.i64(12, survey.total);
+        g.u32(13, self.first_id + instance.id);
+        g.bool(14, instance.has_unique_times);
+        g.bool(15, instance.has_durations);
         g.rows(1)?;
         self.next_id = id.checked_add(1).ok_or_else(changed)?;
         self.first_profile = self.first_profile.checked_add(survey.profiles as u32).ok_or_else(changed)?;

@@ -13,7 +13,7 @@ pub trait DatasetStream {
     /// The label `service_name` of all series, or an empty string if they have none.
     fn service_name(&self) -> &str;
 
-    /// Passes every series and its profiles to `to`. Both passes must give the same data, except for stack ids, which
+    /// Passes every series and its profiles to `to`. All passes must give the same data, except for stack ids, which
     /// are used only in [`Pass::Write`].
     fn profiles(&mut self, pass: Pass, to: &mut dyn ProfileSink) -> Result<(), Fault>;
 
@@ -37,6 +37,8 @@ pub trait DatasetStream {
 pub enum Pass {
     /// To count rows. Stack ids are ignored.
     Survey,
+    /// To compare the ids of very many profiles, after their survey. Samples may be left out.
+    Ids,
     /// To write them. Stack ids refer to the rows of [`DatasetStream::stacks`]. The samples of a profile must be sorted
     /// by stack id, span, trace and value.
     Write,

@@ -20,24 +20,24 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_7 = [
-        ("series.parquet", 1721209137),
-        ("profiles.parquet", 3790709093),
-        ("samples.parquet", 4072359406),
-        ("stacktraces.parquet", 3466011125),
-        ("fn_tree.parquet", 1633194769),
-        ("locations.parquet", 2946093464),
-        ("functions.parquet", 2311388376),
-        ("rollup_tree.parquet", 1808379366),
-        ("rollup_tree_samples.parquet", 963594655),
-        ("rollup_block.parquet", 820118508),
-        ("rollup_block_samples.parquet", 3912251536),
-        ("rollup_1h.parquet", 2049556124),
-        ("rollup_1h_samples.parquet", 860618508),
+    let of_revision_8 = [
+        ("series.parquet", 187407383),
+        ("profiles.parquet", 3451963597),
+        ("samples.parquet", 3368820089),
+        ("stacktraces.parquet", 3111553972),
+        ("fn_tree.parquet", 1529858950),
+        ("locations.parquet", 3338499064),
+        ("functions.parquet", 3298963388),
+        ("rollup_tree.parquet", 2874303862),
+        ("rollup_tree_samples.parquet", 51908872),
+        ("rollup_block.parquet", 4034513788),
+        ("rollup_block_samples.parquet", 3544670215),
+        ("rollup_1h.parquet", 3132257804),
+        ("rollup_1h_samples.parquet", 154970011),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (7, of_revision_7.as_slice()),
+        (8, of_revision_8.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }

@@ -61,7 +61,7 @@ impl Joined {
             new.extend_from_slice(old);
             Ok(())
         };
-        profiles::walk(&self.sources, &self.memory, &mut mark, to)?;
+        profiles::walk(&self.sources, &self.memory, Some(&mut mark), to)?;
         for ((source, used), kept) in self.sources.iter().zip(&mut self.used).zip(kept) {
             self.memory.check_cancelled()?;
             if kept == source.rows().profiles.count {
@@ -91,13 +91,14 @@ impl DatasetStream for Joined {
         let _reading = self.reading();
         match pass {
             Pass::Survey => self.survey(to)?,
+            Pass::Ids => profiles::walk(&self.sources, &self.memory, None, to)?,
             Pass::Write => {
                 let ids = &mut self.stacks;
                 let mut translate = |source: usize, old: &[u32], new: &mut Vec<u32>| {
                     let ids = &mut ids[source];
                     old.iter().try_for_each(|stack| ids.get(*stack).map(|id| new.push(id)))
                 };
-                profiles::walk(&self.sources, &self.memory, &mut translate, to)?;
+                profiles::walk(&self.sources, &self.memory, Some(&mut translate), to)?;
                 self.stacks = Vec::new();
             }
         }

@@ -44,11 +44,11 @@ impl RetriedIds {
 }
 
 /// Passes every series and profile that is not hidden to the sink. Of the copies that a repeated push has left, only the
-/// first one is used.
+/// first one is used. Without `stacks`, the profiles have no samples.
 pub(crate) fn walk(
     sources: &[DatasetSource],
     memory: &Memory,
-    stacks: &mut Stacks<'_>,
+    mut stacks: Option<&mut Stacks<'_>>,
     to: &mut dyn ProfileSink,
 ) -> Result<(), Fault> {
     let mut readers = Vec::with_capacity(sources.len());
@@ -66,7 +66,7 @@ pub(crate) fn walk(
         let series = (profile_type.to_owned(), labels.clone());
         let members: Vec<u32> = left.iter().copied().filter(|i| is(&readers[*i as usize], &series)).collect();
         to.series(&series.1, &series.0)?;
-        one_series(sources, &mut readers, &members, &mut ids, stacks, to)?;
+        one_series(sources, &mut readers, &members, &mut ids, stacks.as_deref_mut(), to)?;
         for i in members {
             let reader = &mut readers[i as usize];
             if !reader.next_series()? {
@@ -89,7 +89,7 @@ fn one_series(
     readers: &mut [ProfileReader],
     members: &[u32],
     ids: &mut Vec<u32>,
-    stacks: &mut Stacks<'_>,
+    mut stacks: Option<&mut Stacks<'_>>,
     to: &mut dyn ProfileSink,
 ) -> Result<(), Fault> {
     let mut heads: Vec<Option<ProfileHead>> = Vec::with_capacity(members.len());
@@ -112,10 +112,14 @@ fn one_series(
             _ => retried.is_copy(head),
         };
         if !is_copy {
-            let profile = readers[source].profile()?;
-            ids.clear();
-            stacks(source, profile.stacks, ids)?;
-            to.profile(&ProfileInput { stacks: ids, ..profile })?;
+            if let Some(stacks) = &mut stacks {
+                let profile = readers[source].profile()?;
+                ids.clear();
+                stacks(source, profile.stacks, ids)?;
+                to.profile(&ProfileInput { stacks: ids, ..profile })?;
+            } else {
+                to.profile(&readers[source].without_samples(head))?;
+            }
             kept = Some((head, member));
         }
         let next = readers[source].next_profile()?;

@@ -3,23 +3,20 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use flamestore_block::Block;
 use flamestore_contract::Answer;
 use flamestore_memory::{Budget, Reservation};
-use flamestore_model::{Fault, FaultId, Missing, TenantId, TimeRange};
-use flamestore_objstore::Account;
+use flamestore_model::{Fault, Missing, TenantId, TimeRange};
 use flamestore_stacks::native::{AddedNames, UsedTables};
 use flamestore_tasks::blocking;
 use futures::StreamExt;
 use futures::future::BoxFuture;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
-use tokio_util::sync::CancellationToken;
 
+use crate::block_reads::{BlockReads, spawned};
 use crate::naming::{BlockNaming, QueryTables};
-use crate::observe::ReadObserver;
 use crate::read_context::ReadContext;
 use crate::results::{CachedOrCompute, CachedPart, Key, PartCache};
 use crate::select::Gather;
@@ -27,10 +24,6 @@ use crate::select::groups::{BlockGroup, groups, singles};
 use crate::select::memory::{Bounds, reserve, steps};
 use crate::snapshot::Heads;
 use crate::snapshot::ReadSnapshot;
-use crate::unreadable::UnreadableBlocks;
-
-/// Maximum wait for a block after the bucket has failed.
-const CACHED_READ: Duration = Duration::from_millis(250);
 
 impl ReadContext {
     pub(super) async fn gather<G: Gather>(
@@ -63,29 +56,15 @@ impl ReadContext {
         query: &G::Query,
         bounds: Arc<Bounds>,
     ) -> Result<(Answer<G>, UsedTables), Fault> {
-        let tables = QueryTables::new(self.naming.clone(), tenant.clone());
         let mut completeness = snapshot.completeness();
-        let heads =
-            gather_heads::<G>(snapshot.heads, query.clone(), tables.clone(), bounds.clone(), self.memory.clone());
-        let account = self.bucket.open_account();
-        let block_query = Arc::new(BlockQuery::<G>::new(
-            self,
-            tenant,
-            query,
-            &snapshot.blocks,
-            tables,
-            account.clone(),
-            bounds.clone(),
-        ));
-        let started = self.clock.monotonic_nanos();
+        let block_query = Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, bounds.clone()));
+        let tables = block_query.reads.tables.clone();
+        let heads = gather_heads::<G>(snapshot.heads, query.clone(), tables, bounds.clone(), self.memory.clone());
         let gathered = futures::try_join!(heads, block_query.clone().run());
-        let reads = account.reads();
-        self.observer.read(tenant, &reads, self.clock.since(started));
-        let (of_heads, Sum { value, partial, tables, mut reservation }) = gathered?;
-        let bucket_failed = block_query.bucket_failed.is_cancelled();
-        completeness.add_if(bucket_failed, Missing::Bucket);
-        completeness.add_if(partial && !bucket_failed, Missing::Block);
-        completeness.add_if(block_query.tables.head_lacks_names(), Missing::Names);
+        let of_blocks = block_query.reads.finish(self);
+        let (of_heads, Sum { value, tables, mut reservation, .. }) = gathered?;
+        completeness.merge(&of_blocks.completeness);
+        completeness.add_if(block_query.reads.tables.head_lacks_names(), Missing::Names);
         let value = match value {
             None => of_heads,
             Some(sum) => {
@@ -98,30 +77,24 @@ impl ReadContext {
                 blocking(complete).await??
             }
         };
-        Ok((Answer { value, completeness, reads }, tables))
+        Ok((Answer { value, completeness, reads: of_blocks.reads }, tables))
     }
 }
 
 /// The execution of one query over blocks.
 struct BlockQuery<G: Gather> {
-    tenant: TenantId,
+    reads: BlockReads,
     query: G::Query,
     canonical_query: Option<Arc<str>>,
     /// All blocks that may match the selector, regardless of the time range, sorted by time.
     blocks: Vec<Arc<Block>>,
     now_nanos: i64,
-    tables: Arc<QueryTables>,
-    account: Arc<Account>,
     results: Arc<PartCache>,
-    observer: Arc<dyn ReadObserver>,
-    unreadable: Arc<UnreadableBlocks>,
     bounds: Arc<Bounds>,
     memory: Budget,
     parallel: usize,
     /// Limits the number of blocks that are read concurrently.
     permits: Semaphore,
-    /// Cancelled when a request to the bucket has failed.
-    bucket_failed: CancellationToken,
 }
 
 /// The merged results of several groups. `value` is `None` if there were none.
@@ -150,31 +123,25 @@ impl<G: Gather> BlockQuery<G> {
         tenant: &TenantId,
         query: &G::Query,
         blocks: &[Arc<Block>],
-        tables: Arc<QueryTables>,
-        account: Arc<Account>,
         bounds: Arc<Bounds>,
     ) -> Self {
+        let reads = BlockReads::new(context, tenant);
         let select = G::select(query);
         let asked = blocks.iter().filter(|block| block.meta().may_have(select, None));
-        let mut blocks: Vec<Arc<Block>> = asked.map(|block| Arc::new(block.on(account.clone()))).collect();
+        let mut blocks: Vec<Arc<Block>> = asked.map(|block| Arc::new(block.on(reads.account.clone()))).collect();
         blocks.sort_unstable_by_key(|block| (block.meta().min_time_nanos, block.meta().ulid));
         let parallel = context.max_parallel_blocks.max(1);
         BlockQuery {
-            tenant: tenant.clone(),
+            reads,
             query: query.clone(),
             canonical_query: G::canonical_query(query).filter(|_| context.results.is_enabled()).map(Into::into),
             blocks,
             now_nanos: context.clock.now_nanos(),
-            tables,
-            account,
             results: context.results.clone(),
-            observer: context.observer.clone(),
-            unreadable: context.unreadable.clone(),
             bounds,
             memory: context.memory.clone(),
             parallel,
             permits: Semaphore::new(parallel),
-            bucket_failed: CancellationToken::new(),
         }
     }
 
@@ -185,7 +152,7 @@ impl<G: Gather> BlockQuery<G> {
     /// Merges the results of all blocks.
     async fn run(self: Arc<Self>) -> Result<Sum<G>, Fault> {
         let groups = self.groups();
-        self.account.blocks(groups.iter().map(|group| group.blocks.len() as u64).sum());
+        self.reads.account.blocks(groups.iter().map(|group| group.blocks.len() as u64).sum());
         let (mut cached, missing) = self.split_cached(groups).await;
         let mut value = None;
         if !cached.is_empty() {
@@ -219,12 +186,12 @@ impl<G: Gather> BlockQuery<G> {
         groups.reverse();
         while let Some(group) = groups.pop() {
             let found = match self.key(&group) {
-                Some(key) => self.results.get(&key, &self.tables).await,
+                Some(key) => self.results.get(&key, &self.reads.tables).await,
                 None => CachedPart::Missing,
             };
             match found {
                 CachedPart::Cached(part, bytes) => {
-                    self.account.record_cached_blocks(group.blocks.len() as u64);
+                    self.reads.account.record_cached_blocks(group.blocks.len() as u64);
                     cached.push((part, bytes));
                 }
                 CachedPart::TooLarge if !group.parts.is_empty() => groups.extend(group.parts.into_iter().rev()),
@@ -239,8 +206,7 @@ impl<G: Gather> BlockQuery<G> {
         sum.count();
         // One task per group, to use several cores. Dropping the query aborts them.
         let mut parts = futures::stream::iter(groups)
-            .map(|group| AbortOnDrop(tokio::spawn(self.clone().part(group))))
-            .map(AbortOnDrop::finished)
+            .map(|group| spawned(self.clone().part(group)))
             .buffer_unordered(self.parallel);
         while let Some(computed) = parts.next().await {
             let ComputedPart { part, partial, tables, _held } = computed?;
@@ -261,9 +227,9 @@ impl<G: Gather> BlockQuery<G> {
     fn part(self: Arc<Self>, group: BlockGroup) -> BoxFuture<'static, Result<ComputedPart<G::Part>, Fault>> {
         let part = async move {
             let Some(key) = self.key(&group) else { return self.clone().compute(group).await };
-            match self.results.get_or_compute(&key, &self.tables).await {
+            match self.results.get_or_compute(&key, &self.reads.tables).await {
                 CachedOrCompute::Cached(part, tables) => {
-                    self.account.record_cached_blocks(group.blocks.len() as u64);
+                    self.reads.account.record_cached_blocks(group.blocks.len() as u64);
                     Ok(ComputedPart { part: Some(part), partial: false, tables, _held: None })
                 }
                 CachedOrCompute::TooLarge => self.clone().compute(group).await,
@@ -302,10 +268,11 @@ impl<G: Gather> BlockQuery<G> {
         let mut sum = Sum::new(None, &self.bounds);
         for step in steps(block, G::select(&self.query), G::COSTS, self.memory.max_bytes()).await {
             let memory = reserve(&self.memory, step.bytes).await?;
-            let naming = BlockNaming::new(self.tables.clone(), G::COSTS, memory);
-            let query = step.during.map_or_else(|| self.query.clone(), |range| G::during(&self.query, range));
+            let naming = BlockNaming::new(self.reads.tables.clone(), G::COSTS, memory);
+            let query = &step.during.map_or_else(|| self.query.clone(), |range| G::during(&self.query, range));
             let block = block.with_datasets(step.datasets).named_by(naming.clone());
-            let Some(more) = self.read_some(&query, &block).await? else {
+            let read = |block| async move { G::of_block(query, &block).await };
+            let Some(more) = self.reads.read(&block, read).await? else {
                 sum.partial = true;
                 continue;
             };
@@ -326,54 +293,6 @@ impl<G: Gather> BlockQuery<G> {
         Ok(sum)
     }
 
-    /// Like [`Self::read_intact`], but also returns `None` if the bucket fails. After the first such failure, the query
-    /// waits only for blocks that are cached.
-    async fn read_some(&self, query: &G::Query, block: &Block) -> Result<Option<G>, Fault> {
-        let given_up = async {
-            self.bucket_failed.cancelled().await;
-            tokio::time::sleep(CACHED_READ).await;
-        };
-        tokio::select! {
-            biased;
-            read = self.read_intact(query, block) => match read {
-                Err(fault) if fault.id == FaultId::BucketFailing => {
-                    if !self.bucket_failed.is_cancelled() {
-                        tracing::warn!(tenant = %self.tenant, %fault, "the bucket fails: the answer is partial");
-                    }
-                    self.bucket_failed.cancel();
-                    Ok(None)
-                }
-                read => read,
-            },
-            () = given_up => Ok(None),
-        }
-    }
-
-    /// Reads a block. Returns `None` if it is damaged or missing.
-    async fn read_intact(&self, query: &G::Query, block: &Block) -> Result<Option<G>, Fault> {
-        // Boxed because the future is large and tasks are moved before they run.
-        let read = match Box::pin(G::of_block(query, block)).await {
-            // Roll-ups and span filters are only an optimisation. If they are damaged, the samples are read instead.
-            Err(fault) if fault.is_data_loss() && block.has_optional_files() => {
-                let part = Box::pin(G::of_block(query, &block.without_optional_files())).await;
-                if part.is_ok() {
-                    let tenant = &self.tenant;
-                    tracing::error!(%tenant, %fault, "a roll-up or span filter cannot be read: the samples are read instead");
-                    self.observer.unreadable(tenant, &fault);
-                }
-                part
-            }
-            read => read,
-        };
-        match read {
-            Err(fault) if fault.is_data_loss() => {
-                self.unreadable.found(&*self.observer, &self.tenant, block.meta().ulid, &fault);
-                Ok(None)
-            }
-            read => read.map(Some),
-        }
-    }
-
     fn of(&self, group: &BlockGroup) -> &[Arc<Block>] {
         self.blocks.get(group.blocks.clone()).unwrap_or_default()
     }
@@ -381,7 +300,7 @@ impl<G: Gather> BlockQuery<G> {
     /// The cache key of a group. `None` if the results of this query are not cached.
     fn key(&self, group: &BlockGroup) -> Option<Key> {
         let canonical_query = self.canonical_query.clone()?;
-        Some(Key::new(&self.tenant, canonical_query, self.range(), self.of(group)))
+        Some(Key::new(&self.reads.tenant, canonical_query, self.range(), self.of(group)))
     }
 }
 
@@ -447,25 +366,5 @@ pub(super) struct CancelOnDrop(pub(super) Arc<AtomicBool>);
 impl Drop for CancelOnDrop {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
-    }
-}
-
-/// A task that is aborted when this handle is dropped.
-struct AbortOnDrop<T>(tokio::task::JoinHandle<Result<T, Fault>>);
-
-impl<T> AbortOnDrop<T> {
-    async fn finished(mut self) -> Result<T, Fault> {
-        match (&mut self.0).await {
-            Ok(result) => result,
-            Err(e) => {
-                Err(Fault::internal("a task that reads a block panicked: this is a bug, see the log").caused_by(e))
-            }
-        }
-    }
-}
-
-impl<T> Drop for AbortOnDrop<T> {
-    fn drop(&mut self) {
-        self.0.abort();
     }
 }

@@ -21,13 +21,22 @@ use crate::results::canonical_query;
 use crate::select::Gather;
 use crate::select::label_hash::LabelHasher;
 use crate::select::memory::{Bounds, Costs};
-use crate::snapshot::ReadSnapshot;
+use crate::snapshot::{ReadSnapshot, selected_datasets};
+
+/// Adding up the cached points of more profiles takes about as long as reading their rows again.
+const MAX_SHORT_LIST_BYTES: usize = 8 << 20;
 
 pub(crate) trait List: Gather {
     fn into_result(self) -> QueryResult;
 }
 
 impl ReadContext {
+    /// Returns whether the points of the selected blocks are few enough for the result cache.
+    pub(super) fn has_short_list(&self, snapshot: &ReadSnapshot, select: &Select) -> bool {
+        let profiles: u64 = selected_datasets(&snapshot.blocks, select).map(|it| it.per_type(it.rows.profiles)).sum();
+        profiles <= (self.bounds.large_bytes().min(MAX_SHORT_LIST_BYTES) / size_of::<Point>()) as u64
+    }
+
     /// Sends all parts of a list but the last one, which it returns.
     pub(crate) async fn list<L: List>(
         &self,
@@ -36,17 +45,6 @@ impl ReadContext {
         query: &L::Query,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        Ok(self.in_parts::<L>(tenant, snapshot, query, out).await?.map(L::into_result))
-    }
-
-    /// Gathers a result, and sends the parts that it gives up when it gets large.
-    pub(super) async fn in_parts<G: Gather>(
-        &self,
-        tenant: &TenantId,
-        snapshot: ReadSnapshot,
-        query: &G::Query,
-        out: &AnswerSender,
-    ) -> Result<Answer<G>, Fault> {
         let (sender, mut overflow) = mpsc::channel(1);
         let bounds = Arc::new(Bounds { overflow: Some(sender), ..Bounds::clone(&self.bounds) });
         // The channel closes when the query has dropped its bounds.
@@ -56,8 +54,8 @@ impl ReadContext {
             }
             Ok(())
         };
-        let (last, ()) = futures::try_join!(self.gather_within::<G>(tenant, snapshot, query, bounds), forward)?;
-        Ok(last)
+        let (last, ()) = futures::try_join!(self.gather_within::<L>(tenant, snapshot, query, bounds), forward)?;
+        Ok(last.map(L::into_result))
     }
 }
 

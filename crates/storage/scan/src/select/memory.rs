@@ -43,7 +43,7 @@ pub(crate) struct Costs {
 }
 
 impl Costs {
-    pub(super) const NONE: Costs = Costs { per_stack: 0, per_function_node: 0, per_function: 0, per_profile: 0 };
+    pub(crate) const NONE: Costs = Costs { per_stack: 0, per_function_node: 0, per_function: 0, per_profile: 0 };
     /// Each stack needs its sum and its node, and each function node its entry in the merged tree.
     pub(super) const OF_FLAME_GRAPHS: Costs =
         Costs { per_stack: 12, per_function_node: 52, per_function: 256, ..Costs::NONE };
@@ -192,7 +192,7 @@ fn divide(bytes: impl Iterator<Item = usize>, max_bytes: usize) -> Vec<Step> {
 ///
 /// # Errors
 /// If the read needs more memory than the process can have, or if other queries do not release enough memory in time.
-pub(super) async fn reserve(budget: &Budget, bytes: usize) -> Result<Reservation, Fault> {
+pub(crate) async fn reserve(budget: &Budget, bytes: usize) -> Result<Reservation, Fault> {
     if bytes <= SMALL_BYTES {
         return Ok(budget.count(bytes));
     }

@@ -1,99 +1,117 @@
-//! Adds the totals of profiles up while the blocks are read, so that no list of them is kept.
+//! Adds up the totals of profiles for `SelectSeries`.
 
 use std::sync::Arc;
 
 use flamestore_block::Block;
-use flamestore_contract::{Answer, AnswerSender, Query, QueryResult, SeriesQuery, produce};
+use flamestore_block::read::{ProfileIds, SeriesRun};
+use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, SeriesQuery, produce};
+use flamestore_flamegraph::budget::{self, MIN_SERIES_BYTES};
+use flamestore_flamegraph::quantity::{FoldOptions, Instance, InstanceSum, ProfileRows, QuantityKind};
 use flamestore_flamegraph::series::SeriesSum;
-use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, Point, Select, TenantId, TimeRange};
-use flamestore_tasks::blocking;
+use flamestore_memory::Reservation;
+use flamestore_model::{Fault, Labels, TenantId, TreeQuery};
+use futures::TryStreamExt;
 
+use crate::fold::RowScan;
+use crate::fold::read::{RowSink, Unread};
 use crate::read_context::ReadContext;
-use crate::select::Gather;
-use crate::select::lists::PointTable;
-use crate::select::memory::{Bounds, Costs};
-use crate::select::quantities::{profiles, selected_datasets};
 use crate::snapshot::ReadSnapshot;
 
 /// A part of a sum of series is in memory up to this often while it is encoded and sent.
 const SERIES_COPIES: usize = 4;
+/// Rows are read as soon as this many runs are listed.
+const MAX_LISTED_RUNS: usize = 32 << 10;
 
 impl ReadContext {
     /// Sends all parts of the sum but the last one, which it returns.
     pub(crate) async fn series(
         &self,
         tenant: &TenantId,
-        snapshot: ReadSnapshot,
+        mut snapshot: ReadSnapshot,
         query: &SeriesQuery,
         out: &AnswerSender,
     ) -> Result<Answer<QueryResult>, Fault> {
-        let stored: f64 = selected_datasets(&snapshot, &query.points.select).map(|it| profiles(it, it.range())).sum();
         // A short list is cached, and then serves the other grids of a range that ends now.
-        let is_short = stored <= (self.bounds.large_bytes() / size_of::<Point>()) as f64;
-        if is_short || !query.is_plain_sum() {
-            let points = [Query::Points(query.points.clone())];
-            let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
-            return query.sum(points, self.bounds.large_bytes() / SERIES_COPIES, out).await;
+        let lists_blocks = self.has_short_list(&snapshot, &query.points.select);
+        let blocks = if lists_blocks { Arc::default() } else { std::mem::take(&mut snapshot.blocks) };
+        let part_bytes = self.bounds.large_bytes() / SERIES_COPIES;
+        let points = [Query::Points(query.points.clone())];
+        let points = produce(|out| async move { self.read(tenant, snapshot, &points, &out).await });
+        let (of_points, mut merged) = query.sum(points, part_bytes, out).await?.split();
+        if !blocks.is_empty() {
+            let mut of_rows = merged.add(self.sum_rows(tenant, &blocks, query).await?);
+            while !of_rows.sum.is_empty() {
+                out.send(AnswerPart::more(QueryResult::Series(of_rows.sum.take_groups(part_bytes)))).await;
+            }
         }
-        let last = self.in_parts::<Totals>(tenant, snapshot, query, out).await?;
-        Ok(last.map(|Totals(sum)| QueryResult::Series(sum.unwrap_or_else(|| query.empty_sum()))))
+        Ok(merged.map(|()| of_points))
+    }
+
+    async fn sum_rows(
+        &self,
+        tenant: &TenantId,
+        blocks: &[Arc<Block>],
+        query: &SeriesQuery,
+    ) -> Result<Answer<BoundedSum>, Fault> {
+        let max_bytes = self.bounds.max_bytes.max(MIN_SERIES_BYTES);
+        let sum = BoundedSum { sum: query.empty_sum(), memory: self.bounds.memory.empty(), max_bytes };
+        let (scan, sum) = if query.options.needs_whole_profiles() {
+            let ids = if query.options.exemplars { ProfileIds::All } else { ProfileIds::Ambiguous };
+            let scan = RowScan::new(self, tenant, &TreeQuery { group_by: None, ..query.points.clone() }, ids);
+            let range = query.points.select.range;
+            let options = FoldOptions { kind: QuantityKind::Rate, range, window: range, ends_now: false };
+            let sum = scan.fold_blocks(blocks, options, sum).await;
+            (scan, sum)
+        } else {
+            let scan = RowScan::new(self, tenant, &query.points, ProfileIds::None);
+            let sum = add_rows(&scan, blocks, sum).await;
+            (scan, sum)
+        };
+        let answer = scan.reads.finish(self);
+        sum.map(|sum| answer.map(|()| sum))
     }
 }
 
-/// `None` until it has profiles.
-#[derive(Clone)]
-struct Totals(Option<SeriesSum>);
-
-impl Gather for Totals {
-    type Query = SeriesQuery;
-    type Part = Self;
-    const COSTS: Costs = Costs::OF_PROFILES;
-
-    fn select(query: &SeriesQuery) -> &Select {
-        &query.points.select
-    }
-
-    fn during(query: &SeriesQuery, range: TimeRange) -> SeriesQuery {
-        SeriesQuery { points: PointTable::during(&query.points, range), ..query.clone() }
-    }
-
-    fn empty() -> Self {
-        Totals(None)
-    }
-
-    fn add_head(&mut self, query: &SeriesQuery, head: &DatasetHead) {
-        self.0.get_or_insert_with(|| query.empty_sum()).add(&head.points(&query.points));
-    }
-
-    async fn of_block(query: &SeriesQuery, block: &Block) -> Result<Self, Fault> {
-        let series = block.totals(&query.points).await?;
-        let mut sum = query.empty_sum();
-        blocking(move || {
-            sum.add(&series);
-            Totals(Some(sum))
-        })
-        .await
-    }
-
-    fn add(&mut self, part: Arc<Self>) {
-        match (&mut self.0, Arc::unwrap_or_clone(part).0) {
-            (Some(sum), Some(more)) => sum.merge(more),
-            (None, more) => self.0 = more,
-            (Some(_), None) => {}
+/// A plain sum needs no instances, so no row waits.
+async fn add_rows(scan: &RowScan<'_>, blocks: &[Arc<Block>], mut sum: BoundedSum) -> Result<BoundedSum, Fault> {
+    for batch in scan.service_batches(blocks, &[]) {
+        let mut lists = scan.list(&batch, &[]);
+        let mut runs = Vec::new();
+        for block in 0..batch.blocks.len() as u32 {
+            let listed = lists.try_next().await?.unwrap_or_default();
+            runs.extend(listed.into_iter().map(|(labels, run)| Unread { block, run, target: labels }));
+            if runs.len() >= MAX_LISTED_RUNS {
+                (sum, runs) = scan.read(&batch.blocks, runs, i64::MAX, sum).await?;
+            }
+        }
+        while !runs.is_empty() {
+            (sum, runs) = scan.read(&batch.blocks, runs, i64::MAX, sum).await?;
         }
     }
+    Ok(sum)
+}
 
-    fn into_part(self) -> Self {
-        self
+struct BoundedSum {
+    sum: SeriesSum,
+    memory: Reservation,
+    max_bytes: usize,
+}
+
+impl RowSink for BoundedSum {
+    type Target = Labels;
+
+    fn add(&mut self, source: &Unread<Labels>, rows: &ProfileRows) {
+        self.memory.set(self.memory.bytes() + self.sum.add_rows(&source.target, rows));
     }
 
-    fn bytes(&self) -> usize {
-        self.0.as_ref().map_or(0, SeriesSum::bytes)
+    fn end(&mut self, _: &Unread<Labels>, _: Option<&SeriesRun>) -> Result<(), Fault> {
+        budget::within(self.memory.bytes(), self.max_bytes)
     }
+}
 
-    fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
-        let full = self.0.take_if(|sum| bounds.is_large(sum.bytes() * SERIES_COPIES));
-        full.map_or(Ok(()), |sum| bounds.send(QueryResult::Series(sum)))
+impl InstanceSum for BoundedSum {
+    fn add_instance(&mut self, instance: &Instance<'_>) -> Result<(), Fault> {
+        self.memory.set(self.memory.bytes() + self.sum.add_instance(instance));
+        budget::within(self.memory.bytes(), self.max_bytes)
     }
 }

@@ -1,19 +1,19 @@
 //! Writes a summary. Its sums come from the queries that it replaces, or from earlier summaries.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::slice;
 use std::sync::Arc;
 
 use flamestore_block::Block;
+use flamestore_block::read::ProfileIds;
 use flamestore_block::summary::{ListedSummary, Period, SummaryInfo, SummaryWriter, WrittenSummary};
-use flamestore_contract::{Answer, PointWindow, PointWindows, SharedLabels, SummaryFiles};
-use flamestore_flamegraph::quantity::LoadSum;
+use flamestore_contract::{Answer, SharedLabels, SummaryFiles};
+use flamestore_flamegraph::quantity::{FoldOptions, Instance, InstanceSum, LoadSum};
 use flamestore_flamegraph::summary::{CodeTable, is_cpu_time};
-use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::labels::names::PROFILE_TYPE;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{
-    Fault, FaultId, Matcher, Missing, ProfileType, QuantityKind, Select, Selector, SeriesPoints, TenantId, TimeRange,
-    TreeQuery,
+    Fault, FaultId, Matcher, Missing, ProfileType, QuantityKind, Select, Selector, TenantId, TimeRange, TreeQuery,
 };
 use flamestore_stacks::native::UsedTables;
 use flamestore_tasks::blocking;
@@ -22,11 +22,11 @@ use super::StoredSummary;
 use super::copy::{Copier, Sums};
 use super::inputs::{Inputs, inputs};
 use super::sums::SectionSums;
+use crate::fold::RowScan;
 use crate::naming::QueryTables;
 use crate::read_context::ReadContext;
 use crate::select::by_service::ProfilesByService;
-use crate::select::quantities::restricted;
-use crate::snapshot::ReadSnapshot;
+use crate::snapshot::{ReadSnapshot, restricted};
 
 /// Maximum number of services that are summed together.
 const MAX_SERVICES: usize = 64;
@@ -157,6 +157,18 @@ struct Build<'a> {
     profile_type: &'a str,
 }
 
+/// The loads of some services. It ignores the others that their blocks have between them.
+struct ServiceLoads(BTreeMap<Arc<str>, LoadSum>);
+
+impl InstanceSum for ServiceLoads {
+    fn add_instance(&mut self, instance: &Instance<'_>) -> Result<(), Fault> {
+        if let Some(load) = self.0.get_mut(instance.service()) {
+            load.add(instance);
+        }
+        Ok(())
+    }
+}
+
 /// Whether another attempt would fail too.
 fn is_lasting(fault: &Fault) -> bool {
     fault.is_data_loss() || fault.id == FaultId::MergeTooLarge
@@ -225,7 +237,8 @@ impl Build<'_> {
     }
 
     fn blocks_of(&self, services: &[Arc<str>]) -> ReadSnapshot {
-        restricted(&self.job.blocks, &(services[0].clone()..=services[services.len() - 1].clone()))
+        let blocks = restricted(&self.job.blocks, &(services[0].clone()..=services[services.len() - 1].clone()));
+        ReadSnapshot { heads: Vec::new(), blocks: Arc::new(blocks), partial: false }
     }
 
     /// After a failure, `sums` has what could be computed.
@@ -271,22 +284,13 @@ impl Build<'_> {
     async fn loads(&self, services: &[Arc<str>], kind: QuantityKind) -> Result<Sums, Fault> {
         let info = &self.job.info;
         let whole = info.window();
-        let empty = |service: &Arc<str>| (service.clone(), LoadSum::new(kind, whole, info.period.bucket_nanos()));
-        let mut loads: Vec<(Arc<str>, LoadSum)> = services.iter().map(empty).collect();
+        let empty = |service: &Arc<str>| (service.clone(), LoadSum::new(whole, info.period.bucket_nanos()));
+        let loads = ServiceLoads(services.iter().map(empty).collect());
         let timed = TreeQuery { timed: true, ..self.query(info.inputs())? };
-        let reader = self.context.reader(self.blocks_of(services));
-        let mut windows = PointWindows::new(&reader, self.tenant, &timed, whole, &[], &self.context.point_memory);
-        while let Some(found) = windows.next().await? {
-            let PointWindow { window, series } = complete(found)?;
-            let add = move || {
-                for (service, load) in &mut loads {
-                    let is_own = |one: &&SeriesPoints| one.labels.get(SERVICE_NAME).unwrap_or_default() == &**service;
-                    load.add(window, &Vec::from_iter(series.iter().filter(is_own)));
-                }
-                loads
-            };
-            loads = blocking(add).await?;
-        }
+        let scan = RowScan::new(self.context, self.tenant, &timed, ProfileIds::Ambiguous);
+        let options = FoldOptions { kind, range: whole, window: whole, ends_now: false };
+        let ServiceLoads(loads) = Box::pin(scan.fold_blocks(&self.blocks_of(services).blocks, options, loads)).await?;
+        complete(scan.reads.finish(self.context))?;
         let has_groups = info.period != Period::FiveMinutes;
         let finish = move |(service, load)| (service, SectionSums::of_load(whole, load, has_groups));
         blocking(move || loads.into_iter().map(finish).collect()).await

@@ -31,9 +31,10 @@ impl SectionSums {
     pub(super) fn of_load(window: TimeRange, mut sum: LoadSum, has_groups: bool) -> Self {
         let mut whole = SectionSums::default();
         whole.set_plan(window, sum.plan());
-        whole.add_load(std::mem::take(&mut sum.whole));
+        let (of_service, of_instances) = sum.take_loads();
+        whole.add_load(of_service);
         let mut instances = Vec::new();
-        for instance in std::mem::take(&mut sum.instances) {
+        for instance in of_instances {
             let labels = instance.series.iter().map(SharedLabels::of).reduce(SharedLabels::join).unwrap_or_default();
             instances.extend(has_groups.then(|| (group_key(&labels), instance.load)));
             whole.add_labels(labels);

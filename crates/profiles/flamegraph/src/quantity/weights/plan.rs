@@ -186,12 +186,15 @@ impl Planner<'_> {
         self.classes_by(name, &by_value, members.len())
     }
 
-    /// The class of each value of a label. `None` if a value occurs in several classes.
+    /// The class of each value of a label. `None` if a value occurs in several classes, or is unknown.
     fn class_by_value(&self, name: &str, members: &[Vec<usize>]) -> Option<BTreeMap<&str, usize>> {
         let mut found = BTreeMap::new();
         for (class, members) in members.iter().enumerate() {
             for at in members {
-                if *found.entry(self.series[*at].0.get(name).unwrap_or_default()).or_insert(class) != class {
+                let (labels, series) = self.series[*at];
+                if series.varying.contains(name)
+                    || *found.entry(labels.get(name).unwrap_or_default()).or_insert(class) != class
+                {
                     return None;
                 }
             }

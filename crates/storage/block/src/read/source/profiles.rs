@@ -194,15 +194,26 @@ impl ProfileReader {
         };
         self.samples.read(self.stacks)?;
         Ok(ProfileInput {
-            time_nanos: head.time_nanos,
-            duration_nanos: self.duration_nanos,
-            profile_id: head.profile_id,
             stacks: &self.samples.stack_ids,
             values: Values::Wide(&self.samples.values.1.values),
             span_ids: &self.samples.span_ids,
             trace_ids: &self.samples.trace_ids,
-            annotations: self.profiles.annotations(),
+            ..self.without_samples(head)
         })
+    }
+
+    /// The current profile without its samples, which are not decoded.
+    pub fn without_samples(&self, head: ProfileHead) -> ProfileInput<'_> {
+        ProfileInput {
+            time_nanos: head.time_nanos,
+            duration_nanos: self.duration_nanos,
+            profile_id: head.profile_id,
+            stacks: &[],
+            values: Values::Wide(&[]),
+            span_ids: &[],
+            trace_ids: &[],
+            annotations: self.profiles.annotations(),
+        }
     }
 }
 

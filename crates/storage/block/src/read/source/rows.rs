@@ -40,6 +40,15 @@ impl<T: DataType> Column<T> {
         Ok(())
     }
 
+    /// Replaces `values` with those of some rows, of a column without nulls.
+    pub(crate) fn values_of(&mut self, rows: Range<u64>, values: &mut Vec<T::T>) -> Result<(), Fault> {
+        let mut decoded = Decoded { values: std::mem::take(values), ..Decoded::none() };
+        self.next = rows.start;
+        self.required(rows.end - rows.start, &mut decoded)?;
+        *values = decoded.values;
+        Ok(())
+    }
+
     /// Like [`Column::read`], for a column without nulls.
     pub(crate) fn required(&mut self, rows: u64, out: &mut Decoded<T::T>) -> Result<(), Fault> {
         self.read(rows, out)?;

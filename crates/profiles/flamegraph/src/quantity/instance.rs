@@ -1,0 +1,154 @@
+//! One instance in a window of time, as the sums see it: a process, or several with equal labels.
+
+use std::collections::BTreeMap;
+
+use flamestore_model::Note;
+use flamestore_model::senders::Timing;
+
+use super::catalog::service_of;
+use super::extent::Extent;
+use super::fold::FoldOptions;
+use super::presence::Presence;
+use super::readings::{self, Reading};
+use super::rows::{HeldSeries, InstanceRows, Profile, Row};
+use crate::group::{LabelList, key_of};
+
+/// Takes the place of an index.
+const NONE: u32 = u32::MAX;
+
+pub struct Instance<'a> {
+    rows: &'a InstanceRows,
+    pub(super) window: Extent,
+    /// Those in the window and around it, sorted by their start.
+    pub(super) readings: Vec<Reading>,
+    /// The index of the reading of each profile.
+    reading_of: Vec<u32>,
+    /// The total of each reading in all selected series.
+    pub(super) whole: Vec<Part>,
+    pub(super) presence: Presence,
+}
+
+/// The sum of a profile in some series.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Part {
+    /// The index in [`Instance::readings`].
+    pub(super) reading: u32,
+    pub(crate) total: i64,
+}
+
+/// Some selected series of an instance, with one part for each of their profiles.
+pub(crate) struct SeriesGroup<'a> {
+    pub(crate) labels: LabelList,
+    pub(crate) series: Vec<&'a HeldSeries>,
+    pub(crate) parts: &'a [Part],
+}
+
+impl<'a> Instance<'a> {
+    /// The rows of each series must be sorted. Returns `None` if none is selected, or if the window is empty.
+    pub(super) fn of(rows: &'a mut InstanceRows, window: Extent, options: FoldOptions) -> Option<Self> {
+        let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
+        let range = Extent::of(options.range);
+        let window = window.cut(range)?;
+        let readings = readings::of_instance(rows, options.kind, timing, options.ends_now.then_some(range.until));
+        let mut reading_of = vec![NONE; rows.profiles.all.len()];
+        for (at, reading) in (0..).zip(&readings) {
+            reading_of[reading.profile as usize] = at;
+        }
+        let mut whole = Vec::from_iter((0..readings.len() as u32).map(|reading| Part { reading, total: 0 }));
+        for series in rows.series.iter_mut().filter(|series| series.is_selected) {
+            let index = |row: &Row| reading_of[row.profile as usize] as usize;
+            series.is_in_range |=
+                series.rows.iter().filter_map(|row| readings.get(index(row))).any(|it| it.is_in(range));
+            for row in &series.rows {
+                if let Some(part) = whole.get_mut(index(row)) {
+                    part.total = part.total.saturating_add(row.total);
+                }
+            }
+        }
+        let presence = Presence::of(&readings, options.kind, timing).within(window);
+        Some(Instance { rows, window, readings, reading_of, whole, presence })
+    }
+
+    pub fn service(&self) -> &str {
+        service_of(&self.rows.series[0].labels)
+    }
+
+    /// The selected series, without those that have no profile near the range.
+    pub(super) fn series(&self) -> impl Iterator<Item = &HeldSeries> {
+        self.rows.selected().filter(|series| series.is_in_range || !series.rows.is_empty())
+    }
+
+    /// Whether it ran in the window, or has a profile with a time in it.
+    pub(super) fn is_present(&self) -> bool {
+        !self.presence.covered.is_empty() || self.readings.iter().any(|reading| self.contains(reading.time))
+    }
+
+    /// Whether a time is in the window.
+    pub(crate) fn contains(&self, time: i64) -> bool {
+        self.window.contains(time)
+    }
+
+    pub(super) fn notes(&self) -> impl Iterator<Item = &Note> {
+        self.series().flat_map(|series| &series.notes).filter(|note| self.contains(note.time_nanos))
+    }
+
+    pub(crate) fn profile_of(&self, part: Part) -> &Profile {
+        &self.rows.profiles.all[self.readings[part.reading as usize].profile as usize]
+    }
+
+    /// Whether a series has a row of the profile of a part.
+    pub(crate) fn has_row(&self, series: &HeldSeries, part: Part) -> bool {
+        let Reading { time, profile, .. } = self.readings[part.reading as usize];
+        self.rows.at_time(series, time).any(|row| row.profile == profile)
+    }
+
+    /// Divides the series by some labels. Without a list, each series is a group of its own.
+    pub(crate) fn groups(&self, names: Option<&[String]>) -> SeriesGroups<'_> {
+        let mut groups = Vec::new();
+        if let Some(names) = names {
+            let mut by_labels = BTreeMap::<LabelList, Vec<&HeldSeries>>::new();
+            for series in self.series() {
+                by_labels.entry(key_of(&series.labels, names)).or_default().push(series);
+            }
+            groups.extend(by_labels);
+        } else {
+            groups.extend(self.series().map(|series| (LabelList::new(), vec![series])));
+        }
+        let part_of = (groups.len() > 1).then(|| vec![NONE; self.readings.len()]);
+        SeriesGroups { instance: self, groups, parts: Vec::new(), part_of }
+    }
+}
+
+/// Computes the parts of one group at a time, in the same memory.
+pub(crate) struct SeriesGroups<'a> {
+    instance: &'a Instance<'a>,
+    groups: Vec<(LabelList, Vec<&'a HeldSeries>)>,
+    parts: Vec<Part>,
+    /// The index in `parts` of each reading. `None` if one group has all series.
+    part_of: Option<Vec<u32>>,
+}
+
+impl SeriesGroups<'_> {
+    pub(crate) fn next_group(&mut self) -> Option<SeriesGroup<'_>> {
+        let (labels, series) = self.groups.pop()?;
+        let Some(part_of) = &mut self.part_of else {
+            return Some(SeriesGroup { labels, series, parts: &self.instance.whole });
+        };
+        for part in self.parts.drain(..) {
+            part_of[part.reading as usize] = NONE;
+        }
+        for one in &series {
+            for row in &one.rows {
+                let reading = self.instance.reading_of[row.profile as usize];
+                let Some(at) = part_of.get_mut(reading as usize) else { continue };
+                if let Some(part) = self.parts.get_mut(*at as usize) {
+                    part.total = part.total.saturating_add(row.total);
+                } else {
+                    *at = self.parts.len() as u32;
+                    self.parts.push(Part { reading, total: row.total });
+                }
+            }
+        }
+        Some(SeriesGroup { labels, series, parts: &self.parts })
+    }
+}
