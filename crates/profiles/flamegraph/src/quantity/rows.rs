@@ -90,21 +90,22 @@ pub(super) struct ProfileTable {
 
 impl ProfileTable {
     /// Returns the index of a profile, which is added if it is new. `expected` is checked first.
-    #[inline]
+    #[inline(always)]
     fn intern(&mut self, profile: Profile, expected: u32) -> u32 {
         if self.all.get(expected as usize).is_some_and(|known| known.time == profile.time && known.id == profile.id) {
             return expected;
         }
         if Some(profile.time) > self.latest {
             self.latest = Some(profile.time);
-        } else if let Some(at) = self.find(&profile) {
+        } else if let Some(at) = self.find(profile) {
             return at;
         }
         self.all.push(profile);
         self.all.len() as u32 - 1
     }
 
-    fn find(&mut self, profile: &Profile) -> Option<u32> {
+    #[inline(never)]
+    fn find(&mut self, profile: Profile) -> Option<u32> {
         let ProfileTable { all, index, hasher, .. } = self;
         let hash = |profile: &Profile| hasher.hash_one((profile.time, u128::from_ne_bytes(profile.id.0)));
         index.reserve(all.len() - index.len(), |at| hash(&all[*at as usize]));
@@ -112,7 +113,7 @@ impl ProfileTable {
             index.insert_unique(hash(&all[at]), at as u32, |at| hash(&all[*at as usize]));
         }
         let is_same = |at: &u32| all[*at as usize].time == profile.time && all[*at as usize].id == profile.id;
-        index.find(hash(profile), is_same).copied()
+        index.find(hash(&profile), is_same).copied()
     }
 }
 

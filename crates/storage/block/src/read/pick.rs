@@ -2,17 +2,21 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
+use std::sync::Arc;
 
 use flamestore_model::{Annotation, Fault, Filter, Point, ProfileId, TimeRange};
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
+use parquet::data_type::{Int32Type, Int64Type};
 
 use crate::layout::Table;
 use crate::read::batches::{ROWS_PER_PROFILE, batches, read_all};
+use crate::read::columns::Checked;
 use crate::read::ids::decode_ids;
 use crate::read::object::united;
 use crate::read::pieces::{Matching, Piece, joined};
 use crate::read::series::SeriesRow;
+use crate::read::source::rows::Column;
 use crate::read::{Block, annotations, hidden};
 use crate::refusal::corrupt;
 
@@ -134,11 +138,15 @@ impl Block {
         queries: &[Selected<'_>],
         detail: Detail,
     ) -> Result<Vec<Picked>, Fault> {
+        let has_ids = detail != Detail::Samples || queries.iter().any(|query| query.filter.looks_at_ids());
         let mut reads = Vec::new();
         for (pieces, query) in batch.iter().flat_map(|each| each.iter().zip(queries)) {
-            reads.extend(to_read(pieces).map(|piece| (piece.clone(), query.filter.select().range)));
+            for WantedPiece { piece, deleted } in pieces {
+                let Some(deleted) = deleted else { continue };
+                let range = query.filter.select().range;
+                reads.push(PieceRead { piece: piece.clone(), range, needs_each: has_ids || !deleted.is_empty() });
+            }
         }
-        let has_ids = detail != Detail::Samples || queries.iter().any(|query| query.filter.looks_at_ids());
         let mut columns = match reads.is_empty() {
             true => FilterColumns::default(),
             false => self.read_columns(reads, has_ids, detail).await?,
@@ -150,7 +158,7 @@ impl Block {
     /// Reads the times of the pieces, and the other columns only of the profiles in the time range of each.
     async fn read_columns(
         &self,
-        pieces: Vec<(Piece, TimeRange)>,
+        pieces: Vec<PieceRead>,
         has_ids: bool,
         detail: Detail,
     ) -> Result<FilterColumns, Fault> {
@@ -161,17 +169,13 @@ impl Block {
         paths.extend(points.then_some("total_value"));
         paths.extend(durations.then_some("duration_nanos"));
         paths.extend(points.then_some(annotations::PATHS).into_iter().flatten());
-        let all = united(pieces.iter().map(|(piece, _)| piece.profiles.clone()).collect());
+        let all = united(pieces.iter().map(|read| read.piece.profiles.clone()).collect());
         let columns = self.columns(Table::Profiles, &paths, &all).await?;
         try_blocking(move || {
-            let columns = columns.check()?;
-            let times = columns.i64s("time", &all)?;
-            let samples = columns.u32s("sample_count", &all)?;
-            let (runs, rows): (VecDeque<Run>, Vec<_>) = in_range(&pieces, &all, &times, &samples).unzip();
-            let rows = joined(rows.into_iter().filter(|rows| !rows.is_empty()));
+            let columns = Arc::new(columns.check()?);
+            let runs = find_runs(&columns, &pieces)?;
+            let rows = joined(runs.iter().map(|run| run.rows.clone()).filter(|rows| !rows.is_empty()));
             Ok(FilterColumns {
-                times,
-                samples,
                 runs,
                 ids: if has_ids { decode_ids(&columns, &rows)? } else { Vec::new() },
                 totals: if points { columns.i64s("total_value", &rows)? } else { Vec::new() },
@@ -184,40 +188,71 @@ impl Block {
     }
 }
 
-/// The profiles of a piece that are in the time range of its query.
-struct Run {
-    /// Indexes in [`FilterColumns::times`] and [`FilterColumns::samples`].
-    at: Range<usize>,
-    first_sample: u64,
+/// A piece whose times are read, and the time range of its query.
+struct PieceRead {
+    piece: Piece,
+    range: TimeRange,
+    /// If false, all profiles in the range match, and only their samples are needed.
+    needs_each: bool,
 }
 
-/// Returns the run of each piece, with its rows in the file. `times` and `samples` have the rows `all`.
-fn in_range<'a>(
-    pieces: &'a [(Piece, TimeRange)],
-    all: &'a [Range<u64>],
-    times: &'a [i64],
-    samples: &'a [i32],
-) -> impl Iterator<Item = (Run, Range<u64>)> + 'a {
-    let lengths = all.iter().map(|rows| rows.end - rows.start);
-    let offsets: Vec<u64> = lengths.scan(0, |sum, rows| Some(std::mem::replace(sum, *sum + rows))).collect();
-    pieces.iter().map(move |(Piece { profiles, samples: sample_rows, .. }, range)| {
-        let within = all.partition_point(|rows| rows.start <= profiles.start) - 1;
-        let start = (offsets[within] + profiles.start - all[within].start) as usize;
-        // The profiles of a series are sorted by time.
-        let times = &times[start..][..(profiles.end - profiles.start) as usize];
-        let first = times.partition_point(|time| *time < range.from_nanos);
-        let end = first + times[first..].partition_point(|time| *time <= range.to_nanos);
-        let skipped: u64 = samples[start..start + first].iter().map(|count| u64::from(*count as u32)).sum();
-        let run = Run { at: start + first..start + end, first_sample: sample_rows.start.saturating_add(skipped) };
-        (run, profiles.start + first as u64..profiles.start + end as u64)
-    })
+/// The profiles of a piece that are in the time range of its query.
+#[derive(Clone, Default)]
+struct Run {
+    rows: Range<u64>,
+    samples: Range<u64>,
+    /// The time and the number of samples of each profile, if [`PieceRead::needs_each`].
+    each: Option<Vec<(i64, i32)>>,
+}
+
+/// Returns the run of each piece. Pieces that overlap are decoded together, which are at most those of one series.
+fn find_runs(columns: &Arc<Checked>, pieces: &[PieceRead]) -> Result<VecDeque<Run>, Fault> {
+    let mut sorted: Vec<(usize, &PieceRead)> = pieces.iter().enumerate().collect();
+    sorted.sort_by_key(|(_, read)| read.piece.profiles.start);
+    let mut time_column = Column::<Int64Type>::from(columns, "time", 0);
+    let mut count_column = Column::<Int32Type>::from(columns, "sample_count", 0);
+    let mut times = Vec::new();
+    let mut counts = Vec::new();
+    let mut decoded = 0..0;
+    let mut runs = vec![Run::default(); pieces.len()];
+    for (position, (at, read)) in sorted.iter().enumerate() {
+        let rows = &read.piece.profiles;
+        if rows.end > decoded.end {
+            decoded = rows.clone();
+            for (_, later) in &sorted[position..] {
+                if later.piece.profiles.start >= decoded.end {
+                    break;
+                }
+                decoded.end = decoded.end.max(later.piece.profiles.end);
+            }
+            time_column.values_of(decoded.clone(), &mut times)?;
+            count_column.values_of(decoded.clone(), &mut counts)?;
+        }
+        let own = (rows.start - decoded.start) as usize..(rows.end - decoded.start) as usize;
+        runs[*at] = read.run(&times[own.clone()], &counts[own]);
+    }
+    Ok(runs.into())
+}
+
+impl PieceRead {
+    /// Takes the columns of the piece, which are sorted by time.
+    fn run(&self, times: &[i64], counts: &[i32]) -> Run {
+        let first = times.partition_point(|time| *time < self.range.from_nanos);
+        let end = first + times[first..].partition_point(|time| *time <= self.range.to_nanos);
+        let sum = |counts: &[i32]| counts.iter().map(|count| u64::from(count.cast_unsigned())).sum();
+        let first_sample = self.piece.samples.start.saturating_add(sum(&counts[..first]));
+        let first_row = self.piece.profiles.start;
+        Run {
+            rows: first_row + first as u64..first_row + end as u64,
+            samples: first_sample..first_sample.saturating_add(sum(&counts[first..end])),
+            each: self.needs_each.then(|| (first..end).map(|at| (times[at], counts[at])).collect()),
+        }
+    }
 }
 
 /// Columns of the profiles of several pieces.
 #[derive(Default)]
 struct FilterColumns {
-    times: Vec<i64>,
-    samples: Vec<i32>,
     /// The runs that are not picked yet. The columns below have only the profiles of all runs.
     runs: VecDeque<Run>,
     ids: Vec<ProfileId>,
@@ -234,7 +269,7 @@ impl FilterColumns {
     fn pick(&mut self, pieces: Vec<WantedPiece>, filter: &Filter<'_>, profiles: bool) -> Result<Picked, Fault> {
         let mut picked = Picked::default();
         if profiles {
-            let most = self.runs.iter().take(pieces.len()).map(|run| run.at.len()).sum();
+            let most = self.runs.iter().take(pieces.len()).map(|run| (run.rows.end - run.rows.start) as usize).sum();
             picked.profiles.reserve_exact(most);
             picked.samples.reserve_exact(most);
         }
@@ -262,17 +297,22 @@ impl FilterColumns {
         profiles: bool,
         picked: &mut Picked,
     ) -> Result<usize, Fault> {
-        let Some(Run { at, first_sample }) = self.runs.pop_front() else { return Ok(0) };
-        let mut sample = first_sample;
+        let Some(Run { rows, samples, each }) = self.runs.pop_front().filter(|run| !run.rows.is_empty()) else {
+            return Ok(0);
+        };
+        if samples.end > piece.samples.end {
+            return Err(Fault::corrupt("a block's profiles have more samples than their series"));
+        }
+        let Some(each) = each else {
+            picked.samples.push(samples);
+            return Ok((rows.end - rows.start) as usize);
+        };
+        let mut sample = samples.start;
         let mut taken = 0;
         let first = self.next;
-        self.next += at.len();
-        for (at, i) in at.zip(first..) {
-            let time_nanos = self.times[at];
-            let end = sample.saturating_add(u64::from(self.samples[at] as u32));
-            if end > piece.samples.end {
-                return Err(Fault::corrupt("a block's profiles have more samples than their series"));
-            }
+        self.next += each.len();
+        for ((time_nanos, count), i) in each.into_iter().zip(first..) {
+            let end = sample.saturating_add(u64::from(count.cast_unsigned()));
             if filter.takes(time_nanos, self.ids.get(i)) && !hidden::is_in(deleted, time_nanos) {
                 taken += 1;
                 match picked.samples.last_mut().filter(|last| !profiles && last.end == sample) {
