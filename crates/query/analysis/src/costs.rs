@@ -17,6 +17,7 @@ use std::cmp::Ordering;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, RowCost};
@@ -25,7 +26,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
 use crate::session::Session;
-use crate::summaries::plan::Skipped;
+use crate::summaries::plan::{Skipped, nanos};
 use frames::Frames;
 use parts::{Part, Parts};
 use rows::{ALL_BUCKETS, Rank, Side};
@@ -33,6 +34,8 @@ use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
+const DAY_NANOS: i64 = 86_400_000_000_000;
+const WEEK_NANOS: i64 = 7 * DAY_NANOS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct CostsRequest {
@@ -131,7 +134,12 @@ impl Session {
         let CostsRequest { from_ms, until_ms, offset_ms, compare_ms, .. } = requests[0];
         let asked = self.limits.checked(from_ms, until_ms)?;
         let moved = |back_ms| self.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
-        let ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
+        let mut ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
+        if let [Some(first), Some(earlier)] = &mut ranges[..]
+            && (WEEK_NANOS..nanos(*first)).contains(&nanos(*earlier))
+        {
+            *earlier = from_whole_day(*earlier);
+        }
         let mut reports = Box::pin(self.cached_reports(&requests, &ranges)).await?;
 
         let profiles_from_ms = self.limits.profiles_from_ms();
@@ -231,6 +239,14 @@ impl Session {
         report.rows = largest.into_iter().map(|chosen| chosen.row).collect();
         Ok(Some(report))
     }
+}
+
+/// Starts a range that the retention has cut at the first midnight that depends on no expired profile. Otherwise it would move
+/// with the clock, need the samples of its first hour, and never be cached.
+fn from_whole_day(range: TimeRange) -> TimeRange {
+    let margin_nanos = range.from_nanos - read_range(range).from_nanos;
+    let earliest_nanos = range.from_nanos + margin_nanos;
+    TimeRange { from_nanos: earliest_nanos + (-earliest_nanos).rem_euclid(DAY_NANOS), ..range }
 }
 
 fn check_merges(choice: &RowChoice, parts: &[Arc<Parts>]) -> Result<(), Fault> {

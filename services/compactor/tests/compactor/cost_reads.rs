@@ -11,7 +11,9 @@ use flamestore_model::{QueryText, Selector, TypeWanted};
 use flamestore_pprof::encode::PprofWriter;
 use serde_json::Value;
 
-use crate::summaries::{HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, maintain, profile, push, run, set_limits};
+use crate::summaries::{
+    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, maintain, profile, push, run, set_limits, set_retentions,
+};
 use crate::support::{TYPE, World, runtime, tenant_of};
 
 const HOURS: i64 = 4;
@@ -158,5 +160,20 @@ fn repeated_costs_read_nothing_until_their_profiles_change() {
         assert!(!is_cached("with a deletion").await);
         maintain(&world).await;
         assert!(is_cached("after the deletion").await);
+    });
+}
+
+#[test]
+fn costs_are_cached_although_the_retention_cuts_their_earlier_range() {
+    runtime().block_on(async {
+        let world = summarised().await;
+        set_retentions(&world, "10d", "0s");
+        // It is nine hours after the start.
+        let from_ms = START_MS + 10 * HOUR_MS - 10 * 24 * HOUR_MS;
+        let request = CostsRequest { compare_ms: Some(2 * HOUR_MS), ..costs("{}", from_ms, END_MS) };
+        let first = counted(&world, request.clone()).await;
+        world.clock.advance(Duration::from_secs(5));
+        let again = counted(&world, request).await;
+        assert!(first.pages > 0 && again.pages == 0, "{} pages, and then {}", first.pages, again.pages);
     });
 }
