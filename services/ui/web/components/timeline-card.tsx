@@ -98,7 +98,12 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
             deploysOf={selection}
             height={data.group ? 150 : 88}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
-            onStep={(start) => open({ start, end: Math.min(start + data.range.step, selection.range.end) })}
+            onStep={(start) =>
+              open({
+                start: Math.max(start, selection.range.start),
+                end: Math.min(start + data.range.step, selection.range.end),
+              })
+            }
             marked={nearby.filter(({ profile }) => profile === chosen).map(({ time }) => time)}
           />
           {chosen && <Neighbours points={nearby} chosen={chosen} />}

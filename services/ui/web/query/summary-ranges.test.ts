@@ -26,7 +26,8 @@ test('kinds cover the whole range', () => {
 
 test('advice for a day has the newest profiles, and none from outside its range', () => {
   expect(rangeOfAdvice(last('24h'), 1, NOW)).toEqual({ start: at('30T18:00'), end: at('31T18:00') });
-  expect(rangeOfAdvice(last('24h'), 1, NOW + DAY)).toEqual({ start: at('30T18:00'), end: at('31T17:00') });
+  expect(last('24h')).toMatchObject(rangeOfAdvice(last('24h'), 1, NOW + DAY));
+  expect(rangeOfAdvice(last('24h'), 101, NOW + DAY)).toEqual({ start: at('30T18:00'), end: at('31T17:00') });
 });
 
 test('advice for an hour keeps to five minutes only in a large fleet', () => {

@@ -39,11 +39,12 @@ export function rangeOfKinds({ start, end }: Period): Period {
 
 /**
  * Advice for a long period has its whole hours, and the current one. For a large fleet it keeps to the summaries of five minutes,
- * so a refresh seldom asks again.
+ * so a refresh seldom asks again. A past period of few services stays as it was chosen.
  */
 export function rangeOfAdvice({ start, end }: Period, services: number, now: number): Period {
   const length = end - start;
   const unit = services > FEW_SERVICES && length >= 2 * FIVE_MINUTES ? FIVE_MINUTES : 1;
-  if (length < MANY_HOURS) return { start: floor(start, unit), end: floor(end, unit) };
+  if (length < MANY_HOURS || (end < now && services <= FEW_SERVICES))
+    return { start: floor(start, unit), end: floor(end, unit) };
   return { start: ceil(start, HOUR), end: end < now ? floor(end, HOUR) : ceil(end, HOUR) };
 }
