@@ -320,6 +320,33 @@ fn an_import_that_stores_nothing_fails_and_says_why() {
 }
 
 #[test]
+fn an_import_can_be_repeated_when_the_retention_ends_within_its_profiles() {
+    let mut server = Server::start(&[]);
+    let bucket = tempfile::tempdir().unwrap();
+    let profiles = [6, 2].map(|days| Profile::cpu(&[("service_name", "shop")], days_ago(days)).with("main", 1, 0));
+    v1_block(bucket.path(), "anonymous", 1, &profiles);
+    has(import(&server, bucket.path(), &[]).text(), &["imported 2 profiles"]);
+    server.stop();
+    server.set_flags(vec!["-retention-period=4d".into(), "-compactor.summary-retention-period=400d".into()]);
+    server.start_again();
+    has(import(&server, bucket.path(), &[]).text(), &["imported 0 profiles; 1 were", "1 are older than the retention"]);
+}
+
+#[test]
+fn a_configuration_without_a_folder_means_the_default_of_1x_or_2x() {
+    let server = Server::start(&[]);
+    for (days, folder) in [(1, "data-shared"), (2, "data/v2/shared")] {
+        let dir = tempfile::tempdir().unwrap();
+        v2_segment(&dir.path().join(folder), "anonymous", 1, &fleet(days_ago(days)));
+        fs::write(dir.path().join("config.yaml"), "storage: {backend: filesystem}").unwrap();
+        let mut flamectl = Command::new(built("flamectl"));
+        flamectl.args(["--url", server.client().url(), "import", "pyroscope", "--config.file=config.yaml"]);
+        let ran = flamectl.current_dir(&dir).output().unwrap();
+        assert_eq!(total(&server.client(), "{}"), 220 * days, "{ran:?}");
+    }
+}
+
+#[test]
 fn a_data_folder_gives_the_blocks_of_1x_and_the_bucket_of_2x() {
     let server = Server::start(&[TENANTS]);
     let dir = tempfile::tempdir().unwrap();

@@ -252,9 +252,9 @@ impl Importer<'_> {
                     target.tenant
                 )));
             }
-            if sum.range.from_nanos.max(self.selection.range.from_nanos) < target.kept_from_nanos {
+            if sum.range.from_nanos.max(self.selection.range.from_nanos) < target.oldest_nanos() {
                 let tenant = &target.tenant;
-                let time = times::shown(target.kept_from_nanos / 1_000_000);
+                let time = times::shown(target.oldest_nanos() / 1_000_000);
                 eprintln!(
                     "flamectl: warning: the retention of {tenant} deletes profiles from before {time}, so these are left out: \
                      raise retention_period to keep them"

@@ -5,7 +5,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, Error, FromArgMatches};
 use flamestore_config::key::{Key, KeyKind};
 use flamestore_config::keys::registry;
 use flamestore_config::sections::Backend;
-use flamestore_config::{LoadContext, Loaded, load};
+use flamestore_config::{Config, LoadContext, Loaded, load};
 use flamestore_model::TenantId;
 
 use crate::blocks::store::{Store, of_fault};
@@ -32,19 +32,23 @@ impl StorageArgs {
         StorageArgs { flags: self.flags.iter().cloned().chain(more).collect() }
     }
 
-    /// Opens the bucket for the named tenants (`a|b`), or for all.
-    pub(crate) fn open(&self, tenants: Option<&str>) -> Result<Store, Failure> {
+    pub(crate) fn config(&self) -> Result<Box<Config>, Failure> {
         if !self.is_given() {
             return Err(Failure::usage(
                 "say which bucket: --config.file=FILE with the server's configuration, or its flags, such as \
                  --storage.filesystem.dir=DIR or --storage.backend=s3 --storage.s3.bucket-name=NAME",
             ));
         }
+        match load(&self.flags, &LoadContext::of_process("")).map_err(|e| Failure::usage(e.message))? {
+            Loaded::Run(config) => Ok(config),
+            Loaded::Print(_) => Err(Failure::usage("the storage flags do not select a bucket")),
+        }
+    }
+
+    /// Opens the bucket for the named tenants (`a|b`), or for all.
+    pub(crate) fn open(&self, tenants: Option<&str>) -> Result<Store, Failure> {
+        let config = self.config()?;
         let tenants = tenants.map(TenantId::parse_many).transpose().map_err(|e| Failure::usage(e).at("--tenant"))?;
-        let config = match load(&self.flags, &LoadContext::of_process("")).map_err(|e| Failure::usage(e.message))? {
-            Loaded::Run(config) => config,
-            Loaded::Print(_) => return Err(Failure::usage("the storage flags do not select a bucket")),
-        };
         // Opening a bucket creates a missing folder. A misspelt path would then look like an empty bucket.
         let dir = &config.storage.filesystem_dir;
         if config.storage.backend == Backend::Filesystem && !dir.is_dir() {

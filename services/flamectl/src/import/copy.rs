@@ -113,7 +113,7 @@ impl Copier<'_> {
                 self.counts.stripped += 1;
                 continue;
             }
-            if row.time_nanos < self.target.kept_from_nanos {
+            if row.time_nanos < self.target.oldest_nanos() {
                 self.counts.expired += 1;
                 continue;
             }

@@ -26,6 +26,8 @@ const HOUR_MS: i64 = 3_600_000;
 /// The pause before a retry doubles within these bounds. Only the longest one is reported, because each flush causes short ones.
 const FIRST_PAUSE: Duration = Duration::from_millis(250);
 const MAX_PAUSE: Duration = Duration::from_secs(8);
+/// Profiles that expire within this time count as expired, because the retention moves on while a request waits.
+const EXPIRY_MARGIN_NANOS: i64 = 60_000_000_000;
 
 pub(super) struct Target {
     pushes: Client,
@@ -33,7 +35,9 @@ pub(super) struct Target {
     retry_for: Duration,
     /// As the server has read it.
     pub(super) tenant: String,
-    pub(super) kept_from_nanos: i64,
+    /// The end of the retention at `connected_nanos`.
+    kept_from_nanos: i64,
+    connected_nanos: i64,
     /// Names with dots, by their form with underscores.
     dotted: BTreeMap<String, String>,
 }
@@ -52,6 +56,7 @@ impl Target {
         let url = args.query_url.clone().unwrap_or_else(|| connection.url.clone());
         let pushes = Client::new(&of_tenant)?;
         let queries = Client::new(&Connection { url, ..of_tenant })?;
+        let connected_nanos = times::now_nanos();
         let Times { tenant, kept_from_nanos, .. } =
             get_times(&queries, "").map_err(|failure| match failure.status == Some(StatusCode::NOT_FOUND) {
                 true => failure.at("an import needs version 0.3, and in a cluster the query-frontend at --query-url"),
@@ -67,7 +72,12 @@ impl Target {
         for (stored, name) in &dotted {
             eprintln!("flamectl: {}", crate::columns::plain(&format!("{tenant}: the label {stored} becomes {name}")));
         }
-        Ok(Target { pushes, queries, retry_for: args.retry_for, tenant, kept_from_nanos, dotted })
+        Ok(Target { pushes, queries, retry_for: args.retry_for, tenant, kept_from_nanos, connected_nanos, dotted })
+    }
+
+    /// The time of the oldest profile that is imported now. The server cannot tell whether it has had an expired one.
+    pub(super) fn oldest_nanos(&self) -> i64 {
+        self.kept_from_nanos.saturating_add(times::now_nanos() - self.connected_nanos + EXPIRY_MARGIN_NANOS)
     }
 
     pub(super) fn labels(&self, series: &SourceSeries) -> Vec<LabelPair> {
@@ -81,12 +91,16 @@ impl Target {
 
     /// Returns the profiles with the service and the type of a series.
     pub(super) fn stored(&self, series: &SourceSeries, range: TimeRange, bar: &ProgressBar) -> Result<Stored, Failure> {
+        Ok(Stored::of(self.with_retries(bar, || get_times(&self.queries, &self.times_query(series, range)))?.series))
+    }
+
+    fn times_query(&self, series: &SourceSeries, range: TimeRange) -> String {
+        let oldest_nanos = self.oldest_nanos().max(0);
         let profile_type = series.profile_type.each_ref().map(|part| part.replace(':', "_")).join(":");
-        let [from, until] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.max(0) / 1_000_000_000);
+        let [from, until] = [range.from_nanos, range.to_nanos].map(|nanos| nanos.max(oldest_nanos) / 1_000_000_000);
         let [from, until] = [from, until + 1].map(|seconds| times::shown(seconds * 1000));
         let pairs = [("service", &series.service), ("type", &profile_type), ("from", &from), ("until", &until)];
-        let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish();
-        Ok(Stored::of(self.with_retries(bar, || get_times(&self.queries, &query))?.series))
+        form_urlencoded::Serializer::new(String::new()).extend_pairs(pairs).finish()
     }
 
     /// Also returns whether the request was repeated. Its duplicates may then come from its own first attempt.
