@@ -2,6 +2,7 @@
 
 mod availability;
 mod faults;
+mod healing;
 mod identity;
 mod partial;
 mod programs;

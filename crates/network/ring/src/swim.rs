@@ -7,6 +7,7 @@
 mod delegate;
 mod envelope;
 mod join;
+mod protocol;
 mod transport;
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -17,17 +18,15 @@ use async_trait::async_trait;
 use flamestore_clock::{Clock, Rng};
 use flamestore_config::sections::{MemberlistSection as Settings, RingSection as RingSettings};
 use flamestore_model::Fault;
-use flamestore_tasks::Periodic;
+use flamestore_tasks::{Periodic, catching_panic};
 use flamestore_trust::ClusterSecret;
-use memberlist::Memberlist;
-use memberlist::delegate::{CompositeDelegate, VoidDelegate};
 use memberlist::net::NetTransportOptions;
 use memberlist::proto::Label;
 use memberlist::tokio::{TokioSocketAddrResolver, TokioTcp};
 use parking_lot::Mutex;
 use smol_str::SmolStr;
 use socket2::SockRef;
-use tokio::sync::watch;
+use tokio::sync::{SetOnce, watch};
 use tokio::task::JoinHandle;
 
 use crate::address;
@@ -37,6 +36,7 @@ use crate::table::Table;
 use delegate::{Messages, TableDelegate};
 use envelope::Envelope;
 use join::Joining;
+use protocol::Protocol;
 use transport::EnvelopeTransport;
 
 /// Maximum size of a datagram. With the headers of UDP and IPv6 it fits the MTU of VXLAN networks, 1,450 bytes. Many
@@ -44,10 +44,8 @@ use transport::EnvelopeTransport;
 const MAX_PACKET_BYTES: usize = 1_400;
 /// Attempts to bind a port that the system chooses. It may be free for TCP but in use for UDP.
 const BIND_TRIES: usize = 20;
-
-type Void = VoidDelegate<SmolStr, SocketAddr>;
-type Delegate = CompositeDelegate<SmolStr, SocketAddr, Void, Void, Void, Void, TableDelegate, Void>;
-type Nodes = Memberlist<EnvelopeTransport, Delegate>;
+/// Delay before the joins start again after a panic.
+const RESTART_DELAY: Duration = Duration::from_secs(1);
 
 /// A node of the gossip protocol. Call [`Gossip::leave`] to stop it: if it is only dropped, the other members treat it
 /// as failed.
@@ -58,7 +56,9 @@ pub struct SwimGossip {
 }
 
 struct Shared {
-    nodes: Nodes,
+    protocol: Protocol,
+    /// The reason why gossip has ended by itself.
+    failure: SetOnce<Fault>,
     table: Arc<Table>,
     messages: Arc<Messages>,
     clock: Arc<dyn Clock>,
@@ -80,16 +80,16 @@ impl SwimGossip {
         let joining = Joining::new(settings)?;
         let table = Arc::new(Table::new(clock.clone()));
         let messages = Arc::new(Messages::new(settings.retransmit_factor));
-        let nodes = start_nodes(settings, ring, Arc::new(Envelope::new(secret)), rng, || {
-            CompositeDelegate::new().with_node_delegate(TableDelegate::new(table.clone(), messages.clone()))
-        })
-        .await?;
-        let shared = Arc::new(Shared { nodes, table, messages, clock, me: Mutex::default() });
+        let delegate = TableDelegate::new(table.clone(), messages.clone());
+        let protocol = start_protocol(settings, ring, Arc::new(Envelope::new(secret)), rng, delegate).await?;
+        let node = protocol.nodes().await.local_id().clone();
+        let shared =
+            Arc::new(Shared { protocol, failure: SetOnce::new(), table, messages, clock, me: Mutex::default() });
         if settings.abort_if_join_fails
             && !settings.join_members.is_empty()
             && let Err(fault) = joining.join_first(&shared).await
         {
-            drop(shared.nodes.shutdown().await);
+            shared.protocol.stop().await;
             return Err(fault);
         }
         let tasks = vec![
@@ -101,30 +101,32 @@ impl SwimGossip {
             )),
             tokio::spawn({
                 let shared = shared.clone();
-                async move { joining.run(&shared).await }
+                async move { Periodic::pausing(RESTART_DELAY).run(|| joining.run(&shared)).await }
             }),
+            tokio::spawn(supervise(shared.clone())),
         ];
-        tracing::info!(address = %shared.nodes.advertise_address(), node = %shared.nodes.local_id(), "gossip started");
+        tracing::info!(address = %shared.protocol.address(), %node, "gossip started");
         Ok(Arc::new(SwimGossip { shared, leave_timeout: settings.leave_timeout, tasks: Mutex::new(tasks) }))
     }
 
     /// The address at which others reach this node.
     pub fn address(&self) -> SocketAddr {
-        *self.shared.nodes.advertise_address()
+        self.shared.protocol.address()
     }
 
     /// Number of reachable nodes, including this one.
     pub async fn online(&self) -> usize {
-        self.shared.nodes.num_online_members().await
+        self.shared.protocol.nodes().await.num_online_members().await
     }
 
-    async fn stop(&self) {
-        for task in self.tasks.lock().drain(..) {
-            task.abort();
-        }
-        if let Err(error) = self.shared.nodes.shutdown().await {
-            tracing::warn!(%error, "cannot stop gossip cleanly");
-        }
+    /// Number of nodes, including dead ones that are not dropped yet.
+    pub async fn known(&self) -> usize {
+        self.shared.protocol.nodes().await.num_members().await
+    }
+
+    /// Returns if gossip has ended and cannot start again. The process must then stop.
+    pub async fn failed(&self) -> Fault {
+        self.shared.failure.wait().await.again()
     }
 }
 
@@ -137,7 +139,7 @@ impl Drop for SwimGossip {
         tasks.iter().for_each(JoinHandle::abort);
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
             let shared = self.shared.clone();
-            runtime.spawn(async move { shared.nodes.shutdown().await });
+            runtime.spawn(async move { shared.protocol.stop().await });
         }
     }
 }
@@ -168,24 +170,27 @@ impl Gossip for SwimGossip {
     }
 
     fn health_score(&self) -> usize {
-        self.shared.nodes.health_score()
+        self.shared.protocol.health_score()
     }
 
     async fn leave(&self) {
+        let nodes = self.shared.protocol.nodes().await;
+        self.tasks.lock().drain(..).for_each(|task| task.abort());
         // This stops the heartbeats. Another one would add this process to the tables again.
         let me = self.shared.me.lock().take();
         if let Some(me) = me {
             self.forget(&me.id).await;
             let sent = self.shared.messages.sent(&me.id);
-            let alone = self.shared.nodes.num_online_members().await <= 1;
+            let alone = nodes.num_online_members().await <= 1;
             if !alone && tokio::time::timeout(self.leave_timeout, sent).await.is_err() {
                 tracing::warn!("cannot tell all members within the leave timeout that this process left");
             }
         }
-        if let Err(error) = self.shared.nodes.leave(self.leave_timeout).await {
+        if let Err(error) = nodes.leave(self.leave_timeout).await {
             tracing::warn!(%error, "no member confirmed that this process left");
         }
-        self.stop().await;
+        drop(nodes);
+        self.shared.protocol.stop().await;
     }
 }
 
@@ -193,7 +198,7 @@ impl Shared {
     fn heartbeat(&self) {
         let me = self.me.lock();
         if let Some(me) = &*me {
-            let address = self.nodes.advertise_address().to_string();
+            let address = self.protocol.address().to_string();
             let entry = self.table.record_heartbeat(me.clone(), address);
             self.messages.broadcast(&entry);
         }
@@ -208,14 +213,19 @@ async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, go
     Periodic::pausing(period).after(period).run(heartbeat).await;
 }
 
-/// Binds the addresses and starts the protocol. Calls `delegate` for each attempt.
-async fn start_nodes(
+async fn supervise(shared: Arc<Shared>) {
+    let (Ok(fault) | Err(fault)) = catching_panic(async { Ok(shared.protocol.supervise().await) }).await;
+    drop(shared.failure.set(fault));
+}
+
+/// Binds the addresses and starts the protocol.
+async fn start_protocol(
     settings: &Settings,
     ring: &RingSettings,
     envelope: Arc<Envelope>,
     rng: &dyn Rng,
-    delegate: impl Fn() -> Delegate,
-) -> Result<Nodes, Fault> {
+    delegate: TableDelegate,
+) -> Result<Protocol, Fault> {
     let label = Label::try_from(settings.cluster_label.as_str())
         .map_err(|e| Fault::invalid(format!("memberlist.cluster_label: {e}")))?;
     // `memberlist` adds the label to a packet after it has filled it.
@@ -239,8 +249,8 @@ async fn start_nodes(
             let port = if settings.advertise_port == 0 { settings.bind_port } else { settings.advertise_port };
             transport = transport.with_advertise_address(SocketAddr::new(advertise_ip, port));
         }
-        match Nodes::with_delegate(delegate(), (transport, envelope.clone()), options.clone()).await {
-            Ok(nodes) => return Ok(nodes),
+        match EnvelopeTransport::bind(transport, envelope.clone()).await {
+            Ok(transport) => return Protocol::start(transport, delegate, options).await,
             Err(error) if tries == 0 => {
                 return Err(Fault::unavailable(format!("gossip cannot start on {bind:?}: {error}")));
             }

@@ -189,6 +189,39 @@ async fn clusters_with_different_labels_do_not_join() {
     a.leave().await;
 }
 
+/// If `memberlist` removes the dead nodes itself, most clusters get a wrong index.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn gossip_drops_departed_nodes_and_continues() {
+    futures::future::join_all([1, 1, 1, 1, 2, 3].map(scale_down_to)).await;
+}
+
+async fn scale_down_to(remaining: usize) {
+    let mut nodes: Vec<Arc<SwimGossip>> = Vec::new();
+    for n in 0..5 {
+        let seeds = Vec::from_iter(nodes.first().map(|first| first.address().to_string()));
+        let flags = ["-memberlist.gossip-to-dead-nodes-time=2s", "-ingester.heartbeat-period=2s"];
+        nodes.push(start(&config("shrinking", &seeds, &flags)).await.unwrap());
+        nodes[n].publish(member(&n.to_string(), 1)).await;
+    }
+    for node in &nodes {
+        until("all nodes are online", 5, async || node.online().await).await;
+    }
+    for node in nodes.split_off(remaining) {
+        node.leave().await;
+    }
+    for (n, node) in nodes.iter().enumerate() {
+        until("only the living are known", [remaining; 2], async || [node.known().await, node.online().await]).await;
+        node.publish(member(&n.to_string(), 2)).await;
+    }
+    for node in &nodes {
+        let changed = async || node.members().iter().filter(|member| member.started_ms == 2).count();
+        until("changes arrive", remaining, changed).await;
+    }
+    for node in nodes {
+        node.leave().await;
+    }
+}
+
 #[tokio::test]
 async fn errors_name_the_invalid_setting() {
     for (arg, named) in [

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use axum::body::Body;
 use flamestore_model::Fault;
+use flamestore_tasks::Periodic;
 use flamestore_trust::{LogLimit, PortTls};
 use http::{Request, Response};
 use socket2::{Domain, Protocol, Socket, Type};
@@ -230,21 +231,18 @@ impl Listeners {
         }
         ports.extend(self.admin.map(|listener| (listener, port(services.admin, &None, None), &open.http)));
         let accepting = ports.into_iter().map(|(listener, port, open)| {
-            tokio::spawn(accept(
-                listener,
-                Arc::new(port),
-                connections.clone(),
-                open.clone(),
-                stop.clone(),
-                abort.clone(),
-            ))
+            let port = Arc::new(port);
+            let connections = connections.clone();
+            let open = open.clone();
+            let stop = stop.clone();
+            let abort = abort.clone();
+            tokio::spawn(async move {
+                // A round ends only by a panic.
+                let round = || accept(&listener, &port, &connections, &open, &stop, &abort);
+                stop.run_until_cancelled(Periodic::pausing(ACCEPT_PAUSE).run(round)).await;
+            })
         });
-        for task in accepting.collect::<Vec<_>>() {
-            // After a failed start, the runtime cancels these tasks.
-            if let Some(e) = task.await.err().filter(tokio::task::JoinError::is_panic) {
-                tracing::error!(err = %e, "the task that accepts connections of a port panicked");
-            }
-        }
+        futures::future::join_all(accepting).await;
         connections.close();
         let drained = tokio::time::timeout(self.config.drain, connections.wait()).await;
         let remaining = connections.len();
@@ -282,28 +280,23 @@ fn listen(address: SocketAddr) -> std::io::Result<TcpListener> {
 const BACKLOG: i32 = 1024;
 
 async fn accept<S>(
-    listener: TcpListener,
-    port: Arc<Port<S>>,
-    connections: TaskTracker,
-    open: Arc<AtomicUsize>,
-    stop: CancellationToken,
-    abort: CancellationToken,
+    listener: &TcpListener,
+    port: &Arc<Port<S>>,
+    connections: &TaskTracker,
+    open: &Arc<AtomicUsize>,
+    stop: &CancellationToken,
+    abort: &CancellationToken,
 ) where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
     let permits = Arc::new(Semaphore::new(port.config.max_connections));
     loop {
-        let next = async {
-            // The semaphore is never closed, so this always returns a permit.
-            let permit = permits.clone().acquire_owned().await.ok();
-            (permit, listener.accept().await)
-        };
-        let (permit, accepted) = tokio::select! {
-            next = next => next,
-            () = stop.cancelled() => return,
-        };
-        let (stream, peer) = match accepted {
+        #[cfg(debug_assertions)]
+        fail::fail_point!("accept");
+        // The semaphore is never closed, so this always returns a permit.
+        let permit = permits.clone().acquire_owned().await.ok();
+        let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(e) => {
                 tracing::warn!(err = %e, "cannot accept a connection");
@@ -316,7 +309,7 @@ async fn accept<S>(
         let port = port.clone();
         let stop = stop.clone();
         let abort = abort.clone();
-        let counted = CountedConnection::new(&open);
+        let counted = CountedConnection::new(open);
         connections.spawn(async move {
             tokio::select! {
                 result = port.serve(stream, peer, &stop) => {

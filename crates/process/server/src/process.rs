@@ -52,10 +52,11 @@ async fn serve(
     let hangup = has_secrets.then(|| signal(SignalKind::hangup()).ok()).flatten();
     let listeners = Listeners::bind(ports::config(&config, &trust)?).await?;
     let building = async {
-        let host = host(&config, &listeners, &trust, clock).await?;
-        Node::new(config, roles, host).await
+        let gossip = start_gossip(&config, &trust, &clock).await?;
+        let host = host(&config, &listeners, &trust, clock, gossip.clone())?;
+        Node::new(config, roles, host).await.map(|node| (node, gossip))
     };
-    let Some(node) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
+    let Some((node, gossip)) = stop.run_until_cancelled(building).await.transpose()? else { return Ok(()) };
     let context = &node.context;
     tokio::spawn(reload::run(vec![runtime::load(context).await?], context.config.runtime_config.period, None));
     let (requests, open) = (context.metrics.get::<RequestMetrics>(), listeners.open());
@@ -84,7 +85,7 @@ async fn serve(
         stop_serving.cancel();
         cut_connections = serving.await.map_or(0, |drained| drained.aborted);
     };
-    let stopped = node.run(stop, drain).await;
+    let stopped = stopping_without_gossip(node.run(stop, drain), gossip.as_deref(), stop).await;
     let traces = context.traces.clone();
     // Runs on the blocking pool, because it sends the remaining traces synchronously.
     let _ = blocking(move || traces.stop()).await;
@@ -92,15 +93,47 @@ async fn serve(
     stopped
 }
 
-async fn host(config: &Config, listeners: &Listeners, trust: &Trust, clock: Arc<dyn Clock>) -> Result<Host, Fault> {
-    let (rng, traces) = (Arc::new(SeededRng::from_system()), traces(config)?);
-    let (http, mut gossip) = (listeners.http_addr(), None);
+/// Stops the roles in order if gossip fails. The process would otherwise stay ready with an outdated ring.
+async fn stopping_without_gossip(
+    running: impl Future<Output = Result<(), Fault>>,
+    gossip: Option<&SwimGossip>,
+    stop: &CancellationToken,
+) -> Result<(), Fault> {
+    let Some(gossip) = gossip else { return running.await };
+    let mut running = Box::pin(running);
+    let fault = tokio::select! {
+        stopped = &mut running => return stopped,
+        fault = gossip.failed() => fault,
+    };
+    stop.cancel();
+    running.await.and(Err(fault))
+}
+
+async fn start_gossip(
+    config: &Config,
+    trust: &Trust,
+    clock: &Arc<dyn Clock>,
+) -> Result<Option<Arc<SwimGossip>>, Fault> {
+    if config.is_standalone() {
+        return Ok(None);
+    }
+    let rng = SeededRng::from_system();
+    SwimGossip::start(&config.memberlist, &config.ring, trust.secret.clone(), clock.clone(), &rng).await.map(Some)
+}
+
+fn host(
+    config: &Config,
+    listeners: &Listeners,
+    trust: &Trust,
+    clock: Arc<dyn Clock>,
+    gossip: Option<Arc<SwimGossip>>,
+) -> Result<Host, Fault> {
+    let rng = Arc::new(SeededRng::from_system());
+    let traces = traces(config)?;
+    let http = listeners.http_addr();
     let mut grpc = listeners.grpc_addr().unwrap_or(http);
-    if !config.is_standalone() {
-        let swim =
-            SwimGossip::start(&config.memberlist, &config.ring, trust.secret.clone(), clock.clone(), &*rng).await?;
-        grpc.set_ip(swim.address().ip());
-        gossip = Some(swim as _);
+    if let Some(gossip) = &gossip {
+        grpc.set_ip(gossip.address().ip());
     }
     let network = TcpNetwork { traces: traces.clone(), tls: trust.client.clone(), secret: trust.secret.clone() };
     Ok(Host {
@@ -109,7 +142,7 @@ async fn host(config: &Config, listeners: &Listeners, trust: &Trust, clock: Arc<
         open_bucket: Box::new(flamestore_bucket_config::open),
         network: Arc::new(network),
         shared: Default::default(),
-        gossip,
+        gossip: gossip.map(|gossip| gossip as _),
         traces,
         grpc,
         http_port: http.port(),

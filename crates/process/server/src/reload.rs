@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use flamestore_model::Fault;
+use flamestore_tasks::catching_panic;
 use flamestore_telemetry::metrics::{Gauge, metrics};
 use tokio::signal::unix::Signal;
 
@@ -46,7 +47,8 @@ impl Watched {
     }
 
     async fn reload(&mut self) {
-        let (source, reloaded) = (self.source, self.files.clone().reload().await);
+        let source = self.source;
+        let reloaded = catching_panic(self.files.clone().reload()).await;
         self.is_valid.set((reloaded.is_ok() && self.files.is_complete()).into());
         match &reloaded {
             Ok(changed) if *changed || self.last_error.is_some() => tracing::info!(source, "reloaded"),

@@ -125,8 +125,12 @@ fn dropped_notice(format: LogFormat, clock: &dyn Clock, lines: u64) -> String {
     line.finish() + "\n"
 }
 
+static PANICS: AtomicU64 = AtomicU64::new(0);
+
 /// The number of panics since the start of the log.
-pub(crate) static PANICS: AtomicU64 = AtomicU64::new(0);
+pub fn panics() -> u64 {
+    PANICS.load(Ordering::Relaxed)
+}
 
 fn log_panic(panic: &PanicHookInfo<'_>) {
     PANICS.fetch_add(1, Ordering::Relaxed);

@@ -4,6 +4,7 @@
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, IoSlice, Write};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -50,7 +51,8 @@ impl Writer {
     pub(crate) fn run(mut self) {
         let _closing = CloseAtEnd(self.shared.clone());
         while let Some(batch) = self.take() {
-            match self.commit(&batch) {
+            let committed = catch_unwind(AssertUnwindSafe(|| self.commit(&batch)));
+            match committed.unwrap_or_else(|_| Err(io::Error::other("a panic, which is a bug"))) {
                 Ok(first_lsn) => notify_callers(batch, first_lsn),
                 Err(e) => {
                     self.fail(batch, &e);

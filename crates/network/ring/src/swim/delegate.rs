@@ -81,6 +81,7 @@ impl Messages {
 }
 
 /// Connects the member table with the gossip protocol.
+#[derive(Clone)]
 pub(super) struct TableDelegate {
     table: Arc<Table>,
     messages: Arc<Messages>,
@@ -101,6 +102,8 @@ impl TableDelegate {
 
 impl NodeDelegate for TableDelegate {
     async fn notify_message(&self, message: Cow<'_, [u8]>) {
+        #[cfg(debug_assertions)]
+        fail::fail_point!("gossip-message");
         match serde_json::from_slice::<Entry>(&message) {
             Ok(entry) => self.merge(entry),
             Err(error) => tracing::warn!(%error, "cannot decode a gossip message"),

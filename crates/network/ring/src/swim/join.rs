@@ -15,7 +15,7 @@ use crate::lookup::{Lookup, Seed};
 /// Interval between attempts to join unreachable members if `memberlist.rejoin_interval` is 0.
 const SEARCH_INTERVAL: Duration = Duration::from_secs(15);
 /// Number of addresses that are joined concurrently.
-const PARALLEL_JOINS: usize = 4;
+pub(super) const PARALLEL_JOINS: usize = 4;
 /// Number of addresses that are tried in one round.
 const MAX_ADDRESSES: usize = 16;
 
@@ -72,7 +72,7 @@ impl Joining {
         let mut warned = false;
         loop {
             let joined = self.round(shared).await;
-            let alone = shared.nodes.num_online_members().await <= 1;
+            let alone = shared.protocol.nodes().await.num_online_members().await <= 1;
             if alone && !self.seeds.is_empty() {
                 if !warned {
                     tracing::warn!(retry_after = ?backoff, "found no other member yet");
@@ -100,8 +100,9 @@ impl Joining {
             }
         }
         addresses.extend(shared.table.gossip_addresses());
-        let online: HashSet<SocketAddr> =
-            shared.nodes.online_members().await.iter().map(|node| *node.address()).collect();
+        // A join can take long, and must not delay a replacement of the instance.
+        let nodes = &shared.protocol.nodes().await.clone();
+        let online: HashSet<SocketAddr> = nodes.online_members().await.iter().map(|node| *node.address()).collect();
         addresses.retain(|address| !online.contains(address));
         // Starts at a varying address, so that all are tried in time if there are many.
         let skip = match addresses.len() {
@@ -111,7 +112,7 @@ impl Joining {
         let selected: Vec<_> =
             addresses.iter().cycle().skip(skip).take(addresses.len().min(MAX_ADDRESSES)).copied().collect();
         let joins = selected.into_iter().map(|address| async move {
-            let joined = shared.nodes.join(MaybeResolvedAddress::Resolved(address)).await;
+            let joined = nodes.join(MaybeResolvedAddress::Resolved(address)).await;
             if let Err(error) = &joined {
                 tracing::debug!(%address, %error, "cannot join a member");
             }

@@ -25,30 +25,25 @@ type InnerStream = <Inner as Transport>::Connection;
 type Error = <Inner as Transport>::Error;
 type Instant = <TokioRuntime as RuntimeLite>::Instant;
 
+/// Clones share the sockets, which outlast each instance of `memberlist`.
+#[derive(Clone)]
 pub(super) struct EnvelopeTransport {
-    inner: Inner,
+    inner: Arc<Inner>,
     envelope: Arc<Envelope>,
     packets: PacketSubscriber<SocketAddr, Instant>,
     streams: StreamSubscriber<SocketAddr, Stream>,
 }
 
-impl Transport for EnvelopeTransport {
-    type Error = Error;
-    type Id = SmolStr;
-    type Address = SocketAddr;
-    type ResolvedAddress = SocketAddr;
-    type Resolver = TokioSocketAddrResolver;
-    type Connection = Stream;
-    type Runtime = TokioRuntime;
-    type Options = (<Inner as Transport>::Options, Arc<Envelope>);
-
+impl EnvelopeTransport {
     /// The two tasks end when the inner transport stops.
-    async fn new((options, envelope): Self::Options) -> Result<Self, Error> {
-        let inner = Inner::new(options).await?;
+    pub(super) async fn bind(options: <Inner as Transport>::Options, envelope: Arc<Envelope>) -> Result<Self, Error> {
+        let inner = Arc::new(Inner::new(options).await?);
         let (received, (checked, packets)) = (inner.packet(), packet_stream::<Self>(QUEUED_PACKETS));
         let opener = envelope.clone();
         tokio::spawn(async move {
             while let Ok((from, time, packet)) = received.recv().await.map(Packet::into_components) {
+                #[cfg(debug_assertions)]
+                fail::fail_point!("gossip-socket");
                 if let Ok(message) = opener.open_packet(from, packet) {
                     drop(checked.send(Packet::new(from, time, message)).await);
                 }
@@ -61,6 +56,33 @@ impl Transport for EnvelopeTransport {
             }
         });
         Ok(EnvelopeTransport { inner, envelope, packets, streams })
+    }
+
+    /// Whether nothing can arrive any more, because a task that reads the sockets has ended.
+    pub(super) fn is_closed(&self) -> bool {
+        self.packets.is_closed() || self.streams.is_closed()
+    }
+
+    pub(super) async fn close(&self) -> Result<(), Error> {
+        // Closed queues cannot block the tasks that the inner transport waits for.
+        self.packets.close();
+        self.streams.close();
+        self.inner.shutdown().await
+    }
+}
+
+impl Transport for EnvelopeTransport {
+    type Error = Error;
+    type Id = SmolStr;
+    type Address = SocketAddr;
+    type ResolvedAddress = SocketAddr;
+    type Resolver = TokioSocketAddrResolver;
+    type Connection = Stream;
+    type Runtime = TokioRuntime;
+    type Options = Self;
+
+    async fn new(bound: Self) -> Result<Self, Error> {
+        Ok(bound)
     }
 
     /// `memberlist` calls this before it reads a message from a stream.
@@ -137,11 +159,9 @@ impl Transport for EnvelopeTransport {
         self.inner.stream_secure()
     }
 
+    /// The sockets stay open for the next instance.
     async fn shutdown(&self) -> Result<(), Error> {
-        // Closed queues cannot block the tasks that the inner transport waits for.
-        self.packets.close();
-        self.streams.close();
-        self.inner.shutdown().await
+        Ok(())
     }
 }
 

@@ -1,6 +1,5 @@
 //! The metrics of the process, the allocator and the log, which are read at each scrape.
 
-use std::sync::atomic::Ordering::Relaxed;
 use std::{fmt, fs};
 
 use prometheus_client::collector::Collector;
@@ -11,7 +10,7 @@ use prometheus_client::metrics::gauge::ConstGauge;
 use tikv_jemalloc_ctl::{epoch, stats};
 
 use super::declare::{Described, MetricRow, base_name};
-use crate::logging::{PANICS, dropped_lines};
+use crate::logging::{dropped_lines, panics};
 
 /// The kernel's `USER_HZ`: 100 on every Linux that runs this.
 const TICKS_PER_SECOND: f64 = 100.0;
@@ -39,7 +38,7 @@ const METRICS: &[Collected] = &[
         help: "Start of the process, in Unix seconds." },
     Collected { name: "process_threads", kind: Gauge, read: |stat| Some(stat?.threads),
         help: "Threads." },
-    Collected { name: "pyroscope_panic_total", kind: Counter, read: |_| Some(PANICS.load(Relaxed) as f64),
+    Collected { name: "pyroscope_panic_total", kind: Counter, read: |_| Some(panics() as f64),
         help: "Panics in requests and in background work; each indicates a bug." },
     Collected { name: "flamestore_log_dropped_lines_total", kind: Counter, read: |_| Some(dropped_lines() as f64),
         help: "Log lines dropped because standard error was not read in time." },
