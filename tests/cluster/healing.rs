@@ -54,3 +54,16 @@ fn the_ports_and_the_log_work_after_a_panic() {
     until("a stored push", || is(200, push()));
     assert_eq!(total(&client, "shop"), Ok(1));
 }
+
+#[test]
+fn an_ingester_that_ends_after_its_last_flush_without_leaving_is_removed() {
+    let dir = tempdir().unwrap();
+    let mut flags = shared_directory(dir.path());
+    flags.extend(["-ring.heartbeat-timeout=3s", "-ingester.heartbeat-period=500ms"].map(String::from));
+    let first = [Member::start_with("first", "ingester", &flags, &[], &[])];
+    flags.push("-ingester.unregister-on-shutdown=false".into());
+    let mut second = Member::start_with("second", "ingester", &flags, &[], &first);
+    until("both ingesters", || is(2, members(&first[0], "ingester")));
+    second.server.stop();
+    until("the removal", || is(1, members(&first[0], "ingester")));
+}

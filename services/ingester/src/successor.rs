@@ -153,7 +153,10 @@ impl Successor {
     /// whether the ingester still has a record.
     async fn consider(&self, name: &str, member: Option<&Member>, watched: Duration) -> Result<bool, Fault> {
         let Context { cluster, config, peers, .. } = &*self.context;
-        let Some(writer) = WriterRecord::read(&self.bucket, name).await? else { return Ok(false) };
+        let Some(writer) = WriterRecord::read(&self.bucket, name).await? else {
+            self.forget_if_unhealthy(name).await;
+            return Ok(false);
+        };
         let heard = member.filter(|member| member.heartbeat_ms > 0);
         let overdue =
             heard.map_or(watched, |member| cluster.silence(member)).checked_sub(config.ring.heartbeat_timeout);
@@ -183,6 +186,16 @@ impl Successor {
         self.take_over(&writer).await?;
         cluster.gossip().forget(name).await;
         Ok(false)
+    }
+
+    /// Removes an ingester without a record, which was killed after its last flush. Version 0.1 has no records.
+    async fn forget_if_unhealthy(&self, name: &str) {
+        let Context { cluster, config, .. } = &*self.context;
+        let is_gone = cluster.member(name).is_some_and(|member| member.protocol > 0 && !cluster.is_healthy(&member));
+        if is_gone && config.ring.unregister_on_shutdown {
+            tracing::info!(ingester = name, "removed an ingester that has flushed everything and sends no heartbeats");
+            cluster.gossip().forget(name).await;
+        }
     }
 
     async fn take_over(&self, writer: &WriterRecord) -> Result<(), Fault> {

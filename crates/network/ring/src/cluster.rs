@@ -99,11 +99,14 @@ impl Cluster {
         medians.iter().filter_map(|at| skews.get(*at).copied()).min_by_key(|skew| skew.unsigned_abs()).unwrap_or(0)
     }
 
-    /// Returns whether most members have been silent for half the heartbeat timeout, so that they will soon consider
-    /// this process gone.
+    /// Returns whether this ingester is probably cut off, so that others will soon take it over. A member counts as lost
+    /// after half the heartbeat timeout. Other roles come and go in numbers, so they count only without a majority of
+    /// ingesters.
     pub fn is_in_minority(&self) -> bool {
-        let members = self.members();
-        2 * members.iter().filter(|member| self.silence(member) < self.heartbeat_timeout / 2).count() < members.len()
+        let (heard, lost): (Vec<_>, Vec<_>) =
+            self.members().into_iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
+        let ingesters = |members: &[Member]| members.iter().filter(|member| member.has(Role::Ingester)).count();
+        ingesters(&heard) <= ingesters(&lost) && heard.len() < lost.len()
     }
 
     /// The id of the bucket that most healthy members use. The oldest member decides a tie.
@@ -294,5 +297,26 @@ mod tests {
         b.publish(Member { state: MemberState::Leaving, ..ingester("b") }).await;
         assert_eq!(on_ring(&cluster), ["a"]);
         assert_eq!(ids(&cluster.healthy(Role::Ingester)), ["a", "b"]);
+    }
+
+    #[tokio::test]
+    async fn dead_queriers_do_not_put_ingesters_into_the_minority() {
+        let clock = ManualClock::at_nanos(0);
+        let network = SimulatedNetwork::new(clock.clone());
+        let me = network.node();
+        me.publish(ingester("a")).await;
+        network.node().publish(ingester("b")).await;
+        for id in ["q-1", "q-2", "q-3"] {
+            let querier = network.node();
+            querier.publish(Member { roles: vec![Role::Querier], ..ingester(id) }).await;
+            querier.kill();
+        }
+        let cluster = Cluster::new(me, clock.clone(), TIMEOUT);
+        for is_cut_off in [false, true] {
+            network.set_partitioned("a", is_cut_off);
+            clock.advance(TIMEOUT);
+            network.heartbeat();
+            assert_eq!(cluster.is_in_minority(), is_cut_off);
+        }
     }
 }

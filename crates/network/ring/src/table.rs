@@ -157,18 +157,15 @@ impl Table {
         Entry { gone_ms: Some(self.clock.now_millis()), age_ms: Some(0), ..known.entry.clone() }
     }
 
-    /// Deletes old tombstones, and removes members that have sent no heartbeat for a long time. Ingesters are never
-    /// removed, because they may have profiles on their disks. Nothing is removed if most members are silent, because
-    /// this process is then probably partitioned.
+    /// Deletes old tombstones, and removes members that have sent no heartbeat for a long time. Ingesters stay,
+    /// because they may have profiles on their disks. If this process is the one that is cut off, its tombstones are older
+    /// than the heartbeats that the others have, and remove nothing there.
     pub(crate) fn clean(&self, heartbeat_timeout: Duration, gone_timeout: Duration) {
         let mut entries = self.entries.lock();
         entries.retain(|_, known| !known.entry.is_gone() || self.age(known) < gone_timeout);
-        let members = || entries.values().filter(|known| !known.entry.is_gone());
-        if 2 * members().filter(|known| self.age(known) < heartbeat_timeout).count() <= members().count() {
-            return;
-        }
+        let members = entries.values().filter(|known| !known.entry.is_gone());
         let long = heartbeat_timeout.saturating_mul(SILENT_TIMEOUTS);
-        let silent = members().filter(|known| !known.entry.member.has(Role::Ingester) && self.age(known) >= long);
+        let silent = members.filter(|known| !known.entry.member.has(Role::Ingester) && self.age(known) >= long);
         for entry in silent.map(|known| self.tombstone(known)).collect::<Vec<_>>() {
             tracing::info!(member = entry.member.id, "removed a member that sent no heartbeats");
             self.merge_into(&mut entries, entry);
@@ -275,8 +272,10 @@ mod tests {
         for member in [querier("q-0"), ingester("i-0")] {
             beat(&table, member);
         }
-        clean_after(20 * MINUTE);
+        clean_after(9 * MINUTE);
         assert_eq!(ids(&table), ["i-0", "q-0"]);
+        clean_after(MINUTE);
+        assert_eq!(ids(&table), ["i-0"], "the silent members are the majority");
         for id in ["q-1", "q-2", "q-3"] {
             beat(&table, querier(id));
         }
