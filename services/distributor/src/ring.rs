@@ -17,7 +17,7 @@ use futures::future::join_all;
 
 use crate::sick::{Rank, SickIngesters};
 
-/// Maximum number of ingesters that are tried for one profile.
+/// Maximum number of ingesters that are tried for one profile, apart from those that cannot be reached.
 const MAX_TRIES: usize = 4;
 /// Time for which an upload with an unknown outcome is repeated, as a multiple of the timeout of a call.
 const REPEAT_TIMEOUTS: u32 = 2;
@@ -41,6 +41,8 @@ pub(crate) struct PlacedUpload {
     owners: Vec<Arc<Member>>,
     /// The number of those that have not had an attempt.
     untried: usize,
+    /// The ids of the ingesters that have certainly not stored the profile.
+    tried: Vec<String>,
     /// An ingester may have stored the profile. The owners are then tried in turns, until one confirms it.
     in_doubt: bool,
     /// The result of the last attempt.
@@ -66,7 +68,7 @@ impl IngesterRing {
             owners.truncate(MAX_TRIES);
         }
         owners.reverse();
-        PlacedUpload { upload, untried: owners.len(), owners, in_doubt: false, result: None }
+        PlacedUpload { upload, untried: owners.len(), owners, tried: Vec::new(), in_doubt: false, result: None }
     }
 
     /// Returns one result for each upload, in order.
@@ -136,12 +138,30 @@ impl IngesterRing {
         for placed in uploads {
             let result = UploadResult::refused(fault.again(), placed.upload.profile.pprof.len());
             self.record(placed, &owner, result, may_be_stored);
+            if !placed.in_doubt {
+                self.add_owner(placed);
+            }
+        }
+    }
+
+    /// Replaces an owner that could not be reached.
+    fn add_owner(&self, placed: &mut PlacedUpload) {
+        let is_new = |member: &&Member| {
+            !placed.tried.contains(&member.id) && placed.owners.iter().all(|owner| owner.id != member.id)
+        };
+        let ring = self.cluster.ring(Role::Ingester);
+        if let Some(next) = ring.members().filter(is_new).find(|member| self.sick.rank(member) != Rank::Unreachable) {
+            placed.owners.insert(0, Arc::new(next.clone()));
+            placed.untried += 1;
         }
     }
 
     /// Records the result of an attempt, and decides about the next one.
     fn record(&self, placed: &mut PlacedUpload, owner: &Member, result: UploadResult, may_be_stored: bool) {
         placed.in_doubt |= may_be_stored;
+        if !placed.in_doubt && is_unavailable(&result) {
+            placed.tried.push(owner.id.clone());
+        }
         placed.untried = placed.untried.saturating_sub(1);
         if !is_unavailable(&result) && !may_be_stored {
             placed.owners.clear();

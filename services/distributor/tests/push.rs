@@ -77,6 +77,10 @@ struct Fixture {
 }
 
 fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
+    fixture_beside(0, max_profiles, limits)
+}
+
+fn fixture_beside(dead_ingesters: usize, max_profiles: usize, limits: Limits) -> Fixture {
     let ingester = Arc::new(LimitedIngester { max: max_profiles, services: Mutex::default() });
     let clock = ManualClock::at_nanos(NOW_NANOS);
     let metrics = Arc::new(Metrics::default());
@@ -91,7 +95,12 @@ fn fixture(max_profiles: usize, limits: Limits) -> Fixture {
     let local = LocalRoles::new("me", Budget::unlimited());
     local.ingester.set(role.clone());
     let me = Member { id: "me".into(), roles: Role::ALL.into(), state: MemberState::Active, ..Member::default() };
-    let gossip = Arc::new(StaticGossip::new([me], clock.clone()));
+    let dead = (0..dead_ingesters).map(|n| Member {
+        id: format!("dead-{n}"),
+        grpc_address: "not an address".into(),
+        ..me.clone()
+    });
+    let gossip = Arc::new(StaticGossip::new(dead.chain([me.clone()]), clock.clone()));
     let distributor = Distributor::new(DistributorParts {
         cluster: Arc::new(Cluster::new(gossip, clock.clone(), Duration::from_secs(60))),
         peers: Peers::new(local, Timeouts::default(), Arc::new(TcpNetwork::plain()), clock.clone()),
@@ -263,4 +272,12 @@ async fn a_thousand_tenants_fit_into_a_scrape() {
     assert_eq!(values("pyroscope_distributor_profiles_received_total{").iter().sum::<f64>(), 1000.0);
     let bytes = values("pyroscope_distributor_received_decompressed_bytes_sum{").iter().sum::<f64>();
     assert_eq!(bytes, 1000.0 * profile("checkout", 0).pprof.len() as f64);
+}
+
+#[tokio::test]
+async fn a_push_passes_any_number_of_dead_ingesters() {
+    for service in ["a", "b", "c"] {
+        let fixture = fixture_beside(30, 1, Limits::default());
+        assert_eq!(fixture.push(vec![profile(service, 100)]).await.unwrap(), 1);
+    }
 }

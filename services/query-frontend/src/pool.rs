@@ -13,9 +13,6 @@ use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
 use parking_lot::Mutex;
 
-/// Maximum number of queriers that are tried for one request.
-const MAX_TRIES: usize = 3;
-
 pub(crate) struct QuerierPool {
     pub(crate) context: Arc<Context>,
     /// Number of lists so far, which determines the first querier of the next one.
@@ -73,9 +70,9 @@ impl QuerierPool {
         querier.query_slots.unwrap_or(self.context.config.querier.max_concurrent).max(1)
     }
 
-    /// Tries the assigned querier, and then some others.
+    /// Tries the assigned querier, and then the others.
     pub(crate) fn failover<'a>(&'a self, first: Option<&'a Assignment<'_>>, others: &'a [Member]) -> Failover<'a> {
-        let members = first.map(|first| &first.querier).into_iter().chain(others).take(MAX_TRIES);
+        let members = first.map(|first| &first.querier).into_iter().chain(others);
         Failover::new(&self.context.peers, Role::Querier, members)
     }
 }

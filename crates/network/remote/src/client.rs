@@ -189,7 +189,6 @@ impl GrpcPeer {
 
     /// Runs a call with a timeout, and records whether the member responded.
     async fn call<T>(&self, timeout: Duration, call: impl Future<Output = Result<T, Status>>) -> Result<T, Fault> {
-        self.unresponsive.calling();
         let late = |_| Err(Status::deadline_exceeded(format!("timeout after {timeout:?}")));
         let result = tokio::time::timeout(timeout, call).await.unwrap_or_else(late);
         match &result {

@@ -2,8 +2,11 @@
 //!
 //! A member that works on a call sends signs of life, unless it waits for its bucket. If they stop, the next member gets the
 //! same call, and the first answer is used. So a member that is only slow still counts.
+//!
+//! Any number of members can be down. Only those that take a call count against its limits.
 
 use std::collections::VecDeque;
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -25,6 +28,9 @@ const HEDGE_AFTER: Duration = Duration::from_secs(2);
 const HEDGE_AVOIDED_AFTER: Duration = Duration::from_millis(250);
 /// Of the members of earlier versions, only store-gateways send signs of life.
 const HEDGE_OLDER_AFTER: Duration = Duration::from_secs(20);
+/// Limits of one request, so that an overload or a hanging bucket does not send it to every member.
+const MAX_RUNNING: usize = 3;
+const MAX_REFUSALS: usize = 3;
 
 /// Receives the signs of life of calls.
 #[derive(Clone, Default)]
@@ -104,8 +110,12 @@ impl<'a> Failover<'a> {
         let mut running: Vec<(&Member, BoxFuture<'a, Result<T, Fault>>)> = Vec::new();
         let mut best = None;
         let mut needs_another = true;
+        let mut refusals = 0;
         loop {
-            if needs_another && let Some(member) = self.untried.pop_front() {
+            if needs_another
+                && running.len() < MAX_RUNNING
+                && let Some(member) = self.untried.pop_front()
+            {
                 running.push((member, ask(member, signs.clone())));
             }
             let Some(&(newest, _)) = running.last() else { return best.unwrap_or_else(|| Err(no_member(self.role))) };
@@ -137,6 +147,12 @@ impl<'a> Failover<'a> {
                     return result;
                 }
             }
+            if !result.as_ref().is_err_and(is_down) {
+                refusals += 1;
+            }
+            if refusals == MAX_REFUSALS {
+                self.untried.clear();
+            }
             best = best.filter(Result::is_ok).or(Some(result));
         }
     }
@@ -159,6 +175,12 @@ impl<'a> Failover<'a> {
         }
         std::future::pending().await
     }
+}
+
+/// Whether the member itself is out of service. A fault that it has sent about another process has no such cause.
+fn is_down(fault: &Fault) -> bool {
+    matches!(fault.id, FaultId::Starting | FaultId::Stopping)
+        || fault.source().is_some_and(|cause| cause.is::<tonic::Status>())
 }
 
 /// Returns the next part that is more than a sign of life.

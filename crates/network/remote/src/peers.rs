@@ -1,11 +1,12 @@
 //! Finds the [`Peer`] of a member.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 
 use flamestore_clock::Clock;
 use flamestore_ring::Member;
 use flamestore_trust::LogLimit;
+use futures::future::join_all;
 use parking_lot::Mutex;
 
 use crate::client::{GrpcPeer, Timeouts};
@@ -48,7 +49,7 @@ impl Peers {
         self.remote(member)
     }
 
-    /// Returns whether a member failed recently, so that others should be tried first.
+    /// Returns whether a member has not responded since its last failure, so that others should be tried first.
     pub fn is_avoided(&self, member: &Member) -> bool {
         member.id != self.local.id && self.remote(member).unresponsive.is_avoided()
     }
@@ -58,6 +59,16 @@ impl Peers {
         if member.id != self.local.id {
             self.remote(member).unresponsive.failed();
         }
+    }
+
+    /// Probes the avoided members that are due, so that no query is risked for that. Closes the connections to former members.
+    pub async fn check(&self, members: &[Member]) {
+        let ids: HashSet<&String> = members.iter().map(|member| &member.id).collect();
+        self.remote.lock().retain(|id, _| ids.contains(id));
+        let is_due =
+            |member: &&Member| self.remote.lock().get(&member.id).is_some_and(|peer| peer.unresponsive.needs_probe());
+        let due: Vec<_> = members.iter().filter(is_due).map(|member| self.remote(member)).collect();
+        join_all(due.iter().map(|peer| peer.probe(false))).await;
     }
 
     fn remote(&self, member: &Member) -> Arc<GrpcPeer> {

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use flamestore_clock::SystemClock;
+use flamestore_clock::{ManualClock, SystemClock};
 use flamestore_config::sections::{ClusterSection, SecretMode};
 use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader, Scope, next_part, produce};
 use flamestore_memory::{Budget, DecodeBudget, RequestBudget};
@@ -246,4 +246,46 @@ async fn a_read_of_blocks_counts_until_it_is_dropped() {
     assert_eq!(local.running_reads(), 1);
     drop(parts);
     assert_eq!(local.running_reads(), 0);
+}
+
+/// Returns a member that refuses connections while the socket exists.
+fn dead_member() -> (Member, tokio::net::TcpSocket) {
+    let socket = tokio::net::TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    (member("dead", socket.local_addr().unwrap()), socket)
+}
+
+#[tokio::test]
+async fn failover_passes_all_dead_members_but_ends_after_three_refusals() {
+    let peers = peers(Budget::unlimited());
+    let (dead, _socket) = dead_member();
+    // It lacks the role that a flush needs.
+    let refusing = Member { id: peers.local.id.clone(), ..Member::default() };
+    let mut failover = Failover::new(&peers, Role::Ingester, [[&dead; 5], [&refusing; 5]].concat());
+    let mut calls = 0;
+    let flush = |member, _| {
+        calls += 1;
+        let peer = peers.of(member);
+        async move { peer.flush(None).await }.boxed()
+    };
+    failover.first_answer(flush, |()| false).await.unwrap_err();
+    assert_eq!(calls, 5 + 3);
+}
+
+#[tokio::test]
+async fn a_member_is_avoided_until_it_answers_a_probe_or_leaves() {
+    let clock = ManualClock::at_nanos(0);
+    let local = LocalRoles::new("caller", Budget::unlimited());
+    let peers = Peers::new(local, Timeouts::default(), Arc::new(TcpNetwork::plain()), clock.clone());
+    let (dead, _socket) = dead_member();
+    let members = [dead, member("querier", serve(Arc::new(Labels(Vec::new()))).await)];
+    let avoided = || members.each_ref().map(|member| peers.is_avoided(member));
+    members.iter().for_each(|member| peers.avoid(member));
+    peers.check(&members).await;
+    clock.advance(Duration::from_secs(3600));
+    assert_eq!(avoided(), [true, true]);
+    peers.check(&members).await;
+    assert_eq!(avoided(), [true, false]);
+    peers.check(&[]).await;
+    assert_eq!(avoided(), [false, false]);
 }

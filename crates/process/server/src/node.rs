@@ -82,7 +82,7 @@ impl Node {
     /// Runs until `stop` or a failure. Returns when all acknowledged profiles are in the bucket or in the log. `drain`
     /// closes the ports and waits for the requests in progress.
     pub async fn run(&self, stop: &CancellationToken, drain: impl Future<Output = ()>) -> Result<(), Fault> {
-        let Context { config, membership, cluster, metrics, is_standalone, .. } = &*self.context;
+        let Context { config, membership, cluster, peers, metrics, is_standalone, .. } = &*self.context;
         membership.announce(MemberState::Joining).await;
         stop.run_until_cancelled(same_bucket::check_at_start(&self.context)).await.transpose()?;
         for component in &self.components {
@@ -105,6 +105,7 @@ impl Node {
             Err(fault) = join(&mut running) => return Err(fault),
             fault = self.watch() => return Err(fault),
             () = absent_writers::run(&self.context) => {}
+            () = Periodic::pausing(TICK).run(|| async { peers.check(&cluster.members()).await }) => {}
             () = bucket_health::run(&self.context) => {}
             () = Periodic::pausing(RING_TICK).run(|| async { ring.update(cluster, &me) }) => {}
         }
