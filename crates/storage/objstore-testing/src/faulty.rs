@@ -39,7 +39,7 @@ pub enum Verdict {
 }
 
 type Rule = dyn Fn(BucketOperation, &Path) -> Verdict + Send + Sync;
-type Delay = dyn Fn(BucketOperation) -> BoxFuture<'static, ()> + Send + Sync;
+type Delay = dyn Fn(BucketOperation, &Path) -> BoxFuture<'static, ()> + Send + Sync;
 
 /// A store with injected faults.
 #[derive(Clone)]
@@ -77,9 +77,14 @@ impl Faulty {
 
     /// Awaits `delay` before every call.
     #[must_use]
-    pub fn delayed(
+    pub fn delayed(self, delay: impl Fn(BucketOperation) -> BoxFuture<'static, ()> + Send + Sync + 'static) -> Self {
+        self.delayed_by_path(move |op, _| delay(op))
+    }
+
+    #[must_use]
+    pub fn delayed_by_path(
         mut self,
-        delay: impl Fn(BucketOperation) -> BoxFuture<'static, ()> + Send + Sync + 'static,
+        delay: impl Fn(BucketOperation, &Path) -> BoxFuture<'static, ()> + Send + Sync + 'static,
     ) -> Self {
         self.delay = Some(Arc::new(delay));
         self
@@ -102,7 +107,7 @@ impl Faulty {
         call: impl Future<Output = Result<T>> + Send,
     ) -> Result<(Verdict, T)> {
         if let Some(delay) = &self.delay {
-            delay(op).await;
+            delay(op, path).await;
         }
         let fail = |how: &str| {
             let source = format!("injected fault {how} {} {path}", op.as_str()).into();

@@ -1,5 +1,6 @@
 //! Tests of the compactor with a real store and a bucket with injected faults.
 
+mod call_order;
 mod clock_jumps;
 mod conservation;
 mod cost_reads;

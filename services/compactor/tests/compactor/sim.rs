@@ -15,8 +15,9 @@ use futures::TryStreamExt;
 use flamestore_admin::receipt::DeletionState;
 use flamestore_compactor::lost::CLEANUPS_UNTIL_LOST;
 
+use crate::call_order::CallOrder;
 use crate::same::live;
-use crate::support::{EventCounts, World, runtime, tenant_of};
+use crate::support::{EventCounts, World, tenant_of};
 
 const SEEDS: u64 = 200;
 const STEPS: usize = 30;
@@ -187,10 +188,16 @@ impl World {
     }
 }
 
+/// [`CallOrder`] needs a paused clock.
+fn runtime() -> tokio::runtime::Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap()
+}
+
 /// Returns every call of the bucket.
 async fn simulate(seed: u64, events: Arc<EventCounts>) -> Vec<String> {
     // Only one job at a time, because the order of calls of concurrent jobs is not deterministic.
     let mut world = World::tuned(seed, events, |config| config.concurrency = 1).await;
+    world.injector.order.get_or_init(|| CallOrder::start(seed));
     for step in 0..STEPS {
         let when = format!("seed {seed}, step {step}");
         world.step(&when).await;

@@ -1,8 +1,8 @@
 //! A simulated process with a persistent bucket and data folder, and the list of acknowledged profiles.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, AtomicU64, Ordering::SeqCst};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use flamestore_admin::{Admin, AdminConfig, AdminObserver, AdminParts};
@@ -27,6 +27,7 @@ use flamestore_telemetry::{Metrics, Traces};
 use futures::{FutureExt, TryStreamExt};
 use parking_lot::Mutex;
 
+use crate::call_order::CallOrder;
 use crate::disk::FakeDisk;
 use crate::peers::OneEngine;
 
@@ -99,6 +100,8 @@ impl flamestore_scan::ReadObserver for EventCounts {
 pub(crate) struct FaultInjector {
     is_active: AtomicBool,
     rng: SeededRng,
+    /// Faults are drawn in the order of the calls, so a simulation fixes that order.
+    pub(crate) order: OnceLock<CallOrder>,
     flips_left: AtomicU64,
     /// All calls so far that write, list or fail, with their results.
     trace: Mutex<Vec<String>>,
@@ -141,11 +144,10 @@ impl FaultInjector {
         verdict
     }
 
-    /// Returns how often a call yields, so that other tasks run first.
-    fn delay(&self) -> u64 {
-        let delayed = self.is_active.load(SeqCst) && self.rng.next_u64().is_multiple_of(4);
-        self.events.delayed.fetch_add(u64::from(delayed), SeqCst);
-        if delayed { 1 + self.rng.next_u64() % 8 } else { 0 }
+    async fn delay(self: Arc<Self>, call: String) {
+        if let Some(order) = self.order.get() {
+            self.events.delayed.fetch_add(u64::from(order.wait(call).await), SeqCst);
+        }
     }
 }
 
@@ -186,6 +188,7 @@ impl World {
         let injector = Arc::new(FaultInjector {
             is_active: AtomicBool::new(false),
             rng: SeededRng::new(seed ^ 0x5707),
+            order: OnceLock::new(),
             flips_left: AtomicU64::new(0),
             trace: Mutex::default(),
             events: events.clone(),
@@ -224,17 +227,9 @@ impl World {
             verdict
         };
         let delays = injector.clone();
-        let delay = move |_| {
-            let turns = delays.delay();
-            async move {
-                for _ in 0..turns {
-                    tokio::task::yield_now().await;
-                }
-            }
-            .boxed()
-        };
+        let delay = move |op, path: &object_store::path::Path| delays.clone().delay(format!("{op:?} {path}")).boxed();
         let faulty =
-            Faulty::by_rule(setup.disk.store(), rule).delayed(delay).counting_stale(events.stale_lists.clone());
+            Faulty::by_rule(setup.disk.store(), rule).delayed_by_path(delay).counting_stale(events.stale_lists.clone());
         let bucket = Bucket::new(Arc::new(faulty), "").unwrap();
         let clock = ManualClock::at_nanos(START_NANOS);
         let dir = tempfile::tempdir().unwrap();
