@@ -16,7 +16,7 @@ use crate::grpc::PusherRpc;
 use crate::metrics::DistributorMetrics;
 use crate::otlp_grpc::OtlpProfilesRpc;
 use crate::scrape::{ScrapeMetrics, Scrapers};
-use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
+use crate::{Distributor, DistributorParts, http, otlp, otlp_http, rate_shares};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Distributor,
@@ -67,7 +67,9 @@ impl Component for DistributorRole {
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        stop.run_until_cancelled(futures::future::join(self.scrapers.run(), self.distributor.ring.run())).await;
+        let sharing = rate_shares::run(&self.context, &self.distributor.gates.rate);
+        stop.run_until_cancelled(futures::future::join3(self.scrapers.run(), self.distributor.ring.run(), sharing))
+            .await;
         Ok(())
     }
 
