@@ -2,7 +2,7 @@
 
 mod fail_points;
 mod failing_bucket;
-mod full_disk;
+pub(crate) mod full_disk;
 mod full_log;
 mod golden_log;
 mod load;

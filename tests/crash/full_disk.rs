@@ -21,11 +21,11 @@ const STACKS: usize = 800;
 const PUSHES: usize = 700;
 
 /// A small mounted file system, which is unmounted on drop.
-pub(super) struct SmallDisk(PathBuf);
+pub(crate) struct SmallDisk(PathBuf);
 
 impl SmallDisk {
     /// Mounts a file system, which requires root. Skips the test if that fails.
-    pub(super) fn new(dir: &Path, mib: u64) -> Option<SmallDisk> {
+    pub(crate) fn new(dir: &Path, mib: u64) -> Option<SmallDisk> {
         Self::mount(dir, &format!("size={mib}m"))
     }
 
@@ -46,7 +46,7 @@ impl Drop for SmallDisk {
 }
 
 /// Starts a server with all data on the disk. It keeps `free_share` of the disk free.
-fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
+pub(crate) fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
     let flags = [
         format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
         format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
@@ -61,7 +61,7 @@ fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
 }
 
 /// Returns stacks that need about 40 kB both in the log and in a block.
-fn stacks(push: usize, rng: &SeededRng) -> String {
+pub(crate) fn stacks(push: usize, rng: &SeededRng) -> String {
     let mut stacks = format!("main;push{push} 1\n");
     for _ in 0..STACKS {
         stacks += &format!("main;{:x} 1\n", rng.next_u128());

@@ -6,6 +6,7 @@ use std::fs;
 use std::process::Command;
 use std::time::Duration;
 
+use flamestore_clock::SeededRng;
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
 use flamestore_tests::{Server, files, preload, until};
@@ -13,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::monitored::{CPU, HOUR, Monitored, pprof};
 use super::{has, now_seconds, read};
+use crate::crash::full_disk::{SmallDisk, stacks, start_on};
 
 const MEMORY: [&str; 2] = ["inuse_space", "bytes"];
 const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
@@ -107,7 +109,7 @@ fn service_alerts_name_the_services_whose_profiles_grew() {
 }
 
 #[test]
-#[ignore = "long: waits two minutes for the alerts; needs Prometheus and prlimit"]
+#[ignore = "long: waits two minutes for the alerts; needs Prometheus, prlimit and root"]
 fn health_alerts_fire_after_their_faults() {
     if !has("prometheus") {
         return;
@@ -129,6 +131,7 @@ fn health_alerts_fire_after_their_faults() {
     break_log_copy(&cluster);
     overflow_heads(&cluster);
     lose_history(&cluster);
+    fill_disk(&cluster);
     break_credentials(&cluster);
     set_clock_ahead(&cluster);
     replace_targets(&cluster);
@@ -181,6 +184,9 @@ fn kill_processes(cluster: &mut Monitored) {
     push(cluster);
     cluster.member("ingester").server.kill();
     until_fired(cluster, &["FlamestoreDown", "FlamestorePartialResponses"], || query(cluster));
+    until_fired(cluster, &["FlamestorePushesFailing", "FlamestoreRoleAbsent"], || {
+        assert_eq!(cluster.client("distributor").push_folded("shop", now_seconds(), "main 1\n").unwrap().0, 503);
+    });
     cluster.member("querier").server.kill();
     until_fired(cluster, &["FlamestoreQueriesFailing", "FlamestoreMembersUnhealthy", "FlamestoreNoProfiles"], || {
         query(cluster)
@@ -249,6 +255,17 @@ fn lose_history(cluster: &Monitored) {
     });
     fs::write(&overrides, "overrides: {anonymous: {retention_period: 1h}}").unwrap();
     until_fired(cluster, &["FlamestoreHistoryLost"], || ());
+}
+
+fn fill_disk(cluster: &Monitored) {
+    let dir = tempfile::tempdir().unwrap();
+    let disk = SmallDisk::new(dir.path(), 4).expect("a small disk");
+    let server = start_on(&disk, "0.5");
+    scrape_only(cluster, &server);
+    let rng = SeededRng::new(1);
+    until_fired(cluster, &["FlamestoreDeletingForSpace"], || {
+        server.client().push_folded("shop", now_seconds(), &stacks(0, &rng)).unwrap();
+    });
 }
 
 fn break_credentials(cluster: &Monitored) {

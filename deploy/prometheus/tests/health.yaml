@@ -474,7 +474,7 @@ tests:
               name: ingester
             exp_annotations:
               summary: 1 members of the ring ingester are unhealthy
-              description: Profiles that only they have are missing from answers.
+              description: They get no work. If they are ingesters, answers may lack their newest profiles.
               runbook: docs/operations/runbook.md#flamestoremembersunhealthy
 
   - name: FlamestoreClockSkew
@@ -651,3 +651,96 @@ tests:
               summary: "Queries return partial results"
               description: "An ingester, a block or the bucket cannot be read."
               runbook: docs/operations/runbook.md#flamestorepartialresponses
+
+  - name: FlamestoreRoleAbsent
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_ring_members{instance="flamestore:4040", job="flamestore", name="compactor", state="ACTIVE"}'
+        values: '1x50 0x5 1x3 0x60 1x60'
+    alert_rule_test:
+      - alertname: FlamestoreRoleAbsent
+        eval_time: 55m
+      - alertname: FlamestoreRoleAbsent
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              name: compactor
+            exp_annotations:
+              summary: The cluster has no active compactor
+              description: No process does the work of this role, and its own alerts cannot fire.
+              runbook: docs/operations/runbook.md#flamestoreroleabsent
+      - alertname: FlamestoreRoleAbsent
+        eval_time: 2h10m
+
+  - name: FlamestorePushesFailing
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="ingest", status_code="200"}'
+        values: '0+60x180'
+      - series: 'pyroscope_request_duration_seconds_count{instance="flamestore:4040", job="flamestore", route="ingest", status_code="503"}'
+        values: '0x60 60+60x59 3600x60'
+    alert_rule_test:
+      - alertname: FlamestorePushesFailing
+        eval_time: 55m
+      - alertname: FlamestorePushesFailing
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: flamestore:4040
+            exp_annotations:
+              summary: 50% of the pushes to flamestore:4040 fail
+              description: No ingester stores them, and most SDKs lose what is refused.
+              runbook: docs/operations/runbook.md#flamestorepushesfailing
+      - alertname: FlamestorePushesFailing
+        eval_time: 2h10m
+
+  - name: FlamestoreDeletingForSpace
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_compactor_blocks_marked_for_deletion_total{instance="flamestore:4040", job="flamestore", reason="disk"}'
+        values: '0x60 3x420'
+      - series: 'pyroscope_compactor_blocks_marked_for_deletion_total{instance="flamestore:4040", job="flamestore", reason="retention"}'
+        values: '0+1x480'
+    alert_rule_test:
+      - alertname: FlamestoreDeletingForSpace
+        eval_time: 55m
+      - alertname: FlamestoreDeletingForSpace
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+              reason: disk
+            exp_annotations:
+              summary: flamestore:4040 deletes the oldest profiles because its disk is nearly full
+              description: The history is shorter than the retention period.
+              runbook: docs/operations/runbook.md#flamestoredeletingforspace
+      - alertname: FlamestoreDeletingForSpace
+        eval_time: 7h10m
+
+  - name: FlamestoreBucketFailing by throttling
+    interval: 1m
+    input_series:
+      - series: 'objstore_bucket_operations_total{instance="flamestore:4040", job="flamestore", operation="get"}'
+        values: '0+60x180'
+      - series: 'flamestore_bucket_retried_requests_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0+1x60 120+60x59 3660x60'
+    alert_rule_test:
+      - alertname: FlamestoreBucketFailing
+        eval_time: 55m
+      - alertname: FlamestoreBucketFailing
+        eval_time: 1h30m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              operation: HTTP
+            exp_annotations:
+              summary: 50% of the HTTP requests of flamestore:4040 to the bucket fail
+              description: Requests are repeated, so that queries and flushes take longer before they fail.
+              runbook: docs/operations/runbook.md#flamestorebucketfailing
+      - alertname: FlamestoreBucketFailing
+        eval_time: 2h10m

@@ -161,6 +161,9 @@ impl Bucket {
     /// Reports every call to `observer`.
     #[must_use]
     pub fn observed(mut self, observer: Arc<dyn BucketObserver>, clock: Arc<dyn Clock>) -> Self {
+        if let Some(remote) = &self.remote {
+            remote.outage.report_to(observer.clone());
+        }
         self.observer = Some((observer, clock));
         self
     }

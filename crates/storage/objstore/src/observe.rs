@@ -59,6 +59,9 @@ pub struct BucketCall {
 pub trait BucketObserver: Send + Sync + fmt::Debug {
     fn observe(&self, call: BucketCall);
 
+    /// Reports that a request of a call has failed and will be sent again. The call may still succeed.
+    fn retried(&self) {}
+
     /// Reports a damaged object. The key is relative to the prefix of the bucket.
     fn damaged(&self, _key: &str, _fault: &Fault) {}
 }

@@ -14,6 +14,7 @@ use parking_lot::Mutex;
 use tokio::time::Instant;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::observe::BucketObserver;
 use crate::remote::{FIRST_BACKOFF, MAX_BACKOFF, MAX_OUTAGE};
 
 /// No request is retried for this long after one was given up, even if others succeed. The retries of the library and
@@ -31,9 +32,14 @@ struct State {
     given_up_at: Option<Instant>,
     /// The latest time at which a failed request will be sent again.
     retries_until: Option<Instant>,
+    observer: Option<Arc<dyn BucketObserver>>,
 }
 
 impl Outage {
+    pub(crate) fn report_to(&self, observer: Arc<dyn BucketObserver>) {
+        self.0.lock().observer = Some(observer);
+    }
+
     /// Whether a failed request waits for its next attempt.
     pub(crate) fn is_retrying(&self) -> bool {
         self.0.lock().retries_until.is_some_and(|until| Instant::now() <= until)
@@ -50,6 +56,9 @@ impl Outage {
         let is_retried = state.is_up && state.given_up_at.is_none_or(|at| now - at >= GIVEN_UP_FOR);
         let next = is_retried.then(|| now + backoff);
         state.retries_until = state.retries_until.max(next);
+        if is_retried && let Some(observer) = &state.observer {
+            observer.retried();
+        }
         next
     }
 
@@ -173,5 +182,25 @@ mod tests {
             assert_eq!(store.get(expected, 600).await.0, expected);
         }
         assert_eq!(store.get(503, 600).await, (503, 0));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn each_retry_is_reported_although_the_call_succeeds() {
+        #[derive(Debug, Default)]
+        struct Retries(AtomicU32);
+
+        impl BucketObserver for Retries {
+            fn observe(&self, _: crate::BucketCall) {}
+
+            fn retried(&self) {
+                self.0.fetch_add(1, Relaxed);
+            }
+        }
+
+        let store = Store::default();
+        let retries = Arc::new(Retries::default());
+        store.outage.report_to(retries.clone());
+        assert_eq!([store.get(200, 0).await.0, store.get(503, 5).await.0], [200, 200]);
+        assert_eq!(retries.0.load(Relaxed), store.requests.load(Relaxed) - 1);
     }
 }

@@ -448,6 +448,17 @@ spec:
             summary: "Prometheus has no target for Flamestore"
             description: "No process is running, or the name of the job does not contain flamestore."
             runbook: docs/operations/runbook.md#flamestoreabsent
+        - alert: FlamestoreRoleAbsent
+          # The other members report this, because the metrics of a role vanish with its last process.
+          expr: |
+            max by (name) (pyroscope_ring_members{job=~".*flamestore.*", state="ACTIVE"}) == 0
+          for: 10m
+          labels:
+            severity: critical
+          annotations:
+            summary: "The cluster has no active {{ $labels.name }}"
+            description: "No process does the work of this role, and its own alerts cannot fire."
+            runbook: docs/operations/runbook.md#flamestoreroleabsent
         - alert: FlamestoreLogFailing
           expr: increase(flamestore_wal_failures_total[5m]) > 0
           for: 1m
@@ -497,9 +508,17 @@ spec:
             description: "Heads are flushed early, so each profile costs more CPU and storage. Nothing is lost."
             runbook: docs/operations/runbook.md#flamestorememorytoosmall
         - alert: FlamestoreBucketFailing
+          # An operation succeeds if one of its retries does, so throttling shows only in the second part.
           expr: |
             sum by (instance, operation) (rate(objstore_bucket_operation_failures_total{job=~".*flamestore.*"}[5m]))
             / sum by (instance, operation) (rate(objstore_bucket_operations_total{job=~".*flamestore.*"}[5m])) > 0.05
+            or label_replace(
+              sum by (instance) (rate(flamestore_bucket_retried_requests_total[5m])) / (
+                sum by (instance) (rate(flamestore_bucket_retried_requests_total[5m]))
+                + sum by (instance) (rate(objstore_bucket_operations_total{job=~".*flamestore.*"}[5m]))
+              ) > 0.05,
+              "operation", "HTTP", "", ""
+            )
           for: 10m
           labels:
             severity: warning
@@ -535,6 +554,19 @@ spec:
             summary: "{{ $labels.instance }} has completed no cleanup for 2 hours"
             description: "Blocks that are past retention keep their space."
             runbook: docs/operations/runbook.md#flamestorecleanupstopped
+        - alert: FlamestoreDeletingForSpace
+          # A new process can delete before its first scrape, which increase() does not see.
+          expr: |
+            increase(pyroscope_compactor_blocks_marked_for_deletion_total{job=~".*flamestore.*", reason="disk"}[6h]) > 0
+            or (pyroscope_compactor_blocks_marked_for_deletion_total{job=~".*flamestore.*", reason="disk"} > 0
+              and ignoring (reason) time() - process_start_time_seconds < 21600)
+          for: 0m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} deletes the oldest profiles because its disk is nearly full"
+            description: "The history is shorter than the retention period."
+            runbook: docs/operations/runbook.md#flamestoredeletingforspace
         - alert: FlamestoreDataLost
           expr: flamestore_compactor_lost_blocks > 0 or flamestore_compactor_quarantined_blocks > 0
           for: 5m
@@ -579,6 +611,17 @@ spec:
             summary: "Profiles of tenant {{ $labels.tenant }} are refused: {{ $labels.reason }}"
             description: "At least 1 % of its profiles have been refused for 15 minutes."
             runbook: docs/operations/runbook.md#flamestorepushesrefused
+        - alert: FlamestorePushesFailing
+          expr: |
+            sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*", status_code=~"5.."}[5m]))
+            / sum by (instance) (rate(pyroscope_request_duration_seconds_count{job=~".*flamestore.*", route=~"(?i)(.*_)?ingest|.*pusherservice.*|.*v1development.*"}[5m])) > 0.01
+          for: 10m
+          labels:
+            severity: critical
+          annotations:
+            summary: "{{ $value | humanizePercentage }} of the pushes to {{ $labels.instance }} fail"
+            description: "No ingester stores them, and most SDKs lose what is refused."
+            runbook: docs/operations/runbook.md#flamestorepushesfailing
         - alert: FlamestorePushesUnauthorized
           expr: sum by (credential, reason) (rate(flamestore_auth_refused_total{role="writer"}[5m])) > 0
           for: 15m
@@ -665,7 +708,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $value }} members of the ring {{ $labels.name }} are unhealthy"
-            description: "Profiles that only they have are missing from answers."
+            description: "They get no work. If they are ingesters, answers may lack their newest profiles."
             runbook: docs/operations/runbook.md#flamestoremembersunhealthy
         - alert: FlamestoreClockSkew
           expr: abs(flamestore_clock_skew_seconds{job=~".*flamestore.*"}) > 10

@@ -19,6 +19,8 @@ metrics! {
         operations_total: Counter["bucket", "operation"] = "objstore_bucket_operations_total";
         /// Operations that failed.
         operation_failures_total: Counter["bucket", "operation"] = "objstore_bucket_operation_failures_total";
+        /// Requests to a remote store that were throttled or failed, and were sent again.
+        retried_requests_total: Counter = "flamestore_bucket_retried_requests_total";
         /// Duration of an operation.
         operation_duration_seconds: Histogram["bucket", "operation"] =
             "objstore_bucket_operation_duration_seconds", request_seconds;
@@ -82,6 +84,10 @@ impl BucketObserver for BucketRecorder {
         if operation == "upload" {
             metrics.last_successful_upload_time.with([BUCKET]).set((self.clock.now_millis() / 1000) as f64);
         }
+    }
+
+    fn retried(&self) {
+        self.metrics.retried_requests_total.inc();
     }
 
     fn damaged(&self, key: &str, fault: &Fault) {
