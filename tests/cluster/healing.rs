@@ -76,6 +76,8 @@ fn a_busy_distributor_gets_the_rate_limit_that_an_idle_one_leaves() {
         ["-distributor.ingestion-rate-limit-mb=0.00001", "-distributor.ingestion-burst-size-mb=0.0001"]
             .map(String::from),
     );
+    // The burst is at least this size.
+    flags.push("-validation.max-profile-size-bytes=1000".into());
     let first = [Member::start_with("first", "distributor,ingester", &flags, &[], &[])];
     let second = Member::start_with("second", "distributor", &flags, &[], &first);
     let is_shared = |at: &Member| match at.server.client().push_folded("shop", now(), "main 1\n")? {

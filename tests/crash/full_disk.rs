@@ -83,7 +83,7 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     for push in 0..PUSHES {
         let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
-        wait_for_flushes(&disk);
+        wait_for_flushes(&disk, (DISK_MIB << 20) / 8);
         // While the disk is full, pushes fail, but a retry succeeds.
         until("a successful push", || {
             let (status, text) = client.push_folded("full", start, &stacks).expect("an answer");
@@ -105,13 +105,13 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert!(holds(&server, start, &newest), "after a restart");
 }
 
-/// Waits until the log has less than an eighth of the disk. Unoptimised flushes are slower than pushes, and the blocks
+/// Waits until the data folder has less than `max_bytes`. Unoptimised flushes are slower than pushes, and the blocks
 /// are to fill the disk.
-fn wait_for_flushes(disk: &SmallDisk) {
+fn wait_for_flushes(disk: &SmallDisk, max_bytes: u64) {
     until("a short log", || {
         let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
         let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
-        if bytes < (DISK_MIB << 20) / 8 { Ok(()) } else { Err(format!("{bytes} bytes")) }
+        if bytes < max_bytes { Ok(()) } else { Err(format!("{bytes} bytes")) }
     });
 }
 
@@ -163,6 +163,8 @@ fn a_server_can_start_on_a_full_disk() {
     let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let mut server = start_on(&disk, "0.1");
     fill(&server, &disk, 8);
+    // The replay of a long backlog needs more space than the deletion of these few blocks frees.
+    wait_for_flushes(&disk, 700 << 10);
     server.kill();
     let mut before = blocks(&disk);
     // The kill can leave an incomplete block, which the server may delete.

@@ -156,8 +156,9 @@ mod tests {
             // Each distributor has a burst of its own, which is one second of the limit.
             assert!((99..=125).contains(&first) && (99..=101).contains(&second), "{busy}: {first}, {second}");
         }
+        // A sender that moves every 10 s leaves shares behind, but must not gain by it.
         let [_, moving] = accepted(|at, round| if at == round / 20 % DISTRIBUTORS { 300 } else { 0 });
-        assert!((65..=110).contains(&moving), "{moving}");
+        assert!((50..=110).contains(&moving), "{moving}");
     }
 
     #[test]
