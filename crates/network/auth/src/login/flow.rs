@@ -202,12 +202,9 @@ impl<'a> Login<'a> {
         if has_claims && !self.issuer.lacks_verification(jwt) {
             return Ok(None);
         }
-        let claims = match self.client.user_info(url, token).await {
-            Ok(Ok(claims)) => claims,
-            Ok(Err(problem)) => return Ok(Some(problem)),
-            // A provider that never sends `email_verified` must work without this endpoint.
-            Err(outage) if has_claims => return Ok(Some(outage.message)),
-            Err(outage) => return Err(outage),
+        let claims = match self.client.user_info(url, token).await? {
+            Ok(claims) => claims,
+            Err(problem) => return Ok(Some(problem)),
         };
         if claims.get("sub").and_then(|subject| subject.as_str()) != jwt.text("sub") {
             return Ok(Some("the response is about another user".into()));

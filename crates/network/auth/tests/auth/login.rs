@@ -220,7 +220,7 @@ async fn an_unverified_address_gets_no_grant_from_any_source() {
     let setup = Setup::new();
     for (claim, id_token, user_info, is_granted) in [
         ("email", json!({"email_verified": true}), None, true),
-        ("email", json!({}), None, true),
+        ("email", json!({}), Some(json!({})), true),
         ("email", json!({}), Some(json!({"email": OPS})), true),
         ("email", json!({"email_verified": false}), None, false),
         ("email", json!({"email_verified": "false"}), None, false),
@@ -249,6 +249,14 @@ async fn an_unverified_address_gets_no_grant_from_any_source() {
             refused(session, "the e-mail address is not verified");
         }
     }
+}
+
+#[tokio::test]
+async fn an_address_gets_no_grant_while_the_provider_cannot_say_whether_it_is_verified() {
+    let setup = Setup::new();
+    setup.site.write(FILE, file(LOGIN, &READER.replace("groups", "email").replace("perf", "ops@example.org")));
+    setup.responses.lock().remove("/user");
+    assert!(setup.with_claims(json!({"sub": "u", "email": "ops@example.org"})).await.is_err());
 }
 
 #[tokio::test]
