@@ -79,6 +79,12 @@ impl Store {
     /// Flushes every tenant of every epoch that was cut, oldest first. Returns the last error.
     pub(crate) async fn flush_all(&self) -> Result<(), Fault> {
         let _one_at_a_time = self.flush_lock.lock().await;
+        let result = self.flush_epochs().await;
+        self.has_flush_failed.store(result.is_err(), Ordering::Release);
+        result
+    }
+
+    async fn flush_epochs(&self) -> Result<(), Fault> {
         let epochs = self.state.read().flushing.clone();
         let mut result = self.trim_if_needed();
         for epoch in epochs {
@@ -100,7 +106,6 @@ impl Store {
                 result = self.trim_if_needed().and(result);
             }
         }
-        self.has_flush_failed.store(result.is_err(), Ordering::Release);
         result
     }
 
