@@ -100,13 +100,11 @@ impl Cluster {
     }
 
     /// Returns whether this ingester is probably cut off, so that others will soon take it over. A member counts as lost
-    /// after half the heartbeat timeout. Other roles come and go in numbers, so they count only without a majority of
-    /// ingesters.
+    /// after half the heartbeat timeout. Other roles come and go in numbers, so they count only if an ingester is lost too.
     pub fn is_in_minority(&self) -> bool {
         let (heard, lost): (Vec<_>, Vec<_>) =
             self.members().into_iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
-        let ingesters = |members: &[Member]| members.iter().filter(|member| member.has(Role::Ingester)).count();
-        ingesters(&heard) <= ingesters(&lost) && heard.len() < lost.len()
+        heard.len() < lost.len() && lost.iter().any(|member| member.has(Role::Ingester))
     }
 
     /// The id of the bucket that most healthy members use. The oldest member decides a tie.

@@ -158,14 +158,19 @@ impl Table {
     }
 
     /// Deletes old tombstones, and removes members that have sent no heartbeat for a long time. Ingesters stay,
-    /// because they may have profiles on their disks. If this process is the one that is cut off, its tombstones are older
-    /// than the heartbeats that the others have, and remove nothing there.
+    /// because they may have profiles on their disks. Nothing is removed while most members and an ingester are silent.
+    /// This process may then be cut off, and must not forget that it is in the minority.
     pub(crate) fn clean(&self, heartbeat_timeout: Duration, gone_timeout: Duration) {
         let mut entries = self.entries.lock();
         entries.retain(|_, known| !known.entry.is_gone() || self.age(known) < gone_timeout);
         let members = entries.values().filter(|known| !known.entry.is_gone());
+        let (heard, lost): (Vec<_>, Vec<_>) = members.partition(|known| self.age(known) < heartbeat_timeout);
+        if heard.len() < lost.len() && lost.iter().any(|known| known.entry.member.has(Role::Ingester)) {
+            return;
+        }
         let long = heartbeat_timeout.saturating_mul(SILENT_TIMEOUTS);
-        let silent = members.filter(|known| !known.entry.member.has(Role::Ingester) && self.age(known) >= long);
+        let silent =
+            lost.into_iter().filter(|known| !known.entry.member.has(Role::Ingester) && self.age(known) >= long);
         for entry in silent.map(|known| self.tombstone(known)).collect::<Vec<_>>() {
             tracing::info!(member = entry.member.id, "removed a member that sent no heartbeats");
             self.merge_into(&mut entries, entry);
@@ -272,17 +277,20 @@ mod tests {
         for member in [querier("q-0"), ingester("i-0")] {
             beat(&table, member);
         }
-        clean_after(9 * MINUTE);
+        clean_after(20 * MINUTE);
         assert_eq!(ids(&table), ["i-0", "q-0"]);
-        clean_after(MINUTE);
-        assert_eq!(ids(&table), ["i-0"], "the silent members are the majority");
+        beat(&table, querier("q-9"));
+        clean_after(20 * MINUTE);
+        beat(&table, ingester("i-0"));
+        clean_after(Duration::ZERO);
+        assert_eq!(ids(&table), ["i-0"], "the silent members are the majority, but none is an ingester");
         for id in ["q-1", "q-2", "q-3"] {
             beat(&table, querier(id));
         }
         for _ in 0..2 {
             clean_after(Duration::ZERO);
             assert_eq!(ids(&table), ["i-0", "q-1", "q-2", "q-3"]);
-            assert_eq!(table.len(), 5);
+            assert_eq!(table.len(), 6);
             clock.jump_ahead(60 * MINUTE);
         }
         clean_after(5 * MINUTE);
