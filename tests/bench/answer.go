@@ -2,6 +2,7 @@ package main
 
 import (
 	"encoding/json"
+	"fmt"
 	"math"
 )
 
@@ -19,6 +20,14 @@ type answer struct {
 	figure int64
 	// functions is the number of names in a flame graph.
 	functions int
+}
+
+// incomplete returns the error of a reply that has failed or is partial.
+func (r reply) incomplete() error {
+	if missing := r.header.Get("X-Flamestore-Missing"); missing != "" {
+		return fmt.Errorf("the answer is partial, and lacks %s", missing)
+	}
+	return r.err
 }
 
 func (r reply) decode() (answer, error) {

@@ -35,8 +35,8 @@ func (b breakdown) differenceFrom(want breakdown, tolerance float64) error {
 // breakdowns decodes a reply in JSON. Sums have the profiles that start in the range, and amounts have the work
 // within it. Each is nil if the method does not return it.
 func (r reply) breakdowns() (sums, amounts breakdown, err error) {
-	if missing := r.header.Get("X-Flamestore-Missing"); missing != "" {
-		return nil, nil, fmt.Errorf("the answer is partial, and lacks %s", missing)
+	if err := r.incomplete(); err != nil {
+		return nil, nil, err
 	}
 	switch {
 	case r.query.method == costs:

@@ -5,7 +5,6 @@ import (
 	"math"
 	"net/http/httptest"
 	"regexp"
-	"strings"
 )
 
 // A coldTable prints what queries cost after a restart. The server reads its bucket through an S3 server that counts.
@@ -20,16 +19,26 @@ type coldTable struct {
 // A coldRow has the queries of one action of a user.
 type coldRow struct {
 	name string
-	// rounds are sent one after another, and the queries of a round together.
-	rounds [][]query
+	// queries are sent one after another, so that the cost of each is known.
+	queries []query
 	// again follows without a restart, and gets a row of its own.
-	again [][]query
+	again []query
 	// ofOneService says that the cost does not grow with the fleet.
 	ofOneService bool
 	verify       func(reply) (remark string, err error)
 }
 
-func together(queries ...query) [][]query { return [][]query{queries} }
+// A coldResult is a line of the table.
+type coldResult struct {
+	name            string
+	spent           cost
+	bytes, requests int64
+	roundTrips      int
+	verdict         string
+}
+
+// notableCPUMS is the cost from which a request of a page has a line of its own.
+const notableCPUMS = 5
 
 // newColdTable starts the stopped server.
 func newColdTable(s *server, only *regexp.Regexp, services int) *coldTable {
@@ -39,7 +48,7 @@ func newColdTable(s *server, only *regexp.Regexp, services int) *coldTable {
 	s.storeFlags = append(s3Flags(listener.Listener.Addr().String(), t.bucket.dir), "-ingester.log-copy=none")
 	s.bench.say("\n%s", tableHead("cold query", "CPU ms", "calculated for 1,000 services, s", "MB", "requests", "rounds", "MiB", "answer"))
 	spent := s.measure(func() { s.start(withoutCompaction) })
-	t.print("start", spent, math.NaN(), math.NaN(), "-")
+	t.print(coldResult{name: "start", spent: spent, bytes: t.bucket.bytes.Load(), requests: t.bucket.requests.Load(), verdict: "-"}, math.NaN())
 	return t
 }
 
@@ -48,50 +57,68 @@ func (t *coldTable) ask(row coldRow) {
 		return
 	}
 	t.server.restart()
-	t.measure(row, row.name, row.rounds)
+	t.measure(row, row.name, row.queries)
 	if row.again != nil {
 		t.measure(row, row.name+", again", row.again)
 	}
 }
 
-func (t *coldTable) measure(row coldRow, name string, rounds [][]query) {
+// measure prints the sum of some queries, and below it those that are notable or wrong.
+func (t *coldTable) measure(row coldRow, name string, queries []query) {
+	sum := coldResult{name: name, verdict: "right"}
+	var details []coldResult
+	for _, q := range queries {
+		one, isRight := t.measureOne(row, q)
+		sum.spent = sum.spent.plus(one.spent)
+		sum.bytes += one.bytes
+		sum.requests += one.requests
+		sum.roundTrips += one.roundTrips
+		if !isRight {
+			t.server.bench.failed.Store(true)
+			sum.verdict = "WRONG"
+		}
+		if len(queries) == 1 {
+			sum.verdict = one.verdict
+		} else if !isRight || one.spent.cpuMS >= notableCPUMS {
+			details = append(details, one)
+		}
+	}
+	factor := t.factor
+	if row.ofOneService {
+		factor = 1
+	}
+	t.print(sum, factor)
+	for _, one := range details {
+		t.print(one, factor)
+	}
+}
+
+func (t *coldTable) measureOne(row coldRow, q query) (result coldResult, isRight bool) {
 	s := t.server
 	t.bucket.requests.Store(0)
 	t.bucket.bytes.Store(0)
-	var replies []reply
-	var roundTrips int
-	spent := s.measure(func() {
-		roundTrips = t.bucket.rounds(s, func() {
-			for _, queries := range rounds {
-				round := make([]reply, len(queries))
-				parallel(len(queries), upTo(len(queries)), func(i int) { round[i] = s.ask(queries[i]) })
-				replies = append(replies, round...)
-			}
-		})
+	var r reply
+	result.name = "- " + q.name
+	result.spent = s.measure(func() {
+		result.roundTrips = t.bucket.rounds(s, func() { r = s.ask(q) })
 	})
-	verdict := []string{"right"}
-	for _, r := range replies {
-		remark, err := row.verify(r)
-		switch {
-		case r.err != nil:
-			verdict[0] = fmt.Sprintf("REFUSED: %v", r.err)
-		case err != nil:
-			verdict[0] = fmt.Sprintf("WRONG %s: %v", r.query.method, err)
-		case remark != "":
-			verdict = append(verdict, remark)
-		}
+	result.bytes = t.bucket.bytes.Load()
+	result.requests = t.bucket.requests.Load()
+	remark, err := row.verify(r)
+	switch {
+	case r.err != nil:
+		result.verdict = fmt.Sprintf("REFUSED: %v", r.err)
+	case err != nil:
+		result.verdict = fmt.Sprintf("WRONG: %v", err)
+	case remark != "":
+		result.verdict = "right; " + remark
+	default:
+		result.verdict = "right"
 	}
-	if verdict[0] != "right" {
-		s.bench.failed.Store(true)
-	}
-	calculatedMS := spent.cpuMS
-	if !row.ofOneService {
-		calculatedMS *= t.factor
-	}
-	t.print(name, spent, calculatedMS, float64(roundTrips), strings.Join(verdict, "; "))
+	return result, r.err == nil && err == nil
 }
 
-func (t *coldTable) print(name string, spent cost, calculatedMS, roundTrips float64, verdict string) {
-	t.server.bench.say("%s", tableRow(name, figure(spent.cpuMS), figure(calculatedMS/1e3), figure(float64(t.bucket.bytes.Load())/1e6),
-		fmt.Sprint(t.bucket.requests.Load()), figure(roundTrips), figure(spent.peakMiB), verdict))
+func (t *coldTable) print(r coldResult, factor float64) {
+	t.server.bench.say("%s", tableRow(r.name, figure(r.spent.cpuMS), figure(r.spent.cpuMS*factor/1e3), figure(float64(r.bytes)/1e6),
+		fmt.Sprint(r.requests), fmt.Sprint(r.roundTrips), figure(r.spent.peakMiB), r.verdict))
 }

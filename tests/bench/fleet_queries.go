@@ -27,7 +27,7 @@ func (f *fleet) queries(records []record, moved int) (list []query) {
 	}
 	overview := func(name string, length time.Duration) {
 		add(length, servicesQuery("services "+name, f.end, f.end))
-		add(length, sparklinesQuery("sparklines "+name, f.end, f.end, 0))
+		add(length, loadsQuery("loads "+name, f.end, f.end, 0))
 		add(length, query{name: "flame " + name, method: flameGraph, service: first})
 	}
 	overview("1h", time.Hour)

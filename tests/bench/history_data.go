@@ -70,8 +70,7 @@ func (h *history) makeBlocks(s *server) {
 func (h *history) makeSummaries(s *server) {
 	b := s.bench
 	st := newStage(b)
-	check(os.RemoveAll(historyServer(b, "summarised").dir)) // of an interrupted run
-	summarised := historyServer(b, "summarised")
+	summarised := emptyServer(b, "summarised")
 	summarised.flags = slices.Concat([]string{alwaysSummarise}, summarised.flags)
 	st.fill("blocks", historyServer(b, "day"), summarised, []change{{}})
 	merges, spent, _ := summarised.compactAndSummarise()

@@ -83,8 +83,6 @@ func (h *history) expected(q query, selected selection) int64 {
 			types += k.types
 		}
 		return int64(len(t.cpu) * types)
-	case q.function != "":
-		return t.inFunction
 	case q.earlier > 0:
 		earlierMS := q.earlier.Milliseconds()
 		return t.total(0) + h.tally(selected, startMS-earlierMS, endMS-earlierMS).total(0)
@@ -92,9 +90,12 @@ func (h *history) expected(q query, selected selection) int64 {
 	return t.total(int(q.limit))
 }
 
-// cores returns the mean CPU of the fleet in a range, and its part in the watched function.
-func (h *history) cores(start, end time.Time) (all, inFunction float64) {
-	t := h.tally(nil, start.UnixMilli(), end.UnixMilli())
-	length := float64(end.Sub(start))
-	return float64(t.total(0)) / length, float64(t.inFunction) / length
+// costCheck knows the mean CPU of the selected pods in a range, and its part in the watched function.
+func (h *history) costCheck(selected selection) costCheck {
+	return costCheck{function: h.Function, tolerance: amountTolerance, knowsEarlier: true,
+		cores: func(start, end time.Time) (all, inFunction float64) {
+			t := h.tally(selected, start.UnixMilli(), end.UnixMilli())
+			length := float64(end.Sub(start))
+			return float64(t.total(0)) / length, float64(t.inFunction) / length
+		}}
 }

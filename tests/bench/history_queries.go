@@ -12,16 +12,6 @@ import (
 // offGrid moves a range off all steps, minutes and seconds. No profile starts within a second of its ends.
 const offGrid = -(36*time.Minute + 18863*time.Millisecond)
 
-// timelineStep returns the step of the web UI for a range of at least an hour.
-func timelineStep(length time.Duration) time.Duration {
-	for _, seconds := range []time.Duration{30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 21600, 43200} {
-		if length <= 150*seconds*time.Second {
-			return seconds * time.Second
-		}
-	}
-	return day
-}
-
 // askAll starts the stopped server for each row.
 func (h *history) askAll(s *server, length time.Duration, only *regexp.Regexp) {
 	s.bench.say("\nranges of %v h; %v", length.Hours(), h)
@@ -36,7 +26,7 @@ func (h *history) askAll(s *server, length time.Duration, only *regexp.Regexp) {
 func (h *history) rows(length time.Duration) []coldRow {
 	end := h.End.Add(-6 * time.Hour)
 	onGrid := query{start: end.Add(-length), end: end}
-	return slices.Concat(h.costRows(onGrid), h.firstPageRows(onGrid), h.grafanaRows(onGrid), h.stackRows(onGrid))
+	return slices.Concat(h.pageRows(length), h.costRows(onGrid), h.grafanaRows(onGrid), h.stackRows(onGrid))
 }
 
 func (q query) moved(by time.Duration) query {
@@ -56,52 +46,81 @@ func (h *history) exactly(selected selection) func(reply) (string, error) {
 	}
 }
 
-func (h *history) costRows(onGrid query) []coldRow {
-	verify := costCheck{cores: h.cores, function: h.Function, tolerance: 0.001, knowsEarlier: true}.verify
-	page := func(q query) [][]query { return together(costsPage(q.start, q.end)...) }
-	first := onGrid.moved(offGrid)
-	libraries := query{method: costs, groupBy: "library", round: true, start: onGrid.start, end: onGrid.end}
-	return []coldRow{
-		{name: "page Costs", rounds: page(first), again: page(first.moved(15 * time.Second)), verify: verify},
-		{name: "page Costs of whole hours", rounds: page(onGrid), again: page(onGrid), verify: verify},
-		{name: "costs by library", rounds: together(libraries), verify: verify},
+// ofPage returns the check of the replies of a page.
+func (h *history) ofPage(selected selection) func(reply) (string, error) {
+	return func(r reply) (string, error) {
+		switch q := r.query; {
+		case q.method == listSeries:
+			return h.exactly(nil)(r)
+		case q.method == quantities && q.profileType == "" && q.groupBy == "service_name":
+			return h.exactly(selected)(r)
+		}
+		return h.costCheck(selected).verify(r)
 	}
 }
 
-func (h *history) firstPageRows(q query) []coldRow {
-	length := q.end.Sub(q.start)
-	page := func(matchers string) [][]query {
-		services := servicesQuery("", q.start, q.end)
-		services.matchers = matchers
-		sparklines := sparklinesQuery("", q.start, q.end, timelineStep(length))
-		sparklines.matchers = matchers
-		if length > day {
-			return [][]query{{services}, {sparklines}}
+func inFirstZone(_, slot uint64) bool { return realZone(slot) == realZone(0) }
+
+func inFirstService(service, _ uint64) bool { return service == 0 }
+
+// pageRows has the recorded pages whose range is not longer than the given one.
+func (h *history) pageRows(length time.Duration) (rows []coldRow) {
+	v := visit{now: recordedTimeOn(h.End.Add(-day)), service: realServiceName(0), function: h.Function}
+	for _, page := range []struct {
+		name                     string
+		length                   time.Duration
+		selected                 selection
+		isRepeated, ofOneService bool
+	}{
+		{name: "first page, 24 h", length: day},
+		{name: "first page, 30 d", length: 30 * day},
+		{name: "first page of one zone, 30 d", length: 30 * day, selected: inFirstZone},
+		{name: "Costs page, 30 full days", length: 30 * day, isRepeated: true},
+		{name: "Costs page, 30 d", length: 30 * day, isRepeated: true},
+		{name: "service page, 7 d", length: 7 * day, selected: inFirstService, ofOneService: true},
+		{name: "function page, 30 d", length: 30 * day, selected: inFirstService, ofOneService: true},
+	} {
+		if page.length > length {
+			continue
 		}
-		dayBefore := sparklines.moved(-day)
-		dayBefore.step = 0
-		return [][]query{{services}, {sparklines, dayBefore}}
+		row := coldRow{name: page.name, queries: v.page(page.name), ofOneService: page.ofOneService, verify: h.ofPage(page.selected)}
+		if page.isRepeated {
+			row.again = row.queries
+		}
+		rows = append(rows, row)
 	}
-	inZone := func(_, slot uint64) bool { return realZone(slot) == realZone(0) }
+	return rows
+}
+
+func (h *history) costRows(onGrid query) []coldRow {
+	verify := h.costCheck(nil).verify
+	libraries := query{method: costs, groupBy: "library", round: true, start: onGrid.start, end: onGrid.end}
+	functions := libraries.moved(offGrid)
+	functions.groupBy = "function"
+	functions.limit = 300
+	functions.earlier = comparedDays * day
 	return []coldRow{
-		{name: "first page", rounds: page(""), verify: h.exactly(nil)},
-		{name: "first page of one zone", rounds: page(fmt.Sprintf("zone=%q", realZone(0))), verify: h.exactly(inZone)},
+		{name: "costs by function, unaligned", queries: []query{functions}, verify: verify},
+		{name: "costs by library", queries: []query{libraries}, verify: verify},
 	}
 }
 
 func (h *history) grafanaRows(onGrid query) []coldRow {
 	// A panel of Grafana has some hundreds of points.
-	step := min(timelineStep(onGrid.end.Sub(onGrid.start)), time.Hour)
+	step := time.Hour
+	if onGrid.end.Sub(onGrid.start) < 4*day {
+		step = 10 * time.Minute
+	}
 	aligned := query{method: timeSeries, groupBy: "service_name", step: step, start: onGrid.start, end: onGrid.end}
 	unaligned := aligned.moved(offGrid)
 	largest := unaligned
 	largest.limit = 10
 	pods := query{method: podValues, start: unaligned.start, end: unaligned.end}
 	return []coldRow{
-		{name: "SelectSeries by service, limit 10", rounds: together(largest), verify: h.exactly(nil)},
-		{name: "SelectSeries by service, aligned", rounds: together(aligned), verify: h.exactly(nil)},
-		{name: "SelectSeries by service, neither", rounds: together(unaligned), verify: h.exactly(nil)},
-		{name: "values of pod", rounds: together(pods), verify: h.exactly(nil)},
+		{name: "SelectSeries by service, limit 10", queries: []query{largest}, verify: h.exactly(nil)},
+		{name: "SelectSeries by service, aligned", queries: []query{aligned}, verify: h.exactly(nil)},
+		{name: "SelectSeries by service, neither", queries: []query{unaligned}, verify: h.exactly(nil)},
+		{name: "values of pod", queries: []query{pods}, verify: h.exactly(nil)},
 	}
 }
 
@@ -121,22 +140,16 @@ func (h *history) stackRows(onGrid query) []coldRow {
 
 	one := graph
 	one.service = realServiceName(0)
-	function := one
-	function.method = quantities
-	function.function = h.Function
-	function.groupBy = "version"
-	function.step = timelineStep(one.end.Sub(one.start)) / sparklineSteps
 	comparison := one
 	comparison.method = compareHalves
 	comparison.start = one.end.Add(-min(day, one.end.Sub(one.start)))
 	// The days are copies, so the same hours would have the same samples.
 	comparison.earlier = comparedDays*day + time.Hour
-	ofOne := h.exactly(func(service, _ uint64) bool { return service == 0 })
+	ofOne := h.exactly(inFirstService)
 	return []coldRow{
-		{name: "flame graph of a namespace", rounds: together(namespace), verify: h.exactly(inNamespace)},
-		{name: "flame graph of its services by name", rounds: together(byName), verify: h.exactly(inNamespace)},
-		{name: "flame graph of one service", rounds: together(one), ofOneService: true, verify: ofOne},
-		{name: "one function of one service", rounds: together(function), ofOneService: true, verify: ofOne},
-		{name: "comparison of one service, at most a day", rounds: together(comparison), ofOneService: true, verify: ofOne},
+		{name: "flame graph of a namespace", queries: []query{namespace}, verify: h.exactly(inNamespace)},
+		{name: "flame graph of its services by name", queries: []query{byName}, verify: h.exactly(inNamespace)},
+		{name: "flame graph of one service", queries: []query{one}, ofOneService: true, verify: ofOne},
+		{name: "comparison of one service, at most a day", queries: []query{comparison}, ofOneService: true, verify: ofOne},
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"os"
 	"regexp"
 	"slices"
 	"syscall"
@@ -9,7 +8,7 @@ import (
 )
 
 // answeredBySummaries matches the rows that read no samples, which the copies of a wide fleet lack.
-var answeredBySummaries = regexp.MustCompile(`whole hours|by library|first page`)
+var answeredBySummaries = regexp.MustCompile(`Costs page|by library|first page`)
 
 // widened returns the history of at least some busy services, and the copies that make them of those of h.
 func (h *history) widened(busyServices int) (*history, []change) {
@@ -40,8 +39,7 @@ func (h *history) askWide(narrow *server, busyServices int, length time.Duration
 		h.WideServices = 0
 		h.save(b)
 		st := newStage(b)
-		check(os.RemoveAll(historyServer(b, "wide").dir))
-		s := historyServer(b, "wide")
+		s := emptyServer(b, "wide")
 		oneDay := historyServer(b, "day")
 		st.fill("widen", narrow, oneDay, copies)
 		st.fill("blocks", narrow, s, []change{{}})

@@ -11,12 +11,9 @@ func (l *largeService) queries() (list []query) {
 		base.name = name + ", " + base.name
 		base.method = method
 		base.groupBy = groupBy
-		if method == quantities {
-			base.step /= sparklineSteps
-		}
 		list = append(list, base)
 	}
-	whole := query{name: "day", service: largeServiceName, start: l.start(), end: l.End, step: timelineStep(day), asJSON: true}
+	whole := query{name: "day", service: largeServiceName, start: l.start(), end: l.End, step: 10 * time.Minute, asJSON: true}
 	one := whole
 	one.name = "5 min of one series"
 	one.matchers = seriesMatchers(cpuSeries(largeServiceName, l.Pods/2).pod, endpointName(l.Endpoints/2))

@@ -36,6 +36,7 @@ var scenarios = []scenario{
 	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},
 	{"discovery", "one distributor that follows 20,000 pods and scrapes 1,000, in 512 MiB", declareDiscovery},
 	{"ebpf", "the exports of the eBPF profilers of 50 nodes, in 1 GiB", declareEBPF},
+	{"service-page", "cold requests of the page of a service with hundreds of pods, for up to a week", declareServicePage},
 	{"large-service", "a day of one service with 8,000 series: compaction, summaries and queries in 1 GiB", declareLargeService},
 }
 

@@ -36,6 +36,7 @@ type sample struct {
 	values   []int64
 	span     uint64
 	endpoint string // a label, unless it is empty
+	spanName string // the same
 }
 
 type mapping struct {

@@ -11,10 +11,7 @@ import (
 
 const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
 
-// sparklineSteps is the number of steps of a timeline that the web UI joins to one step of a sparkline.
-const sparklineSteps = 4
-
-// A method is one of querier.v1.QuerierService, or one of the routes /pyroscope/render, /api/v1/compare and /api/v1/costs.
+// A method is one of querier.v1.QuerierService, or the last part of a route such as /api/v1/costs.
 type method string
 
 const (
@@ -30,6 +27,7 @@ const (
 	render        method = "render"
 	compareHalves method = "compare"
 	costs         method = "costs"
+	advice        method = "advice"
 	// quantities is an extension of Flamestore. A server without it is asked for a time series instead.
 	quantities method = "SelectQuantities"
 )
@@ -45,6 +43,8 @@ type query struct {
 	profileType string // empty for CPU time
 	// asJSON sends the query as the web UI does. The default is protobuf, as Grafana sends.
 	asJSON bool
+	// recorded is sent as it is, and the other fields only describe it.
+	recorded *recordedRequest
 
 	step       time.Duration
 	groupBy    string
@@ -58,12 +58,13 @@ type query struct {
 	byServices bool          // a list of series has only the service and the profile type
 }
 
-// servicesQuery and sparklinesQuery are the first page of the web UI.
+// servicesQuery lists the services with their profile types.
 func servicesQuery(name string, start, end time.Time) query {
 	return query{name: name, method: listSeries, start: start, end: end, byServices: true, asJSON: true}
 }
 
-func sparklinesQuery(name string, start, end time.Time, step time.Duration) query {
+// loadsQuery asks for a timeline of each service.
+func loadsQuery(name string, start, end time.Time, step time.Duration) query {
 	return query{name: name, method: quantities, start: start, end: end, step: step, groupBy: "service_name", asJSON: true}
 }
 
@@ -130,12 +131,7 @@ func (q query) parameters() parameters {
 			bounds = append(bounds, parameter{"matchers", 2, []string{q.selector()}})
 		}
 		return append(bounds, parameter{"name", 1, "pod"})
-	case labelNames:
-		return parameters{{"matchers", 1, []string{q.selector()}}, {"start", 2, q.start.UnixMilli()}, {"end", 3, q.end.UnixMilli()}}
 	case listSeries:
-		if q.byServices && q.matchers != "" {
-			bounds = append(bounds, parameter{"matchers", 1, []string{q.selector()}})
-		}
 		if q.byServices {
 			return append(bounds, parameter{"labelNames", 2, []string{"service_name", "__profile_type__"}})
 		}
@@ -153,11 +149,8 @@ func (q query) parameters() parameters {
 		return parameters{{"left", 1, left.parameters()}, {"right", 2, right.parameters()}}
 	}
 	all := append(selection, bounds...)
-	switch q.method {
-	case timeSeries:
+	if q.hasSteps() {
 		all = append(all, parameter{"step", 6, q.step.Seconds()})
-	case quantities:
-		all = append(all, parameter{"step", 0, sparklineSteps * q.step.Seconds()}) // only sent as JSON
 	}
 	if q.groupBy != "" {
 		all = append(all, parameter{"groupBy", 5, []string{q.groupBy}})
@@ -187,6 +180,8 @@ func (s *server) ask(q query) reply {
 		route = "/api/v1/compare"
 	}
 	switch {
+	case q.recorded != nil:
+		r.response, r.err = q.recorded.sendTo(s)
 	case q.method == render:
 		values := url.Values{"query": {cpuProfileType + q.selector()}, "format": {"json"},
 			"from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
@@ -204,7 +199,7 @@ func (s *server) ask(q query) reply {
 	default:
 		r.response, r.err = s.send(role, route, typeProto, q.parameters().proto())
 	}
-	if q.method == quantities && (r.status == http.StatusNotFound || r.status == http.StatusNotImplemented) {
+	if q.method == quantities && q.recorded == nil && (r.status == http.StatusNotFound || r.status == http.StatusNotImplemented) {
 		q.method = timeSeries
 		return s.ask(q)
 	}

@@ -100,14 +100,13 @@ func (f *recentFleet) compact(what string) {
 func (f *recentFleet) askAll(old, end time.Time, only *regexp.Regexp) {
 	// A profile is a twelfth of the hour, and those at its ends may count whole for a function.
 	verify := costCheck{cores: f.cores, function: f.function, tolerance: 0.02}.verify
-	page := costsPage(end.Add(-time.Hour), end)
-	exact := slices.Clone(page)
-	exact[0].round = false
+	rounded := visit{now: end}.page("Costs page, 1 h")
+	exact := visit{now: end}.page("Costs page, exactly 1 h")
 	functions := query{method: costs, groupBy: "function", limit: 100, start: old, end: old.Add(time.Hour)}
 	table := newColdTable(f.server, only, f.services)
-	table.ask(coldRow{name: "page Costs, exactly the last hour", rounds: together(exact...), again: together(exact...), verify: verify})
-	table.ask(coldRow{name: "page Costs, the last hour with round", rounds: together(page...), verify: verify})
-	table.ask(coldRow{name: "costs by function, the old hour", rounds: together(functions), verify: verify})
+	table.ask(coldRow{name: "Costs page, exactly 1 h", queries: exact, again: exact, verify: verify})
+	table.ask(coldRow{name: "Costs page, 1 h", queries: rounded, verify: verify})
+	table.ask(coldRow{name: "costs by function, the old hour", queries: []query{functions}, verify: verify})
 	f.server.stop(syscall.SIGTERM)
 }
 

@@ -55,25 +55,25 @@ func declareScale(flags *flag.FlagSet) func(*bench) {
 			s.start(withoutCompaction)
 			r.push(s, r.podsAt(0), end, end.Add(scaleRecent), r.interval)
 			end = end.Add(scaleRecent)
-			spreads = append(spreads, s.spread(pageQueries(rand.New(rand.NewPCG(b.seed, 0)), *count, *services, end), *clients))
+			spreads = append(spreads, s.spread(mixedQueries(rand.New(rand.NewPCG(b.seed, 0)), *count, *services, end), *clients))
 		}
 		reportSpreads(b, spreads, *many)
 	}
 }
 
-// pageQueries returns what the pages of the web UI ask for, each time for another service and range.
-func pageQueries(r *rand.Rand, count, services int, end time.Time) (list []query) {
+// mixedQueries returns queries of six kinds, each time for another service and range.
+func mixedQueries(r *rand.Rand, count, services int, end time.Time) (list []query) {
 	for len(list) < count {
 		length := []time.Duration{time.Hour, time.Hour, 3 * time.Hour, 6 * time.Hour}[r.IntN(4)]
 		until := end.Add(-time.Duration(r.IntN(2)*r.IntN(6*3600)) * time.Second)
-		from, step, service := until.Add(-length), max(usualInterval, length/300), serviceName(uint64(r.IntN(services)))
+		from, step, service := until.Add(-length), max(time.Minute, length/75), serviceName(uint64(r.IntN(services)))
 		one := func(method method, groupBy string) query {
 			return query{name: string(method), method: method, service: service, start: from, end: until, step: step, groupBy: groupBy, asJSON: true}
 		}
 		list = append(list, one(flameGraph, ""), one(quantities, "pod"), one(podValues, ""))
 		switch r.IntN(4) {
 		case 0:
-			list = append(list, servicesQuery("services", from, until), sparklinesQuery("sparklines", from, until, step))
+			list = append(list, servicesQuery("services", from, until), loadsQuery("loads", from, until, step))
 		case 1:
 			list = append(list, one(compareHalves, ""))
 		}

@@ -12,8 +12,8 @@ const (
 	steadyConnections = 256
 )
 
-// The kinds of queries of a steady run. The first page is the services and then the sparklines.
-var steadyQueries = []string{"services", "sparklines", "first page", "flame graph"}
+// The kinds of queries of a steady run. The first page is the sum of its requests.
+var steadyQueries = []string{"request of the first page", "first page", "flame graph"}
 
 // steady pushes the shape wide, or the real fleet, in real time.
 type steady struct {
@@ -92,7 +92,7 @@ func (st *steady) run(reportEvery time.Duration) {
 	s, clock := st.server, st.server.bench.clock
 	// The web UI asks for ranges on the grid of its step, so the first interval begins on that grid.
 	st.plan.begin = clock.now().Truncate(st.interval).Add(st.interval)
-	s.canInspect("the count of blocks and compactions")
+	s.canInspect("the first page, and the count of blocks and compactions")
 	sleepUntil(clock, st.plan.begin)
 	report := newSteadyReport(st)
 	var running sync.WaitGroup
@@ -156,14 +156,31 @@ func (st *steady) queryAll() {
 		if st.real {
 			service = realServiceName(number)
 		}
-		services := s.ask(servicesQuery("services", start, end))
-		sparklines := s.ask(sparklinesQuery("sparklines", start, end, st.interval))
-		flame := s.ask(query{name: "flame graph", method: flameGraph, service: service, start: start, end: end, asJSON: true})
-		st.note("first page", services.latencyMS+sparklines.latencyMS, true)
-		for _, r := range []reply{services, sparklines, flame} {
-			st.note(r.query.name, r.latencyMS, s.verify(r))
+		// The page rounds its end up to a minute, which must not reach beyond the answered pushes.
+		if minute := end.Truncate(time.Minute); s.isFlamestore && minute.After(st.plan.begin) {
+			st.openFirstPage(minute)
 		}
+		flame := s.ask(query{name: "flame graph", method: flameGraph, service: service, start: start, end: end, asJSON: true})
+		st.note(flame.query.name, flame.latencyMS, s.verify(flame))
 	}
+}
+
+func (st *steady) openFirstPage(now time.Time) {
+	s := st.server
+	var totalMS float64
+	for _, q := range (visit{now: now}).page("first page, 1 h") {
+		r := s.ask(q)
+		totalMS += r.latencyMS
+		err := r.incomplete()
+		isRight := err == nil
+		if err != nil {
+			s.bench.fail("WRONG %s: %v", q.name, err)
+		} else if q.method == listSeries || q.method == quantities && q.profileType == "" {
+			isRight = s.verify(r)
+		}
+		st.note("request of the first page", r.latencyMS, isRight)
+	}
+	st.note("first page", totalMS, true)
 }
 
 func (st *steady) note(name string, latencyMS float64, right bool) {

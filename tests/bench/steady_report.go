@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// singleQueries leaves out the first page, which is the sum of two others.
-var singleQueries = []string{"services", "sparklines", "flame graph"}
+// singleQueries leaves out the first page, which is the sum of its requests.
+var singleQueries = []string{"request of the first page", "flame graph"}
 
 // A steadyReport prints the progress and the results of a steady run.
 type steadyReport struct {

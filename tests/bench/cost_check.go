@@ -7,15 +7,7 @@ import (
 	"time"
 )
 
-// costsPage returns the two queries that the page Costs sends together.
-func costsPage(start, end time.Time) []query {
-	return []query{
-		{method: costs, groupBy: "function", limit: 300, round: true, earlier: comparedDays * day, start: start, end: end},
-		{method: labelNames, start: start, end: end, asJSON: true},
-	}
-}
-
-// A costCheck compares costs with what was pushed.
+// A costCheck compares costs, timelines and weighted graphs with what was pushed.
 type costCheck struct {
 	// cores returns the mean CPU in a range, and its part in the function.
 	cores     func(start, end time.Time) (all, inFunction float64)
@@ -25,15 +17,50 @@ type costCheck struct {
 	knowsEarlier bool
 }
 
-// verify takes a reply to one of the queries of costsPage, or to another one for costs. It returns a remark on it.
+// verify returns a remark on a reply. Of a reply without CPU time, it requires only that it is complete.
 func (c costCheck) verify(r reply) (remark string, err error) {
-	if r.query.method == labelNames {
+	if err := r.incomplete(); err != nil {
+		return "", err
+	}
+	switch q := r.query; {
+	case q.method == costs:
+		return c.verifyCosts(r)
+	case q.profileType == "" && (q.method == quantities || q.weighted):
+		return "", c.verifyAmount(r)
+	case q.method == advice:
+		var report struct{ Services, Judged, Matched int }
+		err = r.unmarshal(&report)
+		return fmt.Sprintf("%d of %d services judged, %d items", report.Judged, report.Services, report.Matched), err
+	case q.method == labelNames:
 		var list struct{ Names []string }
 		if err = r.unmarshal(&list); err == nil && !slices.Contains(list.Names, "zone") {
 			err = fmt.Errorf("the labels %v lack zone", list.Names)
 		}
-		return "", err
 	}
+	return "", err
+}
+
+func (c costCheck) verifyAmount(r reply) error {
+	// A timeline has the first field, and a weighted merge the second.
+	var a struct {
+		Total, Quantity struct{ Summary struct{ Amount float64 } }
+	}
+	if err := r.unmarshal(&a); err != nil {
+		return err
+	}
+	q := r.query
+	want, inFunction := c.cores(q.start, q.end)
+	if q.function != "" {
+		want = inFunction
+	}
+	got := (a.Total.Summary.Amount + a.Quantity.Summary.Amount) / float64(q.end.Sub(q.start))
+	if math.Abs(got-want) > want*c.tolerance {
+		return fmt.Errorf("the total has %g cores, want %g", got, want)
+	}
+	return nil
+}
+
+func (c costCheck) verifyCosts(r reply) (remark string, err error) {
 	var report costReport
 	if err := r.unmarshal(&report); err != nil {
 		return "", err

@@ -1,0 +1,154 @@
+package main
+
+import (
+	"cmp"
+	_ "embed"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"path"
+	"regexp"
+	"strconv"
+	"strings"
+	"sync"
+	"time"
+)
+
+// pagesJSON has the requests that the pages of the web UI send. services/ui/tests/traffic.spec.ts writes and checks it.
+//
+//go:embed pages.json
+var pagesJSON []byte
+
+type pageRecording struct {
+	NowMS int64
+	Pages map[string][]json.RawMessage
+}
+
+var recordedPages = sync.OnceValue(func() (r pageRecording) {
+	check(json.Unmarshal(pagesJSON, &r))
+	return r
+})
+
+// A recordedRequest is a POST with a body, or a GET with parameters.
+type recordedRequest struct {
+	Path       string
+	Body       json.RawMessage
+	Parameters map[string]string
+}
+
+// A visit says when a page is opened, and for which service and function.
+type visit struct {
+	now               time.Time
+	service, function string
+}
+
+// recordedTimeOn returns the time of day of the recording. Pages of more than an hour must be opened at this time,
+// because their steps are longer than the grids of moveTimes.
+func recordedTimeOn(midnight time.Time) time.Time {
+	return midnight.Add(time.Duration(recordedPages().NowMS) * time.Millisecond % day)
+}
+
+// page returns the requests of a page, in the order in which the browser has sent them.
+func (v visit) page(name string) (queries []query) {
+	recording := recordedPages()
+	if len(recording.Pages[name]) == 0 {
+		abortf("pages.json has no page %q", name)
+	}
+	names := strings.NewReplacer("SERVICE", inJSON(v.service), "FUNCTION", inJSON(v.function))
+	for _, line := range recording.Pages[name] {
+		var request recordedRequest
+		moved := moveTimes(string(line), v.now.Sub(time.UnixMilli(recording.NowMS)))
+		check(json.Unmarshal([]byte(names.Replace(moved)), &request))
+		q := request.query()
+		if strings.Contains(moved, "SERVICE") {
+			q.service = v.service
+		}
+		queries = append(queries, q)
+	}
+	return queries
+}
+
+func inJSON(text string) string {
+	quoted := must(json.Marshal(text))
+	return string(quoted[1 : len(quoted)-1])
+}
+
+var unixMillis = regexp.MustCompile(`\b\d{13}\b`)
+
+// moveTimes keeps each time on its grid, as the web UI does, because the grid decides whether summaries can answer.
+func moveTimes(line string, by time.Duration) string {
+	return unixMillis.ReplaceAllStringFunc(line, func(digits string) string {
+		recorded := parseMillis(digits)
+		moved := recorded.Add(by)
+		for _, grid := range []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute} {
+			if recorded.Truncate(grid).Equal(recorded) {
+				moved = moved.Truncate(grid)
+			}
+		}
+		return fmt.Sprint(moved.UnixMilli())
+	})
+}
+
+func parseMillis(digits string) time.Time {
+	return time.UnixMilli(must(strconv.ParseInt(digits, 10, 64)))
+}
+
+// query describes the request as far as the checks of its answer need it.
+func (r *recordedRequest) query() query {
+	q := query{recorded: r, method: method(path.Base(r.Path)), asJSON: true}
+	if r.Body != nil {
+		r.describeBody(&q)
+	} else if r.Parameters["from"] != "" {
+		q.start = parseMillis(r.Parameters["from"])
+		q.end = parseMillis(r.Parameters["until"])
+		q.groupBy = r.Parameters["by"]
+	}
+	if days, found := strings.CutSuffix(r.Parameters["compare"], "d"); found {
+		q.earlier = time.Duration(must(strconv.Atoi(days))) * day
+	}
+	q.name = cmp.Or(q.name, string(q.method))
+	if q.groupBy != "" {
+		q.name += " by " + q.groupBy
+	}
+	return q
+}
+
+func (r *recordedRequest) describeBody(q *query) {
+	var body struct {
+		ProfileTypeID       string
+		Start, End          int64
+		Step                float64
+		GroupBy, LabelNames []string
+		Weighted            bool
+		StackTraceSelector  struct{ FrameFilter struct{ Include []string } }
+	}
+	check(json.Unmarshal(r.Body, &body))
+	q.start = time.UnixMilli(body.Start)
+	q.end = time.UnixMilli(body.End)
+	q.weighted = body.Weighted
+	q.byServices = len(body.LabelNames) > 0
+	q.function = strings.Join(body.StackTraceSelector.FrameFilter.Include, "")
+	if body.ProfileTypeID != cpuProfileType {
+		q.profileType = body.ProfileTypeID
+	}
+	if len(body.GroupBy) == 1 {
+		q.groupBy = body.GroupBy[0]
+	} else if len(body.GroupBy) > 1 {
+		q.groupBy = fmt.Sprint(len(body.GroupBy), " labels")
+	}
+	if body.Step > 0 {
+		q.name = fmt.Sprintf("%s of %.0f steps", q.method, q.end.Sub(q.start).Seconds()/body.Step)
+	}
+}
+
+func (r *recordedRequest) sendTo(s *server) (response, error) {
+	if r.Body != nil {
+		return s.send("query-frontend", r.Path, typeJSON, r.Body)
+	}
+	values := url.Values{}
+	for name, value := range r.Parameters {
+		values.Set(name, value)
+	}
+	address := url.URL{Path: r.Path, RawQuery: values.Encode()}
+	return s.send("query-frontend", address.String(), "", nil)
+}
