@@ -3,14 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_analysis::costs::CostsRequest;
 use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_flamegraph::series::SeriesOptions;
 use flamestore_model::{FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, StoredSeries, TimeRange};
 
 use crate::summaries::{
-    HOUR_MS, MINUTE_MS, START_MS, costs, cpu_of, filled, maintain, profile, push, quantities, run, series, set_limits,
+    HOUR_MS, MINUTE_MS, START_MS, cpu_of, filled, maintain, profile, push, quantities, run, series, set_limits,
 };
 use crate::summary_reads::blocks_read;
 use crate::support::{TYPE, World, runtime};
@@ -60,16 +59,6 @@ fn the_size_of_a_service_chooses_between_summaries_and_blocks() {
             blocks_read(&world, LabelQuery { select, wanted: LabelsWanted::Of(vec!["service_name".into()]) }).await,
             0
         );
-
-        // The ends of a long range are estimated only for the large service, and only on request.
-        let estimated_share = async |selector, may_estimate| {
-            let request =
-                CostsRequest { may_estimate, ..costs(selector, START_MS + 30 * MINUTE_MS, END_MS - 30 * MINUTE_MS) };
-            run(&world, request, true).await.value["Costs"]["estimatedShare"].as_f64()
-        };
-        assert!((0.1..0.25).contains(&estimated_share(LARGE, true).await.unwrap()));
-        assert_eq!(estimated_share(LARGE, false).await, None);
-        assert_eq!(estimated_share("{service_name=\"svc-2\"}", true).await, None);
     });
 }
 

@@ -6,22 +6,18 @@ use flamestore_model::Fault;
 
 use super::parts::Parts;
 use crate::session::Session;
-use crate::summaries::plan::{Plan, nanos};
-use crate::summaries::{LONG_RANGE_NANOS, narrowed};
+use crate::summaries::narrowed;
+use crate::summaries::plan::Plan;
 
 /// Stacks with this many bytes of symbols are read in a few seconds.
 const MAX_EXACT_SYMBOL_BYTES: u64 = 8 << 20;
-/// A few minutes of a service cost a scan of its profiles in their blocks. Above this number, that dominates a long range.
-const MAX_EXACT_PROFILES: u64 = 400_000;
 /// The number of services whose stacks are read even so.
 const LARGEST_SERVICES: usize = 32;
 
 impl Session {
-    /// Returns whether the data that an exact plan leaves to samples has too many symbols or profiles.
+    /// Returns whether the samples that an exact plan needs have too many symbols.
     pub(super) async fn needs_estimate(&self, parts: &Parts, exact: Option<&Plan>) -> Result<bool, Fault> {
-        let has_many_parts = parts.parts.len() > FEW_SERVICES;
-        let is_long = nanos(parts.range) >= LONG_RANGE_NANOS && exact.is_some();
-        if !has_many_parts && !is_long {
+        if parts.parts.len() <= FEW_SERVICES {
             return Ok(false);
         }
         let mut queries = Vec::new();
@@ -32,14 +28,11 @@ impl Session {
         }
         let mut results = self.read_all(&queries);
         let mut symbol_bytes = 0;
-        let mut profiles = 0;
         for _ in &queries {
             let cost = results.next().await?.cost()?.value;
             symbol_bytes += cost.heads.symbol_bytes + cost.blocks.symbol_bytes;
-            profiles += cost.blocks.profiles;
         }
-        let has_large_parts = profiles > MAX_EXACT_PROFILES * parts.parts.len() as u64;
-        Ok((has_many_parts && symbol_bytes > MAX_EXACT_SYMBOL_BYTES) || (is_long && has_large_parts))
+        Ok(symbol_bytes > MAX_EXACT_SYMBOL_BYTES)
     }
 }
 

@@ -83,10 +83,10 @@ impl Question {
         }
         let selecting = Selecting::new(self.clone(), choice, &sections);
         let selecting = blocking(move || selecting.with_services(&sections)).await??;
-        let groups = match selecting.undecided.is_empty() {
-            true => Arc::default(),
-            false => self.read(&*files, SectionScope::Group).await?,
-        };
+        if selecting.undecided.is_empty() {
+            return Ok(selecting.finish());
+        }
+        let groups = self.read(&*files, SectionScope::Group).await?;
         blocking(move || selecting.with_groups(&groups).map(Selecting::finish)).await?
     }
 

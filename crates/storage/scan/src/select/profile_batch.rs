@@ -19,17 +19,19 @@ use crate::snapshot::ReadSnapshot;
 
 /// Maximum number of services that are read together.
 const MAX_SERVICES: usize = 64;
-/// The usual memory of a merged profile for each stored stack, and for each function.
-const STACK_BYTES: u64 = 32;
-const FUNCTION_BYTES: u64 = 256;
+/// The usual memory of a merged profile for each stored stack, and for each function, with its indexes.
+const STACK_BYTES: u64 = 64;
+const FUNCTION_BYTES: u64 = 512;
 
 /// The queries for profiles of one read.
 pub(crate) struct ProfileBatch<'a> {
     context: &'a ReadContext,
     tenant: &'a TenantId,
-    /// The results of the blocks for the next queries. `None` for a query that must read them itself.
-    ahead: VecDeque<Option<Answer<ProfileMerge>>>,
+    /// The results of the blocks for the next queries.
+    ahead: VecDeque<Answer<ProfileMerge>>,
     memory: Reservation,
+    /// It is lowered whenever some services cannot be read together.
+    max_services: usize,
 }
 
 /// A query that names a service.
@@ -43,7 +45,13 @@ struct ServiceQuery {
 
 impl<'a> ProfileBatch<'a> {
     pub(crate) fn new(context: &'a ReadContext, tenant: &'a TenantId) -> Self {
-        ProfileBatch { context, tenant, ahead: VecDeque::new(), memory: context.bounds.memory.empty() }
+        ProfileBatch {
+            context,
+            tenant,
+            ahead: VecDeque::new(),
+            memory: context.bounds.memory.empty(),
+            max_services: MAX_SERVICES,
+        }
     }
 
     /// Must be called for each query for a profile, in their order. `later` has the rest of the read.
@@ -54,13 +62,18 @@ impl<'a> ProfileBatch<'a> {
         later: &[Query],
     ) -> Result<Answer<ProfileMerge>, Fault> {
         let ProfileBatch { context, tenant, .. } = *self;
-        if self.ahead.is_empty() && !later.is_empty() {
+        while self.ahead.is_empty() && !later.is_empty() {
+            let later = &later[..later.len().min(self.max_services - 1)];
             let together = neighbours(query, later, &snapshot.blocks, context.bounds.max_bytes);
-            if together.len() > 1 {
-                Box::pin(self.read_ahead(&snapshot, &together)).await?;
+            if together.len() < 2 {
+                break;
+            }
+            match Box::pin(self.read_together(&snapshot, &together)).await? {
+                Some(found) => self.keep(found, &together),
+                None => self.max_services = together.len() / 2,
             }
         }
-        let Some(of_blocks) = self.ahead.pop_front().flatten() else {
+        let Some(of_blocks) = self.ahead.pop_front() else {
             return context.profile(tenant, snapshot, query).await;
         };
         let (mut profile, mut rest) = of_blocks.split();
@@ -74,19 +87,14 @@ impl<'a> ProfileBatch<'a> {
         blocking(merge).await
     }
 
-    async fn read_ahead(&mut self, snapshot: &ReadSnapshot, queries: &[ServiceQuery]) -> Result<(), Fault> {
-        let Some(found) = self.read_together(snapshot, queries).await? else {
-            self.ahead.resize_with(queries.len(), || None);
-            return Ok(());
-        };
+    fn keep(&mut self, found: Answer<ProfilesByService>, queries: &[ServiceQuery]) {
         self.memory.set(found.value.bytes());
         let Answer { value: ProfilesByService(mut profiles), completeness, mut reads } = found;
         for query in queries {
             let value = profiles.remove(&query.service).unwrap_or_default();
             let reads = std::mem::take(&mut reads);
-            self.ahead.push_back(Some(Answer { value, completeness: completeness.clone(), reads }));
+            self.ahead.push_back(Answer { value, completeness: completeness.clone(), reads });
         }
-        Ok(())
     }
 
     /// Returns `None` if the profiles are too large together, or if damage to one service may have cost the others theirs.
@@ -116,7 +124,7 @@ fn neighbours(first: &TreeQuery, later: &[Query], blocks: &[Arc<Block>], max_byt
     let later = later.iter().map_while(|query| if let Query::Profile(query) = query { Some(query) } else { None });
     let mut found = Vec::<ServiceQuery>::new();
     let mut bytes = 0;
-    for next in [first].into_iter().chain(later).take(MAX_SERVICES).map_while(ServiceQuery::of) {
+    for next in [first].into_iter().chain(later).map_while(ServiceQuery::of) {
         if found.last().is_some_and(|last| last.key != next.key || last.service >= next.service) {
             break;
         }

@@ -54,7 +54,22 @@ impl SummaryReader {
         }
     }
 
+    /// A request that has looked for its profile type has read the sections of all types.
+    fn among_cached_sections(&self, scope: SectionScope, of_type: &ProfileType) -> Option<Vec<Section>> {
+        let files = &self.files;
+        let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item: CachedItem::Sections(scope, None) };
+        let Entry::Sections(all) = files.cache.look(None, &key)? else { return None };
+        let asked = AskedType::new(of_type);
+        let by_type = all.chunk_by(|a, b| a.profile_type == b.profile_type);
+        Some(
+            by_type.filter(|same| asked.may_be_among(&[same[0].profile_type.to_string()])).flatten().cloned().collect(),
+        )
+    }
+
     async fn read_sections(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Vec<Section>, Fault> {
+        if let Some(sections) = of_type.and_then(|asked| self.among_cached_sections(scope, asked)) {
+            return Ok(sections);
+        }
         let table = Table::Summary(scope, SummaryTable::Services);
         let all = 0..self.files.open_file(table).await?.footer.rows();
         let columns = Box::pin(self.files.columns(table, &PLACES, slice::from_ref(&all))).await?;
