@@ -67,24 +67,3 @@ fn an_ingester_that_ends_after_its_last_flush_without_leaving_is_removed() {
     second.server.stop();
     until("the removal", || is(1, members(&first[0], "ingester")));
 }
-
-#[test]
-fn a_busy_distributor_gets_the_rate_limit_that_an_idle_one_leaves() {
-    let dir = tempdir().unwrap();
-    let mut flags = shared_directory(dir.path());
-    flags.extend(
-        ["-distributor.ingestion-rate-limit-mb=0.00001", "-distributor.ingestion-burst-size-mb=0.0001"]
-            .map(String::from),
-    );
-    // The burst is at least this size.
-    flags.push("-validation.max-profile-size-bytes=1000".into());
-    let first = [Member::start_with("first", "distributor,ingester", &flags, &[], &[])];
-    let second = Member::start_with("second", "distributor", &flags, &[], &first);
-    let is_shared = |at: &Member| match at.server.client().push_folded("shop", now(), "main 1\n")? {
-        (429, text) => Ok(i64::from(text.contains("this one has 50 %"))),
-        other => Err(format!("{other:?}")),
-    };
-    until("both distributors", || is(2, members(&second, "distributor")));
-    until("the whole limit", || is(0, is_shared(&second)));
-    until("equal shares", || is(2, Ok(is_shared(&first[0])? + is_shared(&second)?)));
-}

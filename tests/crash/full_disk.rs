@@ -83,7 +83,7 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     for push in 0..PUSHES {
         let stacks = stacks(push, &rng);
         sent += stacks.len() as u64;
-        wait_for_flushes(&disk, (DISK_MIB << 20) / 8);
+        wait_for_flushes(&disk);
         // While the disk is full, pushes fail, but a retry succeeds.
         until("a successful push", || {
             let (status, text) = client.push_folded("full", start, &stacks).expect("an answer");
@@ -105,13 +105,13 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     assert!(holds(&server, start, &newest), "after a restart");
 }
 
-/// Waits until the data folder has less than `max_bytes`. Unoptimised flushes are slower than pushes, and the blocks
+/// Waits until the log has less than an eighth of the disk. Unoptimised flushes are slower than pushes, and the blocks
 /// are to fill the disk.
-fn wait_for_flushes(disk: &SmallDisk, max_bytes: u64) {
+fn wait_for_flushes(disk: &SmallDisk) {
     until("a short log", || {
         let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
         let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
-        if bytes < max_bytes { Ok(()) } else { Err(format!("{bytes} bytes")) }
+        if bytes < (DISK_MIB << 20) / 8 { Ok(()) } else { Err(format!("{bytes} bytes")) }
     });
 }
 
@@ -163,8 +163,6 @@ fn a_server_can_start_on_a_full_disk() {
     let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let mut server = start_on(&disk, "0.1");
     fill(&server, &disk, 8);
-    // The replay of a long backlog needs more space than the deletion of these few blocks frees.
-    wait_for_flushes(&disk, 700 << 10);
     server.kill();
     let mut before = blocks(&disk);
     // The kill can leave an incomplete block, which the server may delete.
@@ -230,65 +228,6 @@ fn blocks_with_hard_links_are_not_all_deleted() {
     let metrics = server.client().get("/metrics").expect("the metrics");
     let stopped = r#"flamestore_compactor_disk_retention_stopped{reason="nothing_freed"} 1"#;
     assert!(metrics.contains(stopped), "{metrics}");
-}
-
-/// Starts a server with default settings, whose flushes are not due for minutes.
-fn start_with_defaults(disk: &SmallDisk) -> Server {
-    Server::start(&[
-        &format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
-        &format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
-    ])
-}
-
-/// Repeats each push until it is stored. The same seed gives the same stacks, which a block has only once.
-fn push_seeds(server: &Server, seeds: impl IntoIterator<Item = u64>) {
-    let now = SystemClock::default().now_millis() / 1000;
-    for seed in seeds {
-        until("a successful push", || {
-            match server.client().push_folded("full", now, &stacks(0, &SeededRng::new(seed)))? {
-                (200, _) => Ok(()),
-                (_, text) => Err(text),
-            }
-        });
-    }
-}
-
-fn stored_pushes(server: &Server) -> i64 {
-    let now = SystemClock::default().now_millis() / 1000;
-    server.client().cpu("{}", now - 3600, now + 60).total / 10_000_000 / (STACKS as i64 + 1)
-}
-
-#[test]
-#[ignore = "needs root, to mount a file system"]
-fn the_log_is_flushed_before_it_fills_a_small_disk() {
-    let dir = tempfile::tempdir().expect("a directory");
-    let Some(disk) = SmallDisk::new(dir.path(), 8) else { return };
-    let server = start_with_defaults(&disk);
-    push_seeds(&server, [1; 300]);
-    assert_eq!(stored_pushes(&server), 300);
-    assert!(!server.log().contains("level=error"), "{}", server.log());
-}
-
-#[test]
-#[ignore = "needs root, to mount a file system"]
-fn a_log_on_a_full_disk_is_flushed_or_the_error_says_how_much_to_free() {
-    for fits_into_reserve in [true, false] {
-        let dir = tempfile::tempdir().expect("a directory");
-        let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
-        let mut server = start_with_defaults(&disk);
-        push_seeds(&server, (0..30).map(|push| if fits_into_reserve { 0 } else { push }));
-        server.kill();
-        leave_free(&disk, 0);
-        server.start_again();
-        if !fits_into_reserve {
-            server.wait_for_log("is full: free 2 MiB");
-            let others = fs::File::options().write(true).open(disk.0.join("others")).expect("a file");
-            others.set_len(others.metadata().expect("its size").len() - (2 << 20)).expect("less of it");
-        }
-        server.wait_for_log("blocks written");
-        push_seeds(&server, [0]);
-        assert_eq!(stored_pushes(&server), 31);
-    }
 }
 
 /// Whether the server has a stack with this function. Queries only this function, because the whole flame graph is

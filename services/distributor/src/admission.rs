@@ -11,7 +11,7 @@ use flamestore_ring::{Cluster, Role};
 
 /// The rate limits and quotas of all tenants.
 pub(crate) struct Gates {
-    pub(crate) rate: RateLimiter,
+    rate: RateLimiter,
     quota: QuotaGate,
     cluster: Arc<Cluster>,
 }

@@ -14,7 +14,6 @@ pub mod otlp_grpc;
 pub mod otlp_http;
 mod push;
 pub mod push_message;
-mod rate_shares;
 mod raw;
 mod reading;
 mod receipt;

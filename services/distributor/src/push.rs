@@ -32,7 +32,7 @@ pub struct DistributorParts {
 /// Applies the limits of tenants to uploads and sends their profiles to ingesters. It stores nothing itself.
 pub struct Distributor {
     parts: DistributorParts,
-    pub(crate) gates: Gates,
+    gates: Gates,
     pub(crate) ring: IngesterRing,
 }
 

@@ -16,7 +16,7 @@ use crate::grpc::PusherRpc;
 use crate::metrics::DistributorMetrics;
 use crate::otlp_grpc::OtlpProfilesRpc;
 use crate::scrape::{ScrapeMetrics, Scrapers};
-use crate::{Distributor, DistributorParts, http, otlp, otlp_http, rate_shares};
+use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Distributor,
@@ -67,9 +67,7 @@ impl Component for DistributorRole {
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        let sharing = rate_shares::run(&self.context, &self.distributor.gates.rate);
-        stop.run_until_cancelled(futures::future::join3(self.scrapers.run(), self.distributor.ring.run(), sharing))
-            .await;
+        stop.run_until_cancelled(futures::future::join(self.scrapers.run(), self.distributor.ring.run())).await;
         Ok(())
     }
 

@@ -1,6 +1,5 @@
 //! The record of a cluster member.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::time::Duration;
 
@@ -82,24 +81,17 @@ pub struct Member {
     /// Its requests to the bucket have failed for some seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_bucket: bool,
-    /// `None` without a distributor, and if a member of a version before 0.5 has sent or forwarded the record.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub rate_demands: Option<RateDemands>,
 }
-
-/// The thousandths of their rate limits that tenants need at a distributor, by a hash of the tenant.
-pub type RateDemands = BTreeMap<String, u16>;
 
 impl Member {
     pub fn has(&self, role: Role) -> bool {
         self.roles.contains(&role)
     }
 
-    /// Whether two records of a member are equal except for the heartbeat and the demands, which change as often.
+    /// Whether two records of a member are equal except for the heartbeat.
     pub(crate) fn equals_except_heartbeat(&self, other: &Member) -> bool {
         let Member { heartbeat_ms, silence, clock_skew_ms, .. } = *self;
-        *self
-            == Member { heartbeat_ms, silence, clock_skew_ms, rate_demands: self.rate_demands.clone(), ..other.clone() }
+        *self == Member { heartbeat_ms, silence, clock_skew_ms, ..other.clone() }
     }
 }
 

@@ -1,12 +1,9 @@
 //! Bytes a second by tenant: a token bucket each, in bounded memory.
 //!
-//! A distributor refills a bucket at its share of the limit. That is an equal share, unless [`RateLimiter::rebalance`] grants more.
-//!
 //! Hot: `benches/limits.rs`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
-use std::time::Duration;
 
 use flamestore_clock::Clock;
 use flamestore_model::{Fault, FaultId, TenantId};
@@ -18,12 +15,6 @@ use crate::table::Limits;
 pub const MAX_TENANTS: usize = 65_536;
 /// The longest wait that a refusal asks for, in seconds.
 const MAX_AGAIN_AFTER_SECS: f64 = 3600.0;
-/// The time over which the use of a limit is averaged.
-const USAGE_WINDOW: Duration = Duration::from_secs(5);
-/// A tenant is busy at a distributor if it uses this much of an equal share.
-const BUSY_USAGE: f64 = 0.8;
-/// It stays busy between two rounds of its agents, which push every 10 or 15 s.
-const BUSY_FOR: Duration = Duration::from_secs(20);
 
 /// Token buckets by tenant. The rate is a parameter of each call, so a reload does not concern the limiter.
 #[derive(Debug)]
@@ -33,99 +24,16 @@ pub struct RateLimiter {
     buckets: Mutex<HashMap<TenantId, Bucket, foldhash::fast::RandomState>>,
 }
 
-/// What a tenant needs at one distributor.
 #[derive(Debug, Clone, Copy)]
-pub struct RateDemand {
-    /// A part of its limit, from 0 to 1.
-    pub share: f64,
-    /// Whether an equal share may be too little.
-    pub is_busy: bool,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct Rate {
-    bytes_per_second: f64,
-    burst_bytes: f64,
-    equal_share: f64,
-}
-
-impl Rate {
-    fn of(limits: &Limits, distributors: usize) -> Self {
-        Rate {
-            bytes_per_second: limits.ingestion_rate_bytes().max(0.0),
-            burst_bytes: limits.ingestion_burst_bytes(),
-            equal_share: 1.0 / distributors.max(1) as f64,
-        }
-    }
-}
-
-#[derive(Debug)]
 struct Bucket {
-    rate: Rate,
-    granted_share: f64,
     tokens: f64,
-    refilled_nanos: u64,
-    pushed_nanos: u64,
-    /// The moving average of the refills, as a part of the limit. Unlike the pushes, they continue while a debt is repaid.
-    usage: f64,
-    busy_until_nanos: u64,
+    at_nanos: u64,
 }
 
 impl Bucket {
-    fn full(rate: Rate, now_nanos: u64) -> Self {
-        Bucket {
-            rate,
-            granted_share: 0.0,
-            tokens: rate.burst_bytes,
-            refilled_nanos: now_nanos,
-            pushed_nanos: now_nanos,
-            usage: 0.0,
-            busy_until_nanos: 0,
-        }
-    }
-
-    fn share(&self) -> f64 {
-        self.granted_share.max(self.rate.equal_share)
-    }
-
-    fn refill(&mut self, now_nanos: u64) {
-        let secs = now_nanos.saturating_sub(self.refilled_nanos) as f64 / 1e9;
-        let whole_limit = secs * self.rate.bytes_per_second;
-        let tokens = (self.tokens + whole_limit * self.share()).min(self.rate.burst_bytes);
-        if whole_limit > 0.0 {
-            let usage = (tokens - self.tokens).max(0.0) / whole_limit;
-            self.usage += (usage - self.usage) * (secs / USAGE_WINDOW.as_secs_f64()).min(1.0);
-        }
-        self.tokens = tokens;
-        self.refilled_nanos = now_nanos;
-    }
-
-    /// Takes `n` tokens, or returns the number of missing ones. If `n` exceeds the size of the bucket, a full bucket
-    /// admits it and goes into debt.
-    fn take(&mut self, n: f64) -> Result<(), f64> {
-        let missing = n.min(self.rate.burst_bytes) - self.tokens;
-        if missing > 0.0 {
-            return Err(missing);
-        }
-        self.tokens -= n;
-        Ok(())
-    }
-
-    fn update_demand(&mut self, now_nanos: u64) -> RateDemand {
-        let is_running_out = self.tokens < self.rate.burst_bytes / 2.0;
-        if is_running_out || self.usage >= BUSY_USAGE * self.rate.equal_share {
-            self.busy_until_nanos = now_nanos + BUSY_FOR.as_nanos() as u64;
-        }
-        let is_busy = now_nanos < self.busy_until_nanos;
-        let share = if is_running_out {
-            1.0
-        } else if is_busy {
-            // Otherwise, each distributor would start the next round of the agents with the whole limit.
-            self.usage.max(self.rate.equal_share)
-        } else {
-            self.usage
-        };
-        RateDemand { share, is_busy }
+    fn refilled(self, now_nanos: u64, rate: f64, burst: f64) -> Bucket {
+        let secs = now_nanos.saturating_sub(self.at_nanos) as f64 / 1e9;
+        Bucket { tokens: (self.tokens + secs * rate.max(0.0)).min(burst), at_nanos: now_nanos }
     }
 }
 
@@ -139,44 +47,47 @@ impl RateLimiter {
         RateLimiter { clock, max_tenants: max_tenants.max(1), buckets: Mutex::default() }
     }
 
+    /// Takes `n` tokens, or returns the number of missing ones. If `n` exceeds the size of the bucket, a full bucket
+    /// admits it and goes into debt.
+    fn take(&self, tenant: &TenantId, n: f64, rate: f64, burst: f64) -> Result<(), f64> {
+        self.with_bucket(tenant, rate, burst, |bucket| {
+            let missing = n.min(burst) - bucket.tokens;
+            if missing > 0.0 {
+                return Err(missing);
+            }
+            bucket.tokens -= n;
+            Ok(())
+        })
+    }
+
     /// Refills the tenant's bucket and applies `work`.
-    fn with_bucket<T>(&self, tenant: &TenantId, rate: Rate, work: impl FnOnce(&mut Bucket) -> T) -> T {
+    fn with_bucket<T>(&self, tenant: &TenantId, rate: f64, burst: f64, work: impl FnOnce(&mut Bucket) -> T) -> T {
         let now_nanos = self.clock.monotonic_nanos();
         let mut buckets = self.buckets.lock();
         if buckets.len() >= self.max_tenants && !buckets.contains_key(tenant) {
             forget_the_longest_idle(&mut buckets);
         }
-        let bucket = buckets.entry(tenant.clone()).or_insert(Bucket::full(rate, now_nanos));
-        bucket.rate = rate;
-        bucket.pushed_nanos = now_nanos;
-        bucket.refill(now_nanos);
+        let bucket = buckets.entry(tenant.clone()).or_insert(Bucket { tokens: burst, at_nanos: now_nanos });
+        *bucket = bucket.refilled(now_nanos, rate, burst);
         work(bucket)
     }
 
     /// Admits a push whose first profile has `bytes`, or returns the exceeded limit. Each of several distributors
     /// enforces its share. A profile larger than the bucket needs a full bucket, which goes into debt.
     pub fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits, distributors: usize) -> Result<(), Fault> {
-        let rate = Rate::of(limits, distributors);
-        let (Err(missing), share) =
-            self.with_bucket(tenant, rate, |bucket| (bucket.take(bytes as f64), bucket.share()))
-        else {
+        let (rate, burst) = (rate_of(limits, distributors), limits.ingestion_burst_bytes());
+        let Err(missing) = self.take(tenant, bytes as f64, rate, burst) else {
             return Ok(());
         };
         let mib = |bytes: f64| bytes / 1_048_576.0;
-        let mut said = format!(
+        let said = format!(
             "push rate limit ({:.1} MiB/s, burst {:.1} MiB) exceeded while adding {:.1} MiB: send fewer profiles, or raise \
              limits.ingestion_rate_mb or limits.ingestion_burst_size_mb of tenant {tenant}",
             mib(limits.ingestion_rate_bytes()),
-            mib(rate.burst_bytes),
+            mib(burst),
             mib(bytes as f64),
         );
-        if share < 1.0 {
-            said += &format!(
-                "; {distributors} distributors share the rate by demand, and this one has {:.0} %",
-                100.0 * share
-            );
-        }
-        let wait = missing / (share * rate.bytes_per_second);
+        let wait = missing / rate;
         let secs = if wait.is_finite() { wait.ceil().clamp(1.0, MAX_AGAIN_AFTER_SECS) } else { MAX_AGAIN_AFTER_SECS };
         Err(Fault::of(FaultId::RateLimited, said).again_after(secs as u32))
     }
@@ -184,16 +95,8 @@ impl RateLimiter {
     /// Charges a further profile of an admitted push. It is always admitted, if necessary as debt: a client could only
     /// repeat the whole push, including the stored part.
     pub fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits, distributors: usize) {
-        self.with_bucket(tenant, Rate::of(limits, distributors), |bucket| bucket.tokens -= bytes as f64);
-    }
-
-    /// Sets the share of each tenant's limit that this distributor may use until the next call.
-    pub fn rebalance(&self, mut grant: impl FnMut(&TenantId, RateDemand) -> f64) {
-        let now_nanos = self.clock.monotonic_nanos();
-        for (tenant, bucket) in self.buckets.lock().iter_mut() {
-            bucket.refill(now_nanos);
-            bucket.granted_share = grant(tenant, bucket.update_demand(now_nanos));
-        }
+        let (rate, burst) = (rate_of(limits, distributors), limits.ingestion_burst_bytes());
+        self.with_bucket(tenant, rate, burst, |bucket| bucket.tokens -= bytes as f64);
     }
 
     /// Tenants remembered.
@@ -202,15 +105,20 @@ impl RateLimiter {
     }
 }
 
+/// Bytes a second that this distributor lets through.
+fn rate_of(limits: &Limits, distributors: usize) -> f64 {
+    limits.ingestion_rate_bytes() / distributors.max(1) as f64
+}
+
 /// Evicts an eighth of the table at once, which amortises the search.
 fn forget_the_longest_idle(buckets: &mut HashMap<TenantId, Bucket, foldhash::fast::RandomState>) {
-    let mut times: Vec<u64> = buckets.values().map(|b| b.pushed_nanos).collect();
+    let mut times: Vec<u64> = buckets.values().map(|b| b.at_nanos).collect();
     let keep_from = times.len() / 8;
     let (_, cut, _) = times.select_nth_unstable(keep_from);
     let cut = *cut;
     let mut left = keep_from + 1;
     buckets.retain(|_, b| {
-        let goes = b.pushed_nanos <= cut && left > 0;
+        let goes = b.at_nanos <= cut && left > 0;
         left -= usize::from(goes);
         !goes
     });
@@ -221,12 +129,7 @@ mod tests {
     use super::*;
     use flamestore_clock::ManualClock;
     use flamestore_model::{Discard, Kind};
-
-    impl RateLimiter {
-        fn take(&self, tenant: &TenantId, n: f64, bytes_per_second: f64, burst_bytes: f64) -> Result<(), f64> {
-            self.with_bucket(tenant, Rate { bytes_per_second, burst_bytes, equal_share: 1.0 }, |bucket| bucket.take(n))
-        }
-    }
+    use std::time::Duration;
 
     fn tenant(name: &str) -> TenantId {
         TenantId::parse(name).unwrap()

@@ -13,7 +13,7 @@ use flamestore_memory::{DecodeBudget, RequestBudget};
 use flamestore_model::Fault;
 use flamestore_objstore::Bucket;
 use flamestore_remote::{HandlerSlot, LocalRoles, Network, Peers, Timeouts};
-use flamestore_ring::{Cluster, Gossip, Member, RateDemands, Role};
+use flamestore_ring::{Cluster, Gossip, Member, Role};
 use flamestore_rpc::ResponseBudget;
 use flamestore_tasks::{Pacing, QueryQueue, QueueObserver, cores};
 use flamestore_telemetry::{Metrics, Traces};
@@ -131,10 +131,6 @@ impl Context {
     /// This process as a member of the cluster.
     pub fn me(&self) -> Member {
         self.membership.me()
-    }
-
-    pub async fn announce_rate_demands(&self, demands: RateDemands) {
-        self.membership.announce_rate_demands(demands).await;
     }
 
     /// Returns the one value of a type that the roles of this process share, and that this crate does not know. The

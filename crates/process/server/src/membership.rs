@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_config::{Config, Role};
 use flamestore_model::Fault;
-use flamestore_ring::{Cluster, Member, MemberState, PROTOCOL, RateDemands, StaticGossip, host_name};
+use flamestore_ring::{Cluster, Member, MemberState, PROTOCOL, StaticGossip, host_name};
 use parking_lot::Mutex;
 
 use crate::context::Host;
@@ -15,8 +15,6 @@ use crate::version;
 pub(crate) struct Membership {
     pub(crate) cluster: Arc<Cluster>,
     me: Mutex<Member>,
-    /// Keeps an earlier record from being published after a later one.
-    publishing: tokio::sync::Mutex<()>,
 }
 
 impl Membership {
@@ -59,7 +57,7 @@ impl Membership {
                 Cluster::new(Arc::new(StaticGossip::new([me.clone()], clock.clone())), clock, ring.heartbeat_timeout)
             }
         };
-        Ok(Membership { cluster: Arc::new(cluster), me: Mutex::new(me), publishing: Default::default() })
+        Ok(Membership { cluster: Arc::new(cluster), me: Mutex::new(me) })
     }
 
     pub(crate) fn me(&self) -> Member {
@@ -73,21 +71,11 @@ impl Membership {
 
     pub(crate) async fn announce(&self, state: MemberState) {
         self.me.lock().state = state;
-        self.publish().await;
+        self.cluster.gossip().publish(self.me()).await;
     }
 
     pub(crate) async fn announce_bucket(&self, is_lacking: bool) {
         self.me.lock().lacks_bucket = is_lacking;
-        self.publish().await;
-    }
-
-    pub(crate) async fn announce_rate_demands(&self, demands: RateDemands) {
-        self.me.lock().rate_demands = Some(demands);
-        self.publish().await;
-    }
-
-    async fn publish(&self) {
-        let _publishing = self.publishing.lock().await;
         self.cluster.gossip().publish(self.me()).await;
     }
 }

@@ -25,7 +25,6 @@ mod generation;
 mod heads;
 pub mod identity;
 mod log_copy;
-mod log_space;
 mod observe;
 mod push;
 mod recent_blocks;

@@ -188,8 +188,6 @@ impl Store {
         } else if epoch.head_bytes() >= self.config.max_head_bytes || epoch.log_bytes() >= self.config.max_replay_bytes
         {
             self.cut(epoch, CutReason::Size);
-        } else if self.needs_flush_for_space() {
-            self.wake_flusher.notify_one();
         }
     }
 
@@ -226,7 +224,6 @@ impl Store {
             ));
         }
         self.copier.iter().try_for_each(LogCopier::accepts)?;
-        self.check_space_for_flush()?;
         let max = self.config.max_log_bytes;
         if self.wal.bytes() > max {
             self.cut_current(CutReason::Size);

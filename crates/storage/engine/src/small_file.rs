@@ -16,7 +16,7 @@ const RESERVE_BYTES: usize = 256 << 10;
 pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), Fault> {
     let written = write(dir, name, bytes).or_else(|e| match e.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            release_reserve(dir).map_err(|_| e)?;
+            fs::remove_file(dir.join(RESERVE)).map_err(|_| e)?;
             write(dir, name, bytes)
         }
         _ => Err(e),
@@ -61,10 +61,6 @@ fn write(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     };
     write().inspect_err(|_| drop(fs::remove_file(&draft)))?;
     sync_dir(dir)
-}
-
-pub(crate) fn release_reserve(dir: &Path) -> io::Result<()> {
-    fs::remove_file(dir.join(RESERVE))
 }
 
 /// Creates the placeholder file again if the disk has space for it.
