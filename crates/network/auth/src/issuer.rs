@@ -123,7 +123,8 @@ impl Issuer {
 
     /// Whether a grant depends on an e-mail address whose state the JWT does not give.
     pub(crate) fn lacks_verification(&self, jwt: &Jwt<'_>) -> bool {
-        !jwt.has_claim("email_verified") && self.claimed(jwt).any(|grant| jwt.has("email", &grant.has))
+        let is_unknown = |address: &str| jwt.has("email", address) && !jwt.is_unverified(address);
+        !jwt.has_claim("email_verified") && self.claimed(jwt).any(|grant| is_unknown(&grant.has))
     }
 
     /// Returns the claims that the grants name.
