@@ -178,7 +178,8 @@ async fn costs_whose_rows_do_not_fit_are_the_same_in_several_passes() {
     let all = CostsRequest::new(QueryText::parse("cpu{}").unwrap(), END_MS - HOUR_MS, END_MS);
     let request = CostsRequest { compare_ms: Some(24 * HOUR_MS), limit: 3, ..all };
     let (whole, reads) = store.run(request.clone()).await;
-    let (in_passes, more_reads) = store.run_within(400, request).await;
+    // A row takes 72 bytes, so three of the four fit.
+    let (in_passes, more_reads) = store.run_within(250, request).await;
     assert_eq!(Vec::from_iter(whole.rows.iter().map(|row| &*row.name)), ["wait", "parse", "encode"]);
     assert_eq!(format!("{in_passes:?}"), format!("{whole:?}"));
     assert!(whole.matched == 4 && more_reads > reads, "{more_reads} and {reads} reads for {whole:?}");
