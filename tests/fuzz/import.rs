@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use bytes::Bytes;
-use flamestore_import::{ProfileRows, Source, SourceObject};
+use flamestore_import::{ImportedRows, Source, SourceObject};
 use flamestore_model::{Fault, Kind};
 
 const V1_FILES: [&str; 9] = [
@@ -67,7 +67,7 @@ pub(crate) fn v2(bytes: &[u8]) {
 fn check(files: &Files, object: &SourceObject) {
     let read = || {
         for dataset in object.datasets(files)?.unwrap_or_default().iter().take(4) {
-            let (_count, mut rows) = (dataset.count_profiles(files), ProfileRows::open(files, dataset)?);
+            let (_count, mut rows) = (dataset.count_profiles(files), ImportedRows::open(files, dataset)?);
             for _ in 0..MAX_ROWS {
                 let Some(row) = rows.next_row()? else { break };
                 if let Some(Err(fault)) = rows.pprof(&row)?.map(|pprof| flamestore_pprof::decode(&pprof, 0)) {

@@ -1,7 +1,7 @@
 //! Reads the profiles in a bucket of Pyroscope, from the blocks of its first storage (v1) and from the segments and blocks of
 //! its second one (v2).
 //!
-//! [`find`] lists the objects. An object has [`Dataset`]s, and the [`ProfileRows`] of a dataset are its profiles, one for each series
+//! [`find`] lists the objects. An object has [`Dataset`]s, and the [`ImportedRows`] of a dataset are its profiles, one for each series
 //! and time. A dataset has three parts: a Parquet table of samples, the `series` with their labels, and `symbols`. The same
 //! profile can be in several datasets; the caller keeps one, and compares the others by their [`Content`].
 //!
@@ -25,7 +25,7 @@ pub use blob::Source;
 pub use bucket::{Dataset, ObjectParts, SourceObject, UnknownDataset};
 pub use content::Content;
 pub use find::{Listing, UnreadFolder, UnreadReason, find};
-pub use rows::{ProfileRow, ProfileRows};
+pub use rows::{ImportedRows, ProfileRow};
 pub use series::SourceSeries;
 
 use flamestore_model::Fault;

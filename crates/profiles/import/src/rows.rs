@@ -25,7 +25,7 @@ pub struct ProfileRow {
     number: u64,
 }
 
-pub struct ProfileRows<'a> {
+pub struct ImportedRows<'a> {
     source: &'a dyn Source,
     dataset: &'a Dataset,
     index: SeriesIndex,
@@ -56,7 +56,7 @@ struct Columns {
     traces: Option<Column>,
 }
 
-impl<'a> ProfileRows<'a> {
+impl<'a> ImportedRows<'a> {
     pub fn open(source: &'a dyn Source, dataset: &'a Dataset) -> Result<Self, Fault> {
         let index = dataset.series.fetch(source).and_then(SeriesIndex::open).map_err(|fault| fault.at("the series"))?;
         let table = dataset.profiles.fetch(source).and_then(Table::open).map_err(|fault| fault.at("the profiles"))?;
@@ -74,7 +74,7 @@ impl<'a> ProfileRows<'a> {
         let count = table.rows();
         let next = 0;
         let kept_bytes = 0;
-        Ok(ProfileRows {
+        Ok(ImportedRows {
             source,
             dataset,
             index,
@@ -97,7 +97,7 @@ impl<'a> ProfileRows<'a> {
         self.next as f64 / self.count.max(1) as f64
     }
 
-    /// After the last row, this fails if [`ProfileRows::pprof`] has left out profiles because of damaged symbols.
+    /// After the last row, this fails if [`ImportedRows::pprof`] has left out profiles because of damaged symbols.
     pub fn next_row(&mut self) -> Result<Option<ProfileRow>, Fault> {
         let number = self.next;
         if number == self.count {

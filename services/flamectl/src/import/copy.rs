@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::rc::Rc;
 use std::time::Duration;
 
-use flamestore_import::{Content, Dataset, ProfileRow, ProfileRows, Source, SourceSeries};
+use flamestore_import::{Content, Dataset, ImportedRows, ProfileRow, Source, SourceSeries};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_proto::push::v1::{RawProfileSeries, RawSample};
@@ -95,7 +95,7 @@ pub(super) fn dataset(
 
 impl Copier<'_> {
     fn copy(&mut self, source: &dyn Source, dataset: &Dataset, selection: &Selection<'_>) -> Result<(), Stop> {
-        let mut rows = ProfileRows::open(source, dataset).map_err(Stop::Source)?;
+        let mut rows = ImportedRows::open(source, dataset).map_err(Stop::Source)?;
         let start = self.bar.position();
         let range = TimeRange {
             from_nanos: dataset.range.from_nanos.max(selection.range.from_nanos),
@@ -138,7 +138,7 @@ impl Copier<'_> {
     /// Returns the pprof of a profile that the server lacks, and counts a copy.
     fn read_if_new(
         &mut self,
-        rows: &mut ProfileRows<'_>,
+        rows: &mut ImportedRows<'_>,
         row: &ProfileRow,
         current: &mut Current,
     ) -> Result<Option<Vec<u8>>, Fault> {
