@@ -1,4 +1,4 @@
-/** What the pages ask of the server. The benchmark replays the recording that this file keeps up to date. */
+/** The requests of the pages. The benchmark replays the recording that this file keeps up to date. */
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -53,6 +53,16 @@ impl TimeRange {
         TimeRange { from_nanos: self.from_nanos.max(other.from_nanos), to_nanos: self.to_nanos.min(other.to_nanos) }
     }
 
+    /// Its length, with both ends. That of an empty range is 0 or less.
+    pub fn nanos(self) -> i64 {
+        self.to_nanos.saturating_sub(self.from_nanos).saturating_add(1)
+    }
+
+    /// The fraction of its time that is in `other`. An empty range counts as one nanosecond, so the result is above 0.
+    pub fn share_in(self, other: TimeRange) -> f64 {
+        self.cut(other).nanos().max(1) as f64 / self.nanos().max(1) as f64
+    }
+
     pub fn contains(&self, time_nanos: i64) -> bool {
         self.from_nanos <= time_nanos && time_nanos <= self.to_nanos
     }

@@ -11,7 +11,7 @@ use flamestore_config::Role;
 use tokio::sync::watch;
 
 use crate::gossip::Gossip;
-use crate::member::{Member, MemberState};
+use crate::member::{Member, MemberState, is_minority};
 use crate::ring::Ring;
 
 /// Interval at which a cached ring is checked for expired heartbeats. They expire without a change of the member table.
@@ -100,11 +100,11 @@ impl Cluster {
     }
 
     /// Returns whether this ingester is probably cut off, so that others will soon take it over. A member counts as lost
-    /// after half the heartbeat timeout. Other roles come and go in numbers, so they count only if an ingester is lost too.
+    /// after half the heartbeat timeout.
     pub fn is_in_minority(&self) -> bool {
         let (heard, lost): (Vec<_>, Vec<_>) =
             self.members().into_iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
-        heard.len() < lost.len() && lost.iter().any(|member| member.has(Role::Ingester))
+        is_minority(heard.len(), lost.iter())
     }
 
     /// The id of the bucket that most healthy members use. The oldest member decides a tie.

@@ -43,6 +43,12 @@ impl fmt::Display for MemberState {
 /// another ingester has stored. 6: it sums a share of the instances of a query.
 pub const PROTOCOL: u32 = 6;
 
+/// Whether a process that still hears from `heard` members is probably cut off. Other roles come and go in numbers, so they
+/// count only if an ingester is lost too.
+pub(crate) fn is_minority<'a>(heard: usize, mut lost: impl ExactSizeIterator<Item = &'a Member>) -> bool {
+    heard < lost.len() && lost.any(|member| member.has(Role::Ingester))
+}
+
 /// A process of the cluster.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {

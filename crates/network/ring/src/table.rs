@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 
-use crate::member::Member;
+use crate::member::{Member, is_minority};
 
 /// Maximum number of members. Records of further members are rejected.
 const MAX_MEMBERS: usize = 10_000;
@@ -165,7 +165,7 @@ impl Table {
         entries.retain(|_, known| !known.entry.is_gone() || self.age(known) < gone_timeout);
         let members = entries.values().filter(|known| !known.entry.is_gone());
         let (heard, lost): (Vec<_>, Vec<_>) = members.partition(|known| self.age(known) < heartbeat_timeout);
-        if heard.len() < lost.len() && lost.iter().any(|known| known.entry.member.has(Role::Ingester)) {
+        if is_minority(heard.len(), lost.iter().map(|known| &known.entry.member)) {
             return;
         }
         let long = heartbeat_timeout.saturating_mul(SILENT_TIMEOUTS);

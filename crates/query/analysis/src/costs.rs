@@ -25,8 +25,9 @@ use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
+use crate::history::DAY_NANOS;
 use crate::session::Session;
-use crate::summaries::plan::{Skipped, nanos};
+use crate::summaries::plan::Skipped;
 use frames::Frames;
 use parts::{Part, Parts};
 use rows::{ALL_BUCKETS, Rank, Side};
@@ -34,7 +35,6 @@ use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
-const DAY_NANOS: i64 = 86_400_000_000_000;
 const WEEK_NANOS: i64 = 7 * DAY_NANOS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -136,7 +136,7 @@ impl Session {
         let moved = |back_ms| self.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
         let mut ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
         if let [Some(first), Some(earlier)] = &mut ranges[..]
-            && (WEEK_NANOS..nanos(*first)).contains(&nanos(*earlier))
+            && (WEEK_NANOS..nanos(*first)).contains(&earlier.nanos())
         {
             *earlier = from_whole_day(*earlier);
         }

@@ -15,7 +15,7 @@ use crate::summaries::plan::{is_day, profiles_from};
 
 /// Number of days whose summaries are searched concurrently.
 const PARALLEL_DAYS: usize = 16;
-const DAY_NANOS: i64 = 86_400_000_000_000;
+pub(crate) const DAY_NANOS: i64 = 86_400_000_000_000;
 
 /// Asks a querier what reads of samples lack. Its answer has only that statement.
 #[derive(Debug, Clone, Serialize, Deserialize)]

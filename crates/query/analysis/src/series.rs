@@ -16,7 +16,6 @@ use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
 use crate::summaries::LONG_RANGE_NANOS;
 use crate::summaries::loads::MINUTE_MS;
-use crate::summaries::plan::nanos;
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
@@ -101,7 +100,7 @@ impl Session {
         grid: Grid,
         options: &SeriesOptions,
     ) -> Result<Vec<Matcher>, Fault> {
-        let is_long = nanos(profiles.select.range) >= LONG_RANGE_NANOS;
+        let is_long = profiles.select.range.nanos() >= LONG_RANGE_NANOS;
         let has_limit = (1..=MAX_CHOSEN_GROUPS).contains(&options.limit) && !options.group_by.is_empty();
         let has_summaries = options.group_by.iter().all(|label| may_divide(label)) && !profiles.reads_samples();
         // Otherwise a group could be chosen for expired profiles, and then have no points.

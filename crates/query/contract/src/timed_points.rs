@@ -65,7 +65,7 @@ pub fn can_exclude_series(select: &Select) -> bool {
     select.profile_ids.is_empty() && !select.selector.matchers.iter().all(is_shared)
 }
 
-/// Where the interval of an instance decides for how long its profiles stand, a filter must not change that interval: an
+/// A filter must not change the interval of an instance, which can decide for how long its profiles stand: an
 /// endpoint can be missing in most profiles of its process. This returns disjoint queries for the series that a selection
 /// excludes, and that may share an instance with one of `needing`.
 pub fn other_series<'a>(select: &Select, needing: impl Iterator<Item = &'a Labels>) -> Vec<TreeQuery> {

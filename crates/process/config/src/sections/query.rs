@@ -28,7 +28,7 @@ section! {
         /// Directory of the disk cache, exclusive to one process; empty = disk-cache in pyroscopedb.data_path.
         disk_cache_dir: PathBuf = "", ours("querier.disk_cache_dir", "querier.disk-cache-dir");
         /// Maximum memory for the merged data of one query, in bytes, for each of its tenants. Flame graphs and pprofs
-        /// above it keep the heaviest nodes and the exact total. Time series and heatmaps are read in steps.
+        /// above it keep the heaviest nodes and the exact total. Time series and heatmaps are read in parts.
         /// 0 = unlimited.
         max_query_bytes: usize = "268435456", ours("querier.max_query_bytes", "querier.max-query-bytes"),
             zero_is_unlimited;

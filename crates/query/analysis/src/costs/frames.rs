@@ -20,7 +20,7 @@ use super::{CostsRequest, NameSources};
 use crate::advice::BY_WASTE;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::narrowed;
-use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day, nanos};
+use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day};
 
 /// Maximum number of merges of samples in one read.
 const MERGES_PER_READ: usize = 5_000;
@@ -66,7 +66,7 @@ impl Frames {
         let has_label = self.parts.group_by.len() > 1;
         let mut found = Vec::new();
         for piece in self.pieces() {
-            let fraction = nanos(piece.range) as f64 / nanos(piece.window) as f64;
+            let fraction = piece.range.nanos() as f64 / piece.window.nanos() as f64;
             for ChosenSection { section, labels } in &piece.sections {
                 let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
                 if let Some(&part) = numbers.get(&(&*section.service, value)) {
@@ -191,7 +191,7 @@ impl Session {
             let found = self.reader.summaries(&tenant.id, search).await?.value;
             let with_ends = |summary: &FoundSummary, overlap: TimeRange| {
                 let is_finer = |other: &FoundSummary| {
-                    nanos(other.window) < nanos(summary.window) && other.window.contains(overlap.from_nanos)
+                    other.window.nanos() < summary.window.nanos() && other.window.contains(overlap.from_nanos)
                 };
                 (overlap == summary.window || !(is_day(summary) || found.iter().any(is_finer))).then_some(overlap)
             };

@@ -44,7 +44,7 @@ pub(super) struct RowName<'a> {
     pub(super) file: &'a str,
 }
 
-/// What decides whether a row is in the answer.
+/// The sort key by which the answer chooses its rows.
 pub(super) struct Rank<'a> {
     pub(super) cost: RowCost,
     pub(super) id: u64,

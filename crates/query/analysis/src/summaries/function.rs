@@ -14,7 +14,7 @@ use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
 
 use super::Summarised;
-use super::plan::{Content, HOUR_NANOS, Needs, Piece, Plan, Skipped, nanos};
+use super::plan::{Content, HOUR_NANOS, Needs, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -69,7 +69,7 @@ impl Session {
         let step_of = |time_nanos: i64| time_nanos.saturating_sub(range.from_nanos) / step_nanos;
         let part_of = |FoundSummary { window, .. }: &FoundSummary, overlap| {
             let is_in_step = step_of(window.from_nanos) == step_of(window.to_nanos);
-            (overlap == *window && is_in_step && nanos(overlap) >= HOUR_NANOS).then_some(overlap)
+            (overlap == *window && is_in_step && overlap.nanos() >= HOUR_NANOS).then_some(overlap)
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
 

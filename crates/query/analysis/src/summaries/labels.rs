@@ -4,7 +4,7 @@ use flamestore_contract::{FoundSummary, Query, QueryResult, produce, whole};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
-use super::plan::{Content, Needs, Skipped, is_day, nanos};
+use super::plan::{Content, Needs, Skipped, is_day};
 use super::{LONG_RANGE_NANOS, Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -86,7 +86,7 @@ fn common_select(queries: &[Query]) -> Option<Select> {
     let matchers: Vec<Matcher> = first.selector.matchers.iter().filter(is_common).cloned().collect();
     let range = all.iter().map(|select| select.range).reduce(TimeRange::span)?;
     let has_label = matchers.iter().any(|matcher| matcher.name != SERVICE_NAME && !matcher.name.starts_with("__"));
-    let is_long = all.iter().any(|select| nanos(select.range) >= LONG_RANGE_NANOS);
+    let is_long = all.iter().any(|select| select.range.nanos() >= LONG_RANGE_NANOS);
     let has_one_type = all.iter().all(|select| select.profile_type == first.profile_type);
     let profile_type = first.profile_type.clone().filter(|_| has_one_type);
     let is_name = |matcher: &Matcher| matcher.name == SERVICE_NAME && matcher.op == MatchOp::Equal;

@@ -164,11 +164,7 @@ impl Plan {
 }
 
 pub(crate) fn is_day(summary: &FoundSummary) -> bool {
-    nanos(summary.window) > HOUR_NANOS
-}
-
-pub(crate) fn nanos(range: TimeRange) -> i64 {
-    range.to_nanos.saturating_sub(range.from_nanos).saturating_add(1)
+    summary.window.nanos() > HOUR_NANOS
 }
 
 /// The time before which profiles may be deleted.
@@ -275,13 +271,13 @@ pub(super) fn divide(
     needs: &Needs,
     part_of: &PartOf<'_>,
 ) -> (Vec<Choice>, Vec<TimeRange>) {
-    found.sort_by_key(|summary| -nanos(summary.window));
+    found.sort_by_key(|summary| -summary.window.nanos());
     let mut choices = Vec::new();
     let mut gaps = vec![range];
     for summary in found {
         let window = summary.window;
         let lacks_samples = window.from_nanos < profiles_from(&summary, tenant);
-        let outlasts_samples = tenant.summaries_from_nanos.is_some() && nanos(window) >= HOUR_NANOS;
+        let outlasts_samples = tenant.summaries_from_nanos.is_some() && window.nanos() >= HOUR_NANOS;
         let is_allowed = if lacks_samples { outlasts_samples } else { !needs.prefers_samples };
         // An hour without samples is the best that is left, also for a part of it.
         let is_final = lacks_samples && !is_day(&summary);

@@ -6,7 +6,7 @@ use flamestore_flamegraph::summary::may_divide;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Select, TimeRange};
 
-use super::plan::{Content, Needs, PartOf, divide, nanos};
+use super::plan::{Content, Needs, PartOf, divide};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -92,7 +92,7 @@ fn block_work(blocks: &[BlockSize], range: TimeRange, content: Content) -> f64 {
             Content::LabelNames | Content::LabelValues | Content::Load => block.profiles as f64,
             Content::Code(_) => block.profiles as f64 + block.samples as f64 * SAMPLE_WORK,
         };
-        let share = nanos(block.range.cut(range)) as f64 / nanos(block.range) as f64;
+        let share = block.range.share_in(range);
         work += open_work(content) + block.series as f64 * SERIES_WORK;
         work += rows * (SKIPPED_SHARE + (1.0 - SKIPPED_SHARE) * share);
     }

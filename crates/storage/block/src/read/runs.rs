@@ -44,8 +44,7 @@ impl SeriesRun {
 
     /// Estimates its rows in a range, as if they were even over its time.
     pub fn rows_within(&self, range: TimeRange) -> u64 {
-        let nanos = |range: TimeRange| (range.to_nanos as f64 - range.from_nanos as f64).max(0.0) + 1.0;
-        ((self.rows() as f64 * nanos(self.range.cut(range)) / nanos(self.range)).ceil() as u64).min(self.rows())
+        ((self.rows() as f64 * self.range.share_in(range)).ceil() as u64).min(self.rows())
     }
 }
 

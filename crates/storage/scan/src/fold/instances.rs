@@ -174,7 +174,7 @@ impl RowScan<'_> {
         plan: ReadPlan,
         mut folding: Folding<S>,
     ) -> Result<Folding<S>, Fault> {
-        // Where the series of an instance are far apart, larger reads share fewer pages.
+        // Larger reads share fewer pages if the series of an instance are far apart.
         let large = &self.context.large_memory;
         let excess = plan.bytes(&period).saturating_sub(plan.max_bytes);
         let spare = large.try_reserve(excess.min(large.max_bytes())).unwrap_or_else(|| large.empty());

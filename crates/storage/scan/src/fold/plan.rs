@@ -25,7 +25,7 @@ pub(super) struct ReadPlan {
 impl ReadPlan {
     /// Divides the instances so that the last minutes of each part fit into memory. Usually there is one part.
     pub(super) fn by_carried_rows(self, runs: Runs, carried_nanos: i64) -> Vec<Runs> {
-        let share = (carried_nanos as f64 / nanos(self.times(&runs))).min(1.0);
+        let share = (carried_nanos as f64 / self.times(&runs).nanos().max(1) as f64).min(1.0);
         let bytes = self
             .bytes_by_instance(&runs)
             .into_iter()
@@ -43,8 +43,7 @@ impl ReadPlan {
             let bytes = self.bytes(of_block);
             let is_full = period.iter().map(|(_, bytes)| bytes).sum::<usize>() + bytes > self.max_bytes;
             let later = TimeRange { to_nanos: i64::MAX, ..times };
-            let waiting: f64 =
-                period.iter().map(|(times, bytes)| *bytes as f64 * nanos(times.cut(later)) / nanos(*times)).sum();
+            let waiting: f64 = period.iter().map(|(times, bytes)| *bytes as f64 * times.share_in(later)).sum();
             match lengths.last_mut() {
                 Some(length) if !is_full || waiting > self.max_bytes as f64 / 2.0 => *length += of_block.len(),
                 _ => {
@@ -69,7 +68,11 @@ impl ReadPlan {
     pub(super) fn next_until(self, runs: &Runs) -> i64 {
         let share = self.max_bytes as f64 / self.bytes(runs) as f64;
         let times = self.times(runs);
-        if share >= 1.0 { i64::MAX } else { times.from_nanos.saturating_add((nanos(times) * share) as i64) }
+        if share >= 1.0 {
+            i64::MAX
+        } else {
+            times.from_nanos.saturating_add((times.nanos().max(1) as f64 * share) as i64)
+        }
     }
 
     pub(super) fn bytes(self, runs: &[Unread<SeriesPlace>]) -> usize {
@@ -99,10 +102,6 @@ impl ReadPlan {
 /// Identifies the block of a run, and its instance in that block.
 pub(super) fn origin_of(unread: &Unread<SeriesPlace>) -> u64 {
     u64::from(unread.block) << 32 | unread.run.instance.map_or(0, |instance| u64::from(instance.id))
-}
-
-fn nanos(range: TimeRange) -> f64 {
-    (range.to_nanos as f64 - range.from_nanos as f64).max(0.0) + 1.0
 }
 
 /// `bytes` has the size of each instance, in their order.

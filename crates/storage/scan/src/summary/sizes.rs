@@ -41,11 +41,11 @@ impl ReadContext {
 fn selected_size(meta: &Meta, select: &Select) -> BlockSize {
     let mut size = BlockSize { range: meta.range(), services: 0, series: 0, profiles: 0, samples: 0 };
     for dataset in meta.datasets.iter().filter(|it| select.selector.admits(SERVICE_NAME, &it.service_name)) {
-        let types = if select.profile_type.is_some() { dataset.profile_types.len().max(1) as u64 } else { 1 };
+        let selected = |rows| if select.profile_type.is_some() { dataset.per_type(rows) } else { rows.count };
         size.services += 1;
-        size.series += dataset.rows.series.count / types;
-        size.profiles += dataset.rows.profiles.count / types;
-        size.samples += dataset.rows.samples.count / types;
+        size.series += selected(dataset.rows.series);
+        size.profiles += selected(dataset.rows.profiles);
+        size.samples += selected(dataset.rows.samples);
     }
     size
 }
