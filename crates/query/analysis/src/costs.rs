@@ -136,7 +136,7 @@ impl Session {
         let moved = |back_ms| self.limits.moved_back(asked?, offset_ms.saturating_add(back_ms));
         let mut ranges = Vec::from_iter([0].into_iter().chain(compare_ms).map(moved));
         if let [Some(first), Some(earlier)] = &mut ranges[..]
-            && (WEEK_NANOS..nanos(*first)).contains(&earlier.nanos())
+            && (WEEK_NANOS..first.nanos()).contains(&earlier.nanos())
         {
             *earlier = from_whole_day(*earlier);
         }
