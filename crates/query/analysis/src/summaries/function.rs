@@ -69,7 +69,7 @@ impl Session {
         let step_of = |time_nanos: i64| time_nanos.saturating_sub(range.from_nanos) / step_nanos;
         let part_of = |FoundSummary { window, .. }: &FoundSummary, overlap| {
             let is_in_step = step_of(window.from_nanos) == step_of(window.to_nanos);
-            (overlap == *window && is_in_step && overlap.nanos() >= HOUR_NANOS).then_some(overlap)
+            (overlap == *window && is_in_step && window.nanos() >= HOUR_NANOS).then_some(overlap)
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
 
