@@ -150,6 +150,14 @@ impl Shared {
     }
 }
 
+fn log_missing_ingesters(tenant: &TenantId, listed: &Snapshot, completeness: &Completeness) {
+    for missing in completeness.iter() {
+        if let Some(writer) = listed.writers.iter().find(|writer| *missing == Missing::ingester(&writer.ingester)) {
+            tracing::warn!(%tenant, ingester = writer.ingester, "an ingester is missing: the answer is partial");
+        }
+    }
+}
+
 #[async_trait]
 impl Reader for ClusterReader {
     async fn read(&self, tenant: &TenantId, mut queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
@@ -174,6 +182,7 @@ impl Reader for ClusterReader {
                 {
                     break;
                 }
+                log_missing_ingesters(tenant, &snapshot, &part.answer.completeness);
                 part.answer.completeness.merge(&completeness);
                 can_restart = part.is_last && tries < MAX_TRIES;
                 if part.is_last {

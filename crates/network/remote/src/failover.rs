@@ -3,7 +3,7 @@
 //! A member that works on a call sends signs of life, unless it waits for its bucket. If they stop, the next member gets the
 //! same call, and the first answer is used. So a member that is only slow still counts.
 //!
-//! Any number of members can be down. Only those that take a call count against its limits.
+//! Any number of members can be down or silent. Only refusals end the search before the last member.
 
 use std::collections::VecDeque;
 use std::error::Error;
@@ -28,8 +28,9 @@ const HEDGE_AFTER: Duration = Duration::from_secs(2);
 const HEDGE_AVOIDED_AFTER: Duration = Duration::from_millis(250);
 /// Of the members of earlier versions, only store-gateways send signs of life.
 const HEDGE_OLDER_AFTER: Duration = Duration::from_secs(20);
-/// Limits of one request, so that an overload or a hanging bucket does not send it to every member.
+/// The calls of one request that run at a time. A further one replaces a silent one.
 const MAX_RUNNING: usize = 3;
+/// Keeps an overload from sending each request to every member.
 const MAX_REFUSALS: usize = 3;
 
 /// Receives the signs of life of calls.
@@ -112,10 +113,12 @@ impl<'a> Failover<'a> {
         let mut needs_another = true;
         let mut refusals = 0;
         loop {
-            if needs_another
-                && running.len() < MAX_RUNNING
-                && let Some(member) = self.untried.pop_front()
-            {
+            if needs_another && let Some(member) = self.untried.pop_front() {
+                if running.len() == MAX_RUNNING {
+                    // The first call stays: if all wait for a slow bucket, it is the nearest to its answer.
+                    let (silent, _) = running.remove(1);
+                    self.peers.avoid(silent);
+                }
                 running.push((member, ask(member, signs.clone())));
             }
             let Some(&(newest, _)) = running.last() else { return best.unwrap_or_else(|| Err(no_member(self.role))) };
@@ -138,7 +141,7 @@ impl<'a> Failover<'a> {
             match &result {
                 Ok(answer) if lacks_bucket(answer) => self.peers.avoid(member),
                 Err(fault) if (self.can_try_another)(fault) => {
-                    if self.peers.failover_log.allows() {
+                    if !is_in_transition(fault) && self.peers.failover_log.allows() {
                         tracing::warn!(%fault, member = member.id, role = self.role.as_str(), "a member cannot answer");
                     }
                 }
@@ -179,8 +182,11 @@ impl<'a> Failover<'a> {
 
 /// Whether the member itself is out of service. A fault that it has sent about another process has no such cause.
 fn is_down(fault: &Fault) -> bool {
+    is_in_transition(fault) || fault.source().is_some_and(|cause| cause.is::<tonic::Status>())
+}
+
+fn is_in_transition(fault: &Fault) -> bool {
     matches!(fault.id, FaultId::Starting | FaultId::Stopping)
-        || fault.source().is_some_and(|cause| cause.is::<tonic::Status>())
 }
 
 /// Returns the next part that is more than a sign of life.

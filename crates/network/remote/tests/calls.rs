@@ -289,3 +289,20 @@ async fn a_member_is_avoided_until_it_answers_a_probe_or_leaves() {
     peers.check(&[]).await;
     assert_eq!(avoided(), [false, false]);
 }
+
+#[tokio::test(start_paused = true)]
+async fn failover_passes_all_silent_members_with_three_calls_at_a_time() {
+    let peers = peers(Budget::unlimited());
+    let (dead, _socket) = dead_member();
+    let members = Vec::from_iter((0..8).map(|n| Member { id: n.to_string(), ..dead.clone() }));
+    let calls = Arc::new(());
+    let ask = |member: &Member, _| {
+        let call = calls.clone();
+        let delay = Duration::from_secs(if member.id == "7" { 0 } else { 3600 });
+        let id = member.id.clone();
+        tokio::time::sleep(delay).map(move |()| Ok((id, Arc::strong_count(&call) - 1))).boxed()
+    };
+    let (id, running) = Failover::new(&peers, Role::Querier, &members).first_answer(ask, |_| false).await.unwrap();
+    assert_eq!((id.as_str(), running), ("7", 3));
+    assert!(members.iter().all(|member| peers.is_avoided(member) == (member.id != id)));
+}

@@ -17,8 +17,6 @@ use futures::StreamExt;
 use super::layout::{Layout, Owner, member_indexes, window_of};
 use super::sources::Sources;
 
-/// Maximum number of store-gateways that are tried for the same blocks.
-const MAX_GATEWAYS: usize = 3;
 /// Number of `meta.json` files that a read fetches concurrently.
 const PARALLEL_METAS: usize = 64;
 /// A further store-gateway takes a share of a service for each this many rows, which are about 5 ms of work.
@@ -170,7 +168,7 @@ impl Sources<'_> {
             let peers = &*self.shared.peers;
             let mut members = Vec::from_iter(ring.members().nth(owner.member));
             for other in ring.owners(owner.key) {
-                if members.len() < MAX_GATEWAYS && members[0].id != other.id {
+                if members[0].id != other.id {
                     members.push(other);
                 }
             }

@@ -14,8 +14,6 @@ use flamestore_ring::{Member, Ring, Role, key};
 use super::sources::Sources;
 use super::{Shared, WITHOUT_INDEX};
 
-/// Number of ingesters that are asked to stand in for another one.
-const MAX_STAND_INS: usize = 2;
 /// The silence after which an ingester without a stand-in is given up, if it has failed lately or sends no heartbeats.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time in which gossip usually announces a new member.
@@ -43,9 +41,7 @@ impl Sources<'_> {
                     ended => return ended,
                 };
                 let lacks = |query: &Query| may_have(writer, query);
-                if pending.iter().any(lacks) {
-                    tracing::warn!(%tenant, ingester = writer.ingester, %why, "an ingester is missing: the answer is partial");
-                }
+                tracing::debug!(%tenant, ingester = writer.ingester, %why, "cannot read an ingester");
                 for partial in pending.iter().map(lacks) {
                     let completeness = partial.then(|| Missing::ingester(&writer.ingester)).into_iter().collect();
                     out.send(AnswerPart {
@@ -98,7 +94,7 @@ impl Sources<'_> {
         Ok(())
     }
 
-    /// All queriers choose the same ones, so that a log is replayed once.
+    /// All queriers ask them in the same order, so that a log is replayed once.
     fn stand_ins<'r>(&self, ring: &'r Ring, writer: &Writer, unlisted: &Unlisted) -> Vec<&'r Member> {
         // The log still has the profiles of the listed parts of an epoch that a replay has split.
         let has_listed_part = self
@@ -109,7 +105,7 @@ impl Sources<'_> {
             return Vec::new();
         }
         let can_stand_in = |member: &&Member| member.id != writer.ingester && member.protocol >= STAND_INS_SINCE;
-        ring.owners(key(&[&writer.ingester])).filter(can_stand_in).take(MAX_STAND_INS).collect()
+        ring.owners(key(&[&writer.ingester])).filter(can_stand_in).collect()
     }
 
     /// A starting ingester enters the index before gossip announces it, so it is awaited while the snapshot is new.
