@@ -5,7 +5,7 @@ use flamestore_tests::traces::Collector;
 use flamestore_tests::{Server, folded, until};
 use serde_json::{Value, json};
 
-use super::support::{at, is, now, start_all_roles, total};
+use super::support::{at, is, metric, now, start_all_roles, total};
 
 #[test]
 fn a_cluster_returns_the_same_results_as_one_server() {
@@ -124,4 +124,24 @@ fn deleted_profiles_are_hidden_in_heads_and_blocks() {
     let (status, body) = frontend.post(&path, "text/plain", &[], b"").expect("an answer");
     assert!((200..300).contains(&status), "{status}: {body}");
     until("the rest", || is(0, total(&frontend, "gone")).and(is(3, total(&frontend, "kept"))));
+}
+
+#[test]
+fn a_push_at_one_distributor_counts_against_the_rate_limit_at_another() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut flags = shared_directory(dir.path());
+    flags.extend(
+        ["-distributor.ingestion-rate-limit-mb=0.000001", "-distributor.ingestion-burst-size-mb=2"].map(String::from),
+    );
+    let first = [Member::start_with("first", "distributor,ingester", &flags, &[], &[])];
+    let second = Member::start_with("second", "distributor", &flags, &[], &first);
+    let client = first[0].server.client();
+    until("both distributors", || {
+        is(2, metric(&client, r#"pyroscope_ring_members{name="distributor",state="ACTIVE"}"#))
+    });
+    let large = String::from_iter((0..3000).map(|n| format!("{n:0>800} 1\n")));
+    assert_eq!(client.push_folded("shop", now(), &large), Ok((200, String::new())));
+    // All these pushes together are smaller than the burst.
+    let push_small = || second.server.client().push_folded("shop", now(), "main 1\n");
+    until("a refusal", || is(429, push_small().map(|(status, _)| i64::from(status))));
 }

@@ -2,28 +2,23 @@
 
 use std::sync::Arc;
 
-use flamestore_clock::Clock;
 use flamestore_ingest::{annotations, check_total};
 use flamestore_limits::quota::{reached, refusal};
-use flamestore_limits::{Limits, QuotaGate, RateLimiter};
+use flamestore_limits::{Limits, QuotaGate};
 use flamestore_model::{Annotation, Fault, TenantId};
-use flamestore_ring::{Cluster, Role};
+
+use crate::DistributorParts;
+use crate::rates::Rates;
 
 /// The rate limits and quotas of all tenants.
 pub(crate) struct Gates {
-    rate: RateLimiter,
+    pub(crate) rate: Arc<Rates>,
     quota: QuotaGate,
-    cluster: Arc<Cluster>,
 }
 
 impl Gates {
-    pub(crate) fn new(clock: &Arc<dyn Clock>, cluster: Arc<Cluster>) -> Self {
-        Gates { rate: RateLimiter::new(clock.clone()), quota: QuotaGate::new(clock.clone()), cluster }
-    }
-
-    /// The number of distributors that share the rate limits.
-    fn distributors(&self) -> usize {
-        self.cluster.ring(Role::Distributor).len().max(1)
+    pub(crate) fn new(parts: &DistributorParts) -> Self {
+        Gates { rate: Arc::new(Rates::new(parts)), quota: QuotaGate::new(parts.clock.clone()) }
     }
 }
 
@@ -68,7 +63,7 @@ impl<'a> Admission<'a> {
     /// Charges the size by which a profile was larger than declared.
     pub(crate) fn charge_undeclared(&self, bytes: usize) {
         if bytes > 0 {
-            self.gates.rate.owe(self.tenant, bytes, self.limits, self.gates.distributors());
+            self.gates.rate.owe(self.tenant, bytes, self.limits);
         }
     }
 
@@ -78,12 +73,12 @@ impl<'a> Admission<'a> {
         let (rate, charge) = (&self.gates.rate, profile_bytes.saturating_add(label_bytes));
         self.bytes = self.bytes.saturating_add(profile_bytes);
         if !self.admitted {
-            rate.admit(self.tenant, charge, self.limits, self.gates.distributors())?;
+            rate.admit(self.tenant, charge, self.limits)?;
             self.admitted = true;
             return Ok(());
         }
         check_total(self.bytes, self.limits)?;
-        rate.owe(self.tenant, charge, self.limits, self.gates.distributors());
+        rate.owe(self.tenant, charge, self.limits);
         Ok(())
     }
 

@@ -14,6 +14,7 @@ pub mod otlp_grpc;
 pub mod otlp_http;
 mod push;
 pub mod push_message;
+mod rates;
 mod raw;
 mod reading;
 mod receipt;

@@ -32,13 +32,13 @@ pub struct DistributorParts {
 /// Applies the limits of tenants to uploads and sends their profiles to ingesters. It stores nothing itself.
 pub struct Distributor {
     parts: DistributorParts,
-    gates: Gates,
+    pub(crate) gates: Gates,
     pub(crate) ring: IngesterRing,
 }
 
 impl Distributor {
     pub fn new(parts: DistributorParts) -> Self {
-        let gates = Gates::new(&parts.clock, parts.cluster.clone());
+        let gates = Gates::new(&parts);
         Distributor { gates, ring: IngesterRing::new(parts.cluster.clone(), parts.peers.clone()), parts }
     }
 

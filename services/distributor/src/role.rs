@@ -46,6 +46,7 @@ impl DistributorRole {
         }));
         let scrapers = Scrapers::new(context.clone(), distributor.clone())?;
         context.peers.local.distributor.set(scrapers.clone());
+        context.peers.local.rates.set(distributor.gates.rate.clone());
         Ok(DistributorRole { context, distributor, scrapers })
     }
 }
@@ -67,7 +68,8 @@ impl Component for DistributorRole {
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        stop.run_until_cancelled(futures::future::join(self.scrapers.run(), self.distributor.ring.run())).await;
+        let Distributor { ring, gates, .. } = &*self.distributor;
+        stop.run_until_cancelled(futures::future::join3(self.scrapers.run(), ring.run(), gates.rate.run())).await;
         Ok(())
     }
 

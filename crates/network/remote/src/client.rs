@@ -177,6 +177,13 @@ impl Peer for GrpcPeer {
         fault::check(response.fault)?;
         serde_json::from_slice(&response.report).map_err(|_| crate::strings::malformed("the list of targets"))
     }
+
+    async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault> {
+        let admitted =
+            admitted.iter().map(|(tenant, bytes)| wire::Admitted { tenant: tenant.to_string(), bytes: *bytes });
+        let request = wire::ChargeRequest { admitted: admitted.collect() };
+        fault::check(self.call(self.timeouts.push, self.client().charge(request)).await?.into_inner().fault)
+    }
 }
 
 impl GrpcPeer {

@@ -72,6 +72,11 @@ pub trait DistributorHandler: Send + Sync {
     fn targets(&self) -> TargetsReport;
 }
 
+/// The distributor's handler of what other distributors have admitted.
+pub trait RateHandler: Send + Sync {
+    fn charge(&self, admitted: &[(TenantId, u64)]);
+}
+
 /// The handler of a role, if this process has it. The reference is weak, because handlers make calls themselves.
 pub struct HandlerSlot<T: ?Sized>(OnceLock<Weak<T>>);
 
@@ -103,6 +108,7 @@ pub struct LocalRoles {
     pub requests: HandlerSlot<dyn RequestHandler>,
     pub compactor: HandlerSlot<dyn CompactorHandler>,
     pub distributor: HandlerSlot<dyn DistributorHandler>,
+    pub rates: HandlerSlot<dyn RateHandler>,
     /// Each running read of heads or blocks holds a clone.
     reading: Arc<()>,
     is_waiting_for_bucket: AtomicBool,
@@ -119,6 +125,7 @@ impl LocalRoles {
             requests: HandlerSlot::default(),
             compactor: HandlerSlot::default(),
             distributor: HandlerSlot::default(),
+            rates: HandlerSlot::default(),
             reading: Arc::default(),
             is_waiting_for_bucket: AtomicBool::default(),
         })
@@ -195,5 +202,10 @@ impl Peer for LocalRoles {
 
     async fn targets(&self) -> Result<TargetsReport, Fault> {
         Ok(self.distributor.get()?.targets())
+    }
+
+    async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault> {
+        self.rates.get()?.charge(admitted);
+        Ok(())
     }
 }

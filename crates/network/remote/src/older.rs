@@ -24,6 +24,8 @@ pub const STAND_INS_SINCE: u32 = 5;
 pub(crate) const TARGETS_SINCE: u32 = 5;
 /// The first protocol whose store-gateways sum a share of the instances.
 pub const INSTANCE_SHARES_SINCE: u32 = 6;
+/// The first protocol whose distributors tell each other what they have admitted.
+pub const CHARGES_SINCE: u32 = 6;
 /// The first protocol with durations of points.
 const DURATIONS_SINCE: u32 = 2;
 /// Shorter ranges are not halved.

@@ -58,6 +58,9 @@ pub trait Peer: Send + Sync {
 
     /// Returns the state of the targets that a distributor profiles.
     async fn targets(&self) -> Result<TargetsReport, Fault>;
+
+    /// Charges the rate limits of a distributor with the bytes that the caller has admitted.
+    async fn charge(&self, admitted: &[(TenantId, u64)]) -> Result<(), Fault>;
 }
 
 /// The encoded response of a querier, with the reservation of its memory.

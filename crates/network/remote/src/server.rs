@@ -231,6 +231,17 @@ impl Store for StoreServer {
         Ok(Response::new(wire::TargetsResponse { fault, report }))
     }
 
+    async fn charge(&self, request: Request<wire::ChargeRequest>) -> Result<Response<wire::ChargeResponse>, Status> {
+        let charged = async {
+            let mut admitted = Vec::new();
+            for wire::Admitted { tenant, bytes } in request.into_inner().admitted {
+                admitted.push((TenantId::parse(&tenant)?, bytes));
+            }
+            self.local.charge(&admitted).await
+        };
+        Ok(Response::new(wire::ChargeResponse { fault: charged.await.err().as_ref().map(fault::to_wire) }))
+    }
+
     async fn flush(&self, request: Request<wire::FlushRequest>) -> Result<Response<wire::FlushResponse>, Status> {
         let tenant = request.into_inner().tenant;
         let flushed = async {

@@ -36,7 +36,7 @@ fn take_tokens(bencher: Bencher, n: usize) {
     let mut i = 0;
     bencher.bench_local(|| {
         i = (i + 1) % tenants.len();
-        limiter.admit(black_box(&tenants[i]), 1, &limits, 1).is_ok()
+        limiter.admit(black_box(&tenants[i]), 1, &limits, 1.0).is_ok()
     });
 }
 

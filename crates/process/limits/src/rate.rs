@@ -1,5 +1,7 @@
 //! Bytes a second by tenant: a token bucket each, in bounded memory.
 //!
+//! Each distributor has the whole bucket of a tenant, and also takes from it what the others report as admitted.
+//!
 //! Hot: `benches/limits.rs`.
 
 use std::collections::HashMap;
@@ -15,6 +17,10 @@ use crate::table::Limits;
 pub const MAX_TENANTS: usize = 65_536;
 /// The longest wait that a refusal asks for, in seconds.
 const MAX_AGAIN_AFTER_SECS: f64 = 3600.0;
+/// Reports of other distributors may be this late without costing a tenant any of its limit.
+const MAX_SPILLED_SECS: f64 = 5.0;
+/// Reports cause no debt that takes longer to repay.
+const MAX_REPORTED_DEBT_SECS: f64 = 60.0;
 
 /// Token buckets by tenant. The rate is a parameter of each call, so a reload does not concern the limiter.
 #[derive(Debug)]
@@ -27,13 +33,36 @@ pub struct RateLimiter {
 #[derive(Debug, Clone, Copy)]
 struct Bucket {
     tokens: f64,
+    /// Tokens that found the bucket full. Had the pushes at other distributors been known at once, it would have had room.
+    spilled: f64,
+    /// Admitted by this distributor since its last report.
+    unreported: f64,
     at_nanos: u64,
 }
 
 impl Bucket {
-    fn refilled(self, now_nanos: u64, rate: f64, burst: f64) -> Bucket {
+    fn full(now_nanos: u64, rate: f64, burst: f64) -> Bucket {
+        Bucket { tokens: burst, spilled: MAX_SPILLED_SECS * rate, unreported: 0.0, at_nanos: now_nanos }
+    }
+
+    fn refill(&mut self, now_nanos: u64, rate: f64, burst: f64) {
         let secs = now_nanos.saturating_sub(self.at_nanos) as f64 / 1e9;
-        Bucket { tokens: (self.tokens + secs * rate.max(0.0)).min(burst), at_nanos: now_nanos }
+        let tokens = self.tokens + secs * rate;
+        self.tokens = tokens.min(burst);
+        self.spilled = (self.spilled + tokens - self.tokens).min(MAX_SPILLED_SECS * rate);
+        self.at_nanos = now_nanos;
+    }
+
+    fn spend(&mut self, n: f64) {
+        self.tokens -= n;
+        self.unreported += n;
+    }
+
+    fn spend_reported(&mut self, n: f64, rate: f64) {
+        let covered = n.min(self.spilled);
+        let floor = self.tokens.min(-MAX_REPORTED_DEBT_SECS * rate);
+        self.spilled -= covered;
+        self.tokens = (self.tokens - (n - covered)).max(floor);
     }
 }
 
@@ -55,7 +84,7 @@ impl RateLimiter {
             if missing > 0.0 {
                 return Err(missing);
             }
-            bucket.tokens -= n;
+            bucket.spend(n);
             Ok(())
         })
     }
@@ -67,15 +96,16 @@ impl RateLimiter {
         if buckets.len() >= self.max_tenants && !buckets.contains_key(tenant) {
             forget_the_longest_idle(&mut buckets);
         }
-        let bucket = buckets.entry(tenant.clone()).or_insert(Bucket { tokens: burst, at_nanos: now_nanos });
-        *bucket = bucket.refilled(now_nanos, rate, burst);
+        let bucket = buckets.entry(tenant.clone()).or_insert(Bucket::full(now_nanos, rate, burst));
+        bucket.refill(now_nanos, rate, burst);
         work(bucket)
     }
 
-    /// Admits a push whose first profile has `bytes`, or returns the exceeded limit. Each of several distributors
-    /// enforces its share. A profile larger than the bucket needs a full bucket, which goes into debt.
-    pub fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits, distributors: usize) -> Result<(), Fault> {
-        let (rate, burst) = (rate_of(limits, distributors), limits.ingestion_burst_bytes());
+    /// Admits a push whose first profile has `bytes`, or returns the exceeded limit. A profile larger than the bucket needs
+    /// a full bucket, which goes into debt. `share` is the part of the rate that belongs to the distributors that report to
+    /// each other.
+    pub fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits, share: f64) -> Result<(), Fault> {
+        let (rate, burst) = (rate_of(limits, share), limits.ingestion_burst_bytes());
         let Err(missing) = self.take(tenant, bytes as f64, rate, burst) else {
             return Ok(());
         };
@@ -94,9 +124,27 @@ impl RateLimiter {
 
     /// Charges a further profile of an admitted push. It is always admitted, if necessary as debt: a client could only
     /// repeat the whole push, including the stored part.
-    pub fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits, distributors: usize) {
-        let (rate, burst) = (rate_of(limits, distributors), limits.ingestion_burst_bytes());
-        self.with_bucket(tenant, rate, burst, |bucket| bucket.tokens -= bytes as f64);
+    pub fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits, share: f64) {
+        let (rate, burst) = (rate_of(limits, share), limits.ingestion_burst_bytes());
+        self.with_bucket(tenant, rate, burst, |bucket| bucket.spend(bytes as f64));
+    }
+
+    /// Returns the bytes that this distributor has admitted since the last call, ordered by tenant.
+    pub fn take_report(&self) -> Vec<(TenantId, u64)> {
+        let mut report = Vec::new();
+        for (tenant, bucket) in self.buckets.lock().iter_mut().filter(|(_, bucket)| bucket.unreported > 0.0) {
+            report.push((tenant.clone(), std::mem::take(&mut bucket.unreported) as u64));
+        }
+        report.sort_unstable();
+        report
+    }
+
+    /// Charges bytes that another distributor has admitted.
+    pub fn charge_reported(&self, tenant: &TenantId, bytes: u64, limits: &Limits, share: f64) {
+        let rate = rate_of(limits, share);
+        self.with_bucket(tenant, rate, limits.ingestion_burst_bytes(), |bucket| {
+            bucket.spend_reported(bytes as f64, rate)
+        });
     }
 
     /// Tenants remembered.
@@ -105,9 +153,9 @@ impl RateLimiter {
     }
 }
 
-/// Bytes a second that this distributor lets through.
-fn rate_of(limits: &Limits, distributors: usize) -> f64 {
-    limits.ingestion_rate_bytes() / distributors.max(1) as f64
+/// Bytes a second with which a bucket is refilled.
+fn rate_of(limits: &Limits, share: f64) -> f64 {
+    limits.ingestion_rate_bytes().max(0.0) * share
 }
 
 /// Evicts an eighth of the table at once, which amortises the search.
@@ -167,23 +215,23 @@ mod tests {
         let limiter = RateLimiter::new(ManualClock::at_nanos(0));
         let limits = Limits::default();
         let t = tenant("a");
-        limiter.admit(&t, 3 << 20, &limits, 1).unwrap();
-        limiter.owe(&t, 6 << 20, &limits, 1);
+        limiter.admit(&t, 3 << 20, &limits, 1.0).unwrap();
+        limiter.owe(&t, 6 << 20, &limits, 1.0);
         // 5 MiB are owed, 1 more is wanted, and 4 MiB a second come.
-        assert_eq!(limiter.admit(&t, 1 << 20, &limits, 1).unwrap_err().again_after_secs, Some(2));
+        assert_eq!(limiter.admit(&t, 1 << 20, &limits, 1.0).unwrap_err().again_after_secs, Some(2));
     }
 
     #[test]
     fn the_refusal_names_the_limit_and_the_size() {
         let limiter = RateLimiter::new(ManualClock::at_nanos(0));
         let limits = Limits::default();
-        limiter.admit(&tenant("a"), 4 << 20, &limits, 1).unwrap();
-        let fault = limiter.admit(&tenant("a"), 2 << 20, &limits, 1).unwrap_err();
+        limiter.admit(&tenant("a"), 4 << 20, &limits, 1.0).unwrap();
+        let fault = limiter.admit(&tenant("a"), 2 << 20, &limits, 1.0).unwrap_err();
         assert_eq!((fault.kind, fault.discard), (Kind::Limited, Some(Discard::RateLimited)));
         // 2 MiB are missing, and 4 MiB a second come.
         assert_eq!(fault.again_after_secs, Some(1));
         let slow = Limits { ingestion_rate_mb: 0.25, ..Limits::default() };
-        assert_eq!(limiter.admit(&tenant("a"), 2 << 20, &slow, 1).unwrap_err().again_after_secs, Some(8));
+        assert_eq!(limiter.admit(&tenant("a"), 2 << 20, &slow, 1.0).unwrap_err().again_after_secs, Some(8));
         for word in ["4.0 MiB", "2.0 MiB", "ingestion_rate_mb"] {
             assert!(fault.message.contains(word), "{}", fault.message);
         }

@@ -1,0 +1,86 @@
+//! Enforces the rate limits of tenants together with the other distributors.
+//!
+//! Each one reports to the others what it has admitted. No push waits for that, and a lost report is not repeated.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_limits::{Limits, Overrides, RateLimiter};
+use flamestore_model::{Fault, TenantId};
+use flamestore_remote::{CHARGES_SINCE, Peers, RateHandler};
+use flamestore_ring::{Cluster, Member, Role};
+use flamestore_tasks::Periodic;
+use futures::future::join_all;
+use tokio::time::timeout;
+
+use crate::DistributorParts;
+
+const REPORT_INTERVAL: Duration = Duration::from_millis(500);
+/// A distributor that hangs delays the next report to the others by at most this time.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+pub(crate) struct Rates {
+    limiter: RateLimiter,
+    cluster: Arc<Cluster>,
+    peers: Arc<Peers>,
+    overrides: Arc<Overrides>,
+}
+
+impl Rates {
+    pub(crate) fn new(parts: &DistributorParts) -> Self {
+        Rates {
+            limiter: RateLimiter::new(parts.clock.clone()),
+            cluster: parts.cluster.clone(),
+            peers: parts.peers.clone(),
+            overrides: parts.overrides.clone(),
+        }
+    }
+
+    /// See [`RateLimiter::admit`].
+    pub(crate) fn admit(&self, tenant: &TenantId, bytes: usize, limits: &Limits) -> Result<(), Fault> {
+        self.limiter.admit(tenant, bytes, limits, self.share())
+    }
+
+    /// See [`RateLimiter::owe`].
+    pub(crate) fn owe(&self, tenant: &TenantId, bytes: usize, limits: &Limits) {
+        self.limiter.owe(tenant, bytes, limits, self.share());
+    }
+
+    /// Each distributor of an earlier version keeps an equal share of a rate for itself. Returns the rest.
+    fn share(&self) -> f64 {
+        let ring = self.cluster.ring(Role::Distributor);
+        let reporting = ring.members().filter(|member| member.protocol >= CHARGES_SINCE).count();
+        reporting.max(1) as f64 / ring.len().max(1) as f64
+    }
+
+    /// Sends reports until the future is dropped.
+    pub(crate) async fn run(&self) {
+        Periodic::every(REPORT_INTERVAL).run(|| self.report()).await;
+    }
+
+    async fn report(&self) {
+        let admitted = self.limiter.take_report();
+        if admitted.is_empty() {
+            return;
+        }
+        let ring = self.cluster.ring(Role::Distributor);
+        let others =
+            ring.members().filter(|member| member.id != self.peers.local.id && member.protocol >= CHARGES_SINCE);
+        join_all(others.map(|member| timeout(REPORT_TIMEOUT, self.report_to(member, &admitted)))).await;
+    }
+
+    async fn report_to(&self, member: &Member, admitted: &[(TenantId, u64)]) {
+        if let Err(fault) = self.peers.of(member).charge(admitted).await {
+            tracing::debug!(%fault, "cannot report admitted bytes to a distributor");
+        }
+    }
+}
+
+impl RateHandler for Rates {
+    fn charge(&self, admitted: &[(TenantId, u64)]) {
+        let share = self.share();
+        for (tenant, bytes) in admitted {
+            self.limiter.charge_reported(tenant, *bytes, &self.overrides.of(tenant), share);
+        }
+    }
+}
