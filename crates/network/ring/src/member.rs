@@ -40,7 +40,8 @@ impl fmt::Display for MemberState {
 /// 2: also points with durations. 3: also whole requests, and reads with several queries, sums and samples.
 /// 4: it also reads version 3 of the index. 5: its quantities conserve work, it adds up the types of a word, it reads
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
-/// another ingester has stored. 6: it sums a share of the instances of a query.
+/// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
+/// to other distributors, and it sends its heartbeats to every member.
 pub const PROTOCOL: u32 = 6;
 
 /// Whether a process that still hears from `heard` members is probably cut off. Other roles come and go in numbers, so they

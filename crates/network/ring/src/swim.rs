@@ -6,6 +6,7 @@
 
 mod delegate;
 mod envelope;
+mod heartbeats;
 mod join;
 mod protocol;
 mod transport;
@@ -32,9 +33,10 @@ use tokio::task::JoinHandle;
 use crate::address;
 use crate::gossip::Gossip;
 use crate::member::Member;
-use crate::table::Table;
+use crate::table::{Entry, Table};
 use delegate::{Messages, TableDelegate};
 use envelope::Envelope;
+use heartbeats::Heartbeats;
 use join::Joining;
 use protocol::Protocol;
 use transport::EnvelopeTransport;
@@ -93,12 +95,7 @@ impl SwimGossip {
             return Err(fault);
         }
         let tasks = vec![
-            tokio::spawn(heartbeats(
-                shared.clone(),
-                ring.heartbeat_period,
-                ring.heartbeat_timeout,
-                settings.left_members_timeout,
-            )),
+            tokio::spawn(Heartbeats::new(shared.clone(), settings, ring).run()),
             tokio::spawn({
                 let shared = shared.clone();
                 async move { Periodic::pausing(RESTART_DELAY).run(|| joining.run(&shared)).await }
@@ -152,7 +149,9 @@ impl Gossip for SwimGossip {
 
     async fn publish(&self, me: Member) {
         *self.shared.me.lock() = Some(me);
-        self.shared.heartbeat();
+        if let Some(entry) = self.shared.record_heartbeat() {
+            self.shared.messages.broadcast(&entry);
+        }
     }
 
     async fn forget(&self, id: &str) {
@@ -195,22 +194,11 @@ impl Gossip for SwimGossip {
 }
 
 impl Shared {
-    fn heartbeat(&self) {
+    /// Returns the new record of this process, unless it is no member.
+    fn record_heartbeat(&self) -> Option<Entry> {
         let me = self.me.lock();
-        if let Some(me) = &*me {
-            let address = self.protocol.address().to_string();
-            let entry = self.table.record_heartbeat(me.clone(), address);
-            self.messages.broadcast(&entry);
-        }
+        Some(self.table.record_heartbeat(me.clone()?, self.protocol.address().to_string()))
     }
-}
-
-async fn heartbeats(shared: Arc<Shared>, period: Duration, timeout: Duration, gone_timeout: Duration) {
-    let heartbeat = || async {
-        shared.heartbeat();
-        shared.table.clean(timeout, gone_timeout);
-    };
-    Periodic::pausing(period).after(period).run(heartbeat).await;
 }
 
 async fn supervise(shared: Arc<Shared>) {

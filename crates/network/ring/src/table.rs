@@ -2,8 +2,9 @@
 //!
 //! The age of a record is measured by monotonic clocks only: each process adds the time for which it has had the record.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
+use std::ops::RangeBounds;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -201,11 +202,11 @@ impl Table {
         self.entries.lock().values().map(entry).collect()
     }
 
-    /// The gossip addresses of the members.
-    pub(crate) fn gossip_addresses(&self) -> Vec<SocketAddr> {
+    /// The gossip addresses of the members whose last heartbeat has an age in this range.
+    pub(crate) fn gossip_addresses(&self, ages: impl RangeBounds<Duration>) -> BTreeSet<SocketAddr> {
         let entries = self.entries.lock();
-        let members = entries.values().map(|known| &known.entry).filter(|entry| !entry.is_gone());
-        members.filter_map(|entry| entry.gossip_address.parse().ok()).collect()
+        let members = entries.values().filter(|known| !known.entry.is_gone() && ages.contains(&self.age(known)));
+        members.filter_map(|known| known.entry.gossip_address.parse().ok()).collect()
     }
 
     pub(crate) fn changed(&self) -> watch::Receiver<u64> {

@@ -7,7 +7,7 @@ use std::time::Duration;
 use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_config::{Config, LoadContext, Loaded, load};
 use flamestore_model::Fault;
-use flamestore_ring::{Cluster, Gossip, Member, MemberState, Role, SwimGossip};
+use flamestore_ring::{Cluster, Gossip, Member, MemberState, PROTOCOL, Role, SwimGossip};
 use flamestore_trust::ClusterSecret;
 
 /// Maximum time to wait for a condition.
@@ -42,6 +42,7 @@ fn member(id: &str, started_ms: i64) -> Member {
         started_ms,
         heartbeat_ms: 0,
         version: "test".into(),
+        protocol: PROTOCOL,
         ..Member::default()
     }
 }
@@ -63,6 +64,10 @@ async fn start_advertising(ip: &str, port: u16, join: &[String]) -> Arc<SwimGoss
     let mut config = config("one", join, &[]);
     config.memberlist.bind_addr.clear();
     (config.memberlist.advertise_addr, config.memberlist.advertise_port) = (ip.to_owned(), port);
+    start_on_fixed_port(config).await
+}
+
+async fn start_on_fixed_port(mut config: Config) -> Arc<SwimGossip> {
     // The system does not assign these ports to other tests.
     for free in 17_946..18_046 {
         config.memberlist.bind_port = free;
@@ -271,6 +276,21 @@ async fn the_records_of_a_hundred_members_arrive_in_datagrams_that_fit_the_mtu()
         let text = String::from_utf8_lossy(&datagram[..len]);
         missing.retain(|id| !text.contains(id));
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_that_gets_no_datagrams_fetches_the_heartbeats() {
+    let a = join("a", &[]).await;
+    let socket = tokio::net::UdpSocket::bind("127.0.0.1:0").await.unwrap();
+    let mut config = config("one", &[a.address().to_string()], &["-memberlist.pullpush-interval=24h"]);
+    config.memberlist.advertise_port = socket.local_addr().unwrap().port();
+    // Joins would exchange the tables too.
+    config.memberlist.rejoin_interval = MAX_WAIT;
+    let deaf = start_on_fixed_port(config).await;
+    until("the member is known", "a".to_owned(), async || ids(deaf.members())).await;
+    let heard_ms = || deaf.members()[0].heartbeat_ms;
+    let first_ms = heard_ms();
+    until("a later heartbeat", true, async || heard_ms() >= first_ms + 300).await;
 }
 
 /// Starts a node with a secret and a mode, or without a secret if both are empty.

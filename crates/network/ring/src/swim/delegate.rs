@@ -12,6 +12,9 @@ use tokio::sync::watch;
 
 use crate::table::{Entry, Merged, Table};
 
+/// The first protocol whose members send their heartbeats to every node.
+const DIRECT_HEARTBEATS_SINCE: u32 = 6;
+
 /// Maximum size of a member table from another node.
 const MAX_STATE_BYTES: usize = 16 << 20;
 
@@ -40,10 +43,7 @@ impl Messages {
     }
 
     pub(super) fn broadcast(&self, entry: &Entry) {
-        let bytes = match serde_json::to_vec(entry) {
-            Ok(bytes) => Bytes::from(bytes),
-            Err(error) => return tracing::error!(%error, "cannot encode a member record"),
-        };
+        let Some(bytes) = encode(entry) else { return };
         self.queue.lock().insert(entry.member.id.clone(), Message { bytes, sends_left: u32::MAX });
     }
 
@@ -80,6 +80,11 @@ impl Messages {
     }
 }
 
+pub(super) fn encode(entry: &Entry) -> Option<Bytes> {
+    let encoded = serde_json::to_vec(entry).map(Bytes::from);
+    encoded.inspect_err(|error| tracing::error!(%error, "cannot encode a member record")).ok()
+}
+
 /// Connects the member table with the gossip protocol.
 #[derive(Clone)]
 pub(super) struct TableDelegate {
@@ -92,9 +97,14 @@ impl TableDelegate {
         TableDelegate { table, messages }
     }
 
-    /// Merges a record into the table, and broadcasts it if it is new.
+    /// Merges a record into the table, and broadcasts it if other nodes may lack it.
     fn merge(&self, entry: Entry) {
-        if self.table.merge(entry.clone()) != Merged::Old {
+        let is_needed = match self.table.merge(entry.clone()) {
+            Merged::Old => false,
+            Merged::Heartbeat => entry.is_gone() || entry.member.protocol < DIRECT_HEARTBEATS_SINCE,
+            Merged::Change => true,
+        };
+        if is_needed {
             self.messages.broadcast(&entry);
         }
     }
@@ -185,5 +195,21 @@ mod tests {
         let sent = (0..100).take_while(|_| !messages.take(1000, 12, of_size).is_empty()).count();
         assert_eq!(sent, 8);
         messages.sent("a").await;
+    }
+
+    #[test]
+    fn changes_are_forwarded_but_heartbeats_only_for_earlier_versions() {
+        for (protocol, heartbeats) in [(DIRECT_HEARTBEATS_SINCE - 1, 1), (DIRECT_HEARTBEATS_SINCE, 0)] {
+            let sender = new_table();
+            let receiver = TableDelegate::new(new_table(), Arc::new(Messages::new(1)));
+            let beat = |zone: &str| {
+                sender.record_heartbeat(Member { protocol, zone: zone.into(), ..ingester("a") }, String::new())
+            };
+            let forwarded = [beat("x"), beat("x"), beat("y"), sender.forget("a").unwrap()].map(|entry| {
+                receiver.merge(entry);
+                receiver.messages.take(1000, 1, of_size).len()
+            });
+            assert_eq!(forwarded, [1, heartbeats, 1, 1]);
+        }
     }
 }

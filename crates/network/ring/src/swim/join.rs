@@ -1,7 +1,6 @@
 //! Joins the cluster, and reconnects to members after a network partition.
 
-use std::collections::{BTreeSet, HashSet};
-use std::net::SocketAddr;
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use flamestore_config::sections::MemberlistSection as Settings;
@@ -69,14 +68,15 @@ impl Joining {
 
     pub(super) async fn run(&self, shared: &Shared) {
         let mut backoff = self.min_backoff;
-        let mut warned = false;
+        // The last member after a scale-down is alone too, which needs no warning.
+        let mut is_first_round = true;
         loop {
             let joined = self.round(shared).await;
             let alone = shared.protocol.nodes().await.num_online_members().await <= 1;
+            let warns = std::mem::take(&mut is_first_round);
             if alone && !self.seeds.is_empty() {
-                if !warned {
+                if warns {
                     tracing::warn!(retry_after = ?backoff, "found no other member yet");
-                    warned = true;
                 }
                 tokio::time::sleep(backoff).await;
                 backoff = (2 * backoff).min(self.max_backoff.min(self.interval)).max(self.min_backoff);
@@ -85,7 +85,7 @@ impl Joining {
             if joined > 0 {
                 tracing::info!(joined, "joined members");
             }
-            (backoff, warned) = (self.min_backoff, false);
+            backoff = self.min_backoff;
             tokio::time::sleep(self.interval).await;
         }
     }
@@ -99,10 +99,10 @@ impl Joining {
                 Err(error) => tracing::debug!(%seed, %error, "cannot resolve an address to join"),
             }
         }
-        addresses.extend(shared.table.gossip_addresses());
+        addresses.extend(shared.table.gossip_addresses(..));
         // A join can take long, and must not delay a replacement of the instance.
         let nodes = &shared.protocol.nodes().await.clone();
-        let online: HashSet<SocketAddr> = nodes.online_members().await.iter().map(|node| *node.address()).collect();
+        let online = shared.protocol.online_addresses().await;
         addresses.retain(|address| !online.contains(address));
         // Starts at a varying address, so that all are tried in time if there are many.
         let skip = match addresses.len() {

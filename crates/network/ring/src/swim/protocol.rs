@@ -3,6 +3,7 @@
 //! `memberlist` 0.8.5 can keep a wrong index when it removes a dead node, and panics later. So it is told to keep dead nodes
 //! for ever. A new instance has the same name and sockets, and learns only the living nodes. Other nodes notice no change.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -53,6 +54,11 @@ impl Protocol {
 
     pub(super) fn address(&self) -> SocketAddr {
         *self.transport.advertise_address()
+    }
+
+    /// The nodes that answer probes, including this one.
+    pub(super) async fn online_addresses(&self) -> BTreeSet<SocketAddr> {
+        self.nodes().await.online_members().await.iter().map(|node| *node.address()).collect()
     }
 
     pub(super) fn health_score(&self) -> usize {

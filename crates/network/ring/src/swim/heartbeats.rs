@@ -1,0 +1,83 @@
+//! Sends each heartbeat once to every node. As a broadcast, it would reach each of them eight times.
+//!
+//! A node that misses the heartbeats of a living one fetches the member table of a third. So a broken link between two
+//! members makes neither unhealthy.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_config::sections::{MemberlistSection as Settings, RingSection as RingSettings};
+use flamestore_tasks::Periodic;
+use memberlist::proto::MaybeResolvedAddress;
+
+use super::Shared;
+use super::delegate::encode;
+
+/// The periods without a heartbeat after which it is fetched from another node.
+const MISSED_PERIODS: u32 = 2;
+
+pub(super) struct Heartbeats {
+    shared: Arc<Shared>,
+    period: Duration,
+    timeout: Duration,
+    gone_timeout: Duration,
+}
+
+impl Heartbeats {
+    pub(super) fn new(shared: Arc<Shared>, settings: &Settings, ring: &RingSettings) -> Self {
+        Heartbeats {
+            shared,
+            period: ring.heartbeat_period,
+            timeout: ring.heartbeat_timeout,
+            gone_timeout: settings.left_members_timeout,
+        }
+    }
+
+    pub(super) async fn run(self) {
+        let schedule = Periodic::pausing(self.period).after(self.period);
+        let beat = || async {
+            self.send().await;
+            self.shared.table.clean(self.timeout, self.gone_timeout);
+        };
+        futures::future::join(schedule.run(beat), schedule.run(|| self.fetch_missed())).await;
+    }
+
+    async fn send(&self) {
+        // `memberlist` can take a slow node for dead, and a starting one has no record yet.
+        let mut addresses = self.shared.protocol.online_addresses().await;
+        addresses.extend(self.shared.table.gossip_addresses(..self.timeout));
+        addresses.remove(&self.shared.protocol.address());
+        let nodes = self.shared.protocol.nodes().await;
+        let Some(record) = self.shared.record_heartbeat().as_ref().and_then(encode) else { return };
+        for address in addresses {
+            if let Err(error) = nodes.send(&address, record.clone()).await {
+                tracing::debug!(%address, %error, "cannot send a heartbeat");
+            }
+        }
+    }
+
+    async fn fetch_missed(&self) {
+        let Some(address) = self.source_of_missed().await else { return };
+        // A join exchanges the tables. It can take long, and must not delay a replacement of the instance.
+        let nodes = self.shared.protocol.nodes().await.clone();
+        if let Err(error) = nodes.join(MaybeResolvedAddress::Resolved(address)).await {
+            tracing::debug!(%address, %error, "cannot fetch missed heartbeats");
+        }
+    }
+
+    /// Chooses a node to ask, if one that answers probes has sent no heartbeats. Those that are heard come first.
+    async fn source_of_missed(&self) -> Option<SocketAddr> {
+        let Shared { protocol, table, clock, .. } = &*self.shared;
+        let mut online = protocol.online_addresses().await;
+        online.remove(&protocol.address());
+        let recent = table.gossip_addresses(..self.period.saturating_mul(MISSED_PERIODS));
+        let (heard, silent): (Vec<_>, Vec<_>) = online.into_iter().partition(|address| recent.contains(address));
+        let members = table.gossip_addresses(..);
+        if !silent.iter().any(|address| members.contains(address)) {
+            return None;
+        }
+        let sources = if heard.is_empty() { silent } else { heard };
+        Some(sources[clock.now_millis().unsigned_abs() as usize % sources.len()])
+    }
+}
