@@ -74,6 +74,19 @@ const QUIET: [&str; 16] = [
     "opentelemetry-otlp",
 ];
 
+/// Parts of the messages of the gossip library that an operator can act on.
+const GOSSIP_WARNINGS: [&str; 9] = [
+    "conflicting address",
+    "error accepting",
+    "error reading",
+    "failed to decode",
+    "failed to send gossip",
+    "network may be misconfigured",
+    "queue full",
+    "stream: failed to receive",
+    "too many pending",
+];
+
 /// The log of this process. Dropping it writes what is queued, and gives up after a second if standard error is not
 /// read.
 #[derive(Debug)]
@@ -169,13 +182,14 @@ where
     let filter = Targets::new().with_default(level).with_targets(QUIET.map(|target| (target, quiet)));
     // Any client can make rustls warn with each connection. The listeners log failed handshakes themselves.
     let filter = filter.with_target("rustls", LevelFilter::OFF);
-    let lines = Lines { format, clock };
+    let lines = Lines { level, format, clock };
     let layer = tracing_subscriber::fmt::layer().fmt_fields(SpanFields(format)).event_format(lines).with_writer(writer);
     Ok(tracing_subscriber::registry().with(filter).with(layer))
 }
 
 /// Writes events.
 struct Lines {
+    level: Level,
     format: LogFormat,
     clock: Arc<dyn Clock>,
 }
@@ -189,9 +203,13 @@ where
         let mut fields = Fields::default();
         event.record(&mut fields);
         let meta = event.metadata();
+        let level = level_of(meta, &fields.message);
+        if level > self.level {
+            return Ok(());
+        }
         let mut line = Line::new(self.format);
         line.text("ts", &rfc3339::utc_millis(self.clock.now_nanos()));
-        line.text("level", level_word(level_of(meta)));
+        line.text("level", level_word(level));
         line.text("caller", fields.target.as_deref().unwrap_or(meta.target()));
         line.quoted("msg", &fields.message);
         fields.others.iter().for_each(|(name, value)| line.value(name, value));
@@ -222,9 +240,14 @@ impl<'w> FormatFields<'w> for SpanFields {
 }
 
 /// The library of gossip reports the usual signs of a restarted peer as errors, such as a ping for its former name.
-fn level_of(event: &Metadata<'_>) -> Level {
-    let is_gossip_error = *event.level() == Level::ERROR && event.target().starts_with("memberlist");
-    if is_gossip_error { Level::WARN } else { *event.level() }
+fn level_of(event: &Metadata<'_>, message: &str) -> Level {
+    if !event.target().starts_with("memberlist") {
+        *event.level()
+    } else if GOSSIP_WARNINGS.iter().any(|part| message.contains(part)) {
+        Level::WARN
+    } else {
+        Level::DEBUG
+    }
 }
 
 fn level_word(level: Level) -> &'static str {
@@ -273,9 +296,12 @@ mod tests {
     }
 
     #[test]
-    fn errors_of_gossip_are_warnings() {
-        let log = || tracing::error!(target: "memberlist_core::network", "got ping for unexpected node");
-        assert!(lines("info", LogFormat::Logfmt, log).contains("level=warn"));
+    fn errors_of_gossip_are_warnings_only_if_an_operator_can_act() {
+        let routine = || tracing::error!(target: "memberlist_core::network", "got ping for unexpected node");
+        assert_eq!(lines("info", LogFormat::Logfmt, routine), "");
+        assert!(lines("debug", LogFormat::Logfmt, routine).contains("level=debug"));
+        let foreign = || tracing::error!(target: "memberlist_core::network", "failed to decode message");
+        assert!(lines("info", LogFormat::Logfmt, foreign).contains("level=warn"));
     }
 
     #[test]
