@@ -14,8 +14,10 @@ use memberlist::proto::MaybeResolvedAddress;
 use super::Shared;
 use super::delegate::encode;
 
-/// The periods without a heartbeat after which it is fetched from another node.
-const MISSED_PERIODS: u32 = 2;
+/// Overloaded nodes miss heartbeats too, and frequent fetches would keep them overloaded.
+const FETCHES_PER_TIMEOUT: u32 = 4;
+/// Less silence than this is only a late heartbeat.
+const MIN_MISSED_PERIODS: u32 = 2;
 
 pub(super) struct Heartbeats {
     shared: Arc<Shared>,
@@ -35,12 +37,18 @@ impl Heartbeats {
     }
 
     pub(super) async fn run(self) {
-        let schedule = Periodic::pausing(self.period).after(self.period);
         let beat = || async {
             self.send().await;
             self.shared.table.clean(self.timeout, self.gone_timeout);
         };
-        futures::future::join(schedule.run(beat), schedule.run(|| self.fetch_missed())).await;
+        let beats = Periodic::pausing(self.period).after(self.period).run(beat);
+        let fetches = Periodic::pausing(self.fetch_interval()).run(|| self.fetch_missed());
+        futures::future::join(beats, fetches).await;
+    }
+
+    /// Also the silence of a member that causes a fetch.
+    fn fetch_interval(&self) -> Duration {
+        (self.timeout / FETCHES_PER_TIMEOUT).max(self.period.saturating_mul(MIN_MISSED_PERIODS))
     }
 
     async fn send(&self) {
@@ -71,7 +79,7 @@ impl Heartbeats {
         let Shared { protocol, table, clock, .. } = &*self.shared;
         let mut online = protocol.online_addresses().await;
         online.remove(&protocol.address());
-        let recent = table.gossip_addresses(..self.period.saturating_mul(MISSED_PERIODS));
+        let recent = table.gossip_addresses(..self.fetch_interval());
         let (heard, silent): (Vec<_>, Vec<_>) = online.into_iter().partition(|address| recent.contains(address));
         let members = table.gossip_addresses(..);
         if !silent.iter().any(|address| members.contains(address)) {
