@@ -130,18 +130,19 @@ fn deleted_profiles_are_hidden_in_heads_and_blocks() {
 fn a_push_at_one_distributor_counts_against_the_rate_limit_at_another() {
     let dir = tempfile::tempdir().unwrap();
     let mut flags = shared_directory(dir.path());
-    flags.extend(
-        ["-distributor.ingestion-rate-limit-mb=0.000001", "-distributor.ingestion-burst-size-mb=2"].map(String::from),
-    );
+    flags.push("-distributor.ingestion-rate-limit-mb=0.000001".into());
     let first = [Member::start_with("first", "distributor,ingester", &flags, &[], &[])];
     let second = Member::start_with("second", "distributor", &flags, &[], &first);
     let client = first[0].server.client();
     until("both distributors", || {
         is(2, metric(&client, r#"pyroscope_ring_members{name="distributor",state="ACTIVE"}"#))
     });
+    // More than half of the burst.
     let large = String::from_iter((0..3000).map(|n| format!("{n:0>800} 1\n")));
     assert_eq!(client.push_folded("shop", now(), &large), Ok((200, String::new())));
-    // All these pushes together are smaller than the burst.
-    let push_small = || second.server.client().push_folded("shop", now(), "main 1\n");
-    until("a refusal", || is(429, push_small().map(|(status, _)| i64::from(status))));
+    let other = second.server.client();
+    let reports =
+        r#"pyroscope_request_duration_seconds_count{method="gRPC",route="/flamestore.internal.v1.Store/Charge""#;
+    until("the report", || is(1, metric(&other, reports)));
+    assert_eq!(other.push_folded("shop", now(), &large).unwrap().0, 429);
 }
