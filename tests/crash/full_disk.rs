@@ -46,7 +46,11 @@ impl Drop for SmallDisk {
 }
 
 /// Starts a server with all data on the disk. It keeps `free_share` of the disk free.
-pub(crate) fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
+fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
+    start_with_flags(disk, free_share, &[])
+}
+
+pub(crate) fn start_with_flags(disk: &SmallDisk, free_share: &str, more_flags: &[&str]) -> Server {
     let flags = [
         format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
         format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
@@ -57,7 +61,7 @@ pub(crate) fn start_on(disk: &SmallDisk, free_share: &str) -> Server {
         "-distributor.ingestion-rate-limit-mb=1000".into(),
         "-distributor.ingestion-burst-size-mb=1000".into(),
     ];
-    Server::start(&flags.iter().map(String::as_str).collect::<Vec<_>>())
+    Server::start(&flags.iter().map(String::as_str).chain(more_flags.iter().copied()).collect::<Vec<_>>())
 }
 
 /// Returns stacks that need about 40 kB both in the log and in a block.
@@ -109,10 +113,27 @@ fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
 /// are to fill the disk.
 fn wait_for_flushes(disk: &SmallDisk) {
     until("a short log", || {
-        let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
-        let bytes: u64 = files(&disk.0.join("local")).iter().map(size).sum();
+        let bytes = local_bytes(disk);
         if bytes < (DISK_MIB << 20) / 8 { Ok(()) } else { Err(format!("{bytes} bytes")) }
     });
+}
+
+/// Waits until each cut of the only tenant's heads has its block.
+fn wait_for_cut_heads(server: &Server) {
+    until("the end of all flushes", || {
+        let metrics = server.client().get("/metrics")?;
+        let sum = |name: &str| -> u64 {
+            metrics.lines().filter_map(|line| line.strip_prefix(name)?.rsplit(' ').next()?.parse::<u64>().ok()).sum()
+        };
+        let cuts = sum("pyroscope_head_flushed_reason_total");
+        let blocks = sum("pyroscope_head_flushed_block_profiles_count");
+        if cuts > 0 && blocks == cuts { Ok(()) } else { Err(format!("{blocks} blocks of {cuts} cuts")) }
+    });
+}
+
+fn local_bytes(disk: &SmallDisk) -> u64 {
+    let size = |file: &PathBuf| file.metadata().map_or(0, |metadata| metadata.len());
+    files(&disk.0.join("local")).iter().map(size).sum()
 }
 
 /// Returns the folders of the blocks on the disk.
@@ -163,6 +184,8 @@ fn a_server_can_start_on_a_full_disk() {
     let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
     let mut server = start_on(&disk, "0.1");
     fill(&server, &disk, 8);
+    // On a busy machine flushes lag, and their replay would need more space than the deletion of these few blocks frees.
+    wait_for_cut_heads(&server);
     server.kill();
     let mut before = blocks(&disk);
     // The kill can leave an incomplete block, which the server may delete.
@@ -228,6 +251,89 @@ fn blocks_with_hard_links_are_not_all_deleted() {
     let metrics = server.client().get("/metrics").expect("the metrics");
     let stopped = r#"flamestore_compactor_disk_retention_stopped{reason="nothing_freed"} 1"#;
     assert!(metrics.contains(stopped), "{metrics}");
+}
+
+/// Starts a server with default settings, whose flushes are not due for minutes.
+fn start_with_defaults(disk: &SmallDisk, fail_points: &str) -> Server {
+    Server::start_with(
+        &[
+            &format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
+            &format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
+        ],
+        &[("FAILPOINTS", fail_points)],
+    )
+}
+
+/// Repeats each push until it is stored. The same seed gives the same stacks, which a block has only once.
+fn push_seeds(server: &Server, seeds: impl IntoIterator<Item = u64>) {
+    let now = SystemClock::default().now_millis() / 1000;
+    for seed in seeds {
+        until("a successful push", || {
+            match server.client().push_folded("full", now, &stacks(0, &SeededRng::new(seed)))? {
+                (200, _) => Ok(()),
+                (_, text) => Err(text),
+            }
+        });
+    }
+}
+
+fn stored_pushes(server: &Server) -> i64 {
+    let now = SystemClock::default().now_millis() / 1000;
+    server.client().cpu("{}", now - 3600, now + 60).total / 10_000_000 / (STACKS as i64 + 1)
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn the_log_is_flushed_before_it_fills_a_small_disk() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), 8) else { return };
+    let server = start_with_defaults(&disk, "");
+    push_seeds(&server, [1; 300]);
+    assert_eq!(stored_pushes(&server), 300);
+    assert!(!server.log().contains("level=error"), "{}", server.log());
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn pushes_can_use_most_of_the_disk_during_a_flush_but_leave_room_for_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), 8) else { return };
+    let mut server = start_with_defaults(&disk, "engine-before-upload=return");
+    let now = SystemClock::default().now_millis() / 1000;
+    let stacks = stacks(0, &SeededRng::new(1));
+    let push = || server.client().push_folded("full", now, &stacks).expect("an answer");
+    let accepted = (0..1000).take_while(|_| push().0 == 200).count();
+    let (_, refusal) = push();
+    assert!(refusal.contains("kept for the flush"), "{refusal}");
+    assert!(local_bytes(&disk) > 5 << 20, "{refusal}");
+    server.kill();
+    server.start_again();
+    push_seeds(&server, [1]);
+    assert_eq!(stored_pushes(&server), accepted as i64 + 1);
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn a_log_on_a_full_disk_is_flushed_or_the_error_says_how_much_to_free() {
+    for fits_into_reserve in [true, false] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
+        let mut server = start_with_defaults(&disk, "");
+        // With a larger log that cannot be flushed, the server would not be ready until there is space.
+        let seeds: Vec<u64> = if fits_into_reserve { vec![0; 30] } else { (0..15).collect() };
+        push_seeds(&server, seeds.iter().copied());
+        server.kill();
+        leave_free(&disk, 0);
+        server.start_again();
+        if !fits_into_reserve {
+            server.wait_for_log("is full: free 2 MiB");
+            let others = fs::File::options().write(true).open(disk.0.join("others")).expect("a file");
+            others.set_len(others.metadata().expect("its size").len() - (2 << 20)).expect("less of it");
+        }
+        server.wait_for_log("blocks written");
+        push_seeds(&server, [0]);
+        assert_eq!(stored_pushes(&server), seeds.len() as i64 + 1);
+    }
 }
 
 /// Whether the server has a stack with this function. Queries only this function, because the whole flame graph is

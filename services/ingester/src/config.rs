@@ -1,5 +1,7 @@
 //! Derives the settings of the storage engine from the configuration.
 
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,7 +19,7 @@ const MAX_REPLAY_BYTES: u64 = 3 << 30;
 /// Bytes of the memory budget for which one recent profile id is kept. An id takes 20 to 40 bytes beside the budget.
 const BUDGET_BYTES_PER_ID: usize = 384;
 
-pub(crate) fn engine(context: &Context) -> EngineConfig {
+pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
     let Context { config, memory, .. } = context;
     let ingester = &config.ingester;
     let defaults = EngineConfig::in_dir(&config.pyroscopedb.data_path);
@@ -37,6 +39,8 @@ pub(crate) fn engine(context: &Context) -> EngineConfig {
         max_memory_bytes: all_head_bytes.saturating_add(config.distributor.max_inflight_bytes),
         max_replay_head_bytes: all_head_bytes,
         max_replay_bytes: (ingester.max_head_bytes as u64).clamp(defaults.max_replay_bytes, MAX_REPLAY_BYTES),
+        shares_disk_with_bucket: !bucket.is_remote()
+            && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path),
         max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,
@@ -44,6 +48,11 @@ pub(crate) fn engine(context: &Context) -> EngineConfig {
         pacing: context.pacing(),
         ..defaults
     }
+}
+
+/// The file system of a folder, which may not exist yet.
+fn device_of(dir: &Path) -> Option<u64> {
+    std::path::absolute(dir).ok()?.ancestors().find_map(|dir| dir.metadata().ok()).map(|found| found.dev())
 }
 
 pub(crate) fn max_recent_ids(context: &Context) -> usize {

@@ -64,7 +64,7 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let rng = context.rng.clone();
     let reads = SharedReads::of(&context).await?;
     let engine = Engine::new(EngineParts {
-        config: config::engine(&context),
+        config: config::engine(&context, &bucket),
         bucket: bucket.clone(),
         reads: reads.context.clone(),
         memory: context.memory.budget.clone(),

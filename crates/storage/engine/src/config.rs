@@ -26,6 +26,8 @@ pub struct EngineConfig {
     pub max_replay_bytes: u64,
     /// Pushes are refused while the log has more than this many bytes on disk. This happens if flushes fail.
     pub max_log_bytes: u64,
+    /// Whether the bucket is a directory on the disk of the log, so that a flush needs space there.
+    pub shares_disk_with_bucket: bool,
     /// Maximum wait of a push for memory. After that it is refused as unavailable.
     pub max_push_wait: Duration,
     /// Delay before a failed flush is retried.
@@ -52,6 +54,7 @@ impl EngineConfig {
             max_push_memory_bytes: usize::MAX,
             max_replay_bytes: 1 << 30,
             max_log_bytes: 8 << 30,
+            shares_disk_with_bucket: false,
             max_push_wait: Duration::from_secs(5),
             flush_retry: Duration::from_secs(1),
             shutdown_flush_timeout: Duration::from_secs(60),

@@ -87,6 +87,7 @@ impl Engine {
         let store = self.started()?;
         let flushing = async {
             loop {
+                store.cut_for_space().await;
                 store.cut_if_old();
                 store.absent_logs.forget_unused(&*store.clock);
                 let rest = match store.flush_all().await {

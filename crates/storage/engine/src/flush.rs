@@ -41,13 +41,17 @@ impl Store {
         }
     }
 
-    /// Ends even an empty epoch, because a deletion may follow.
     pub(crate) async fn flush_now(&self) -> Result<(), Fault> {
+        self.end_epoch(CutReason::Request);
+        self.flush_all().await
+    }
+
+    /// Ends even an empty epoch, because a deletion may follow, and because it keeps its segment in the log.
+    pub(crate) fn end_epoch(&self, reason: CutReason) {
         let current = self.state.read().current.clone();
-        self.cut(&current, CutReason::Request);
+        self.cut(&current, reason);
         self.continue_from(current.number + 1);
         self.needs_trim.store(true, Ordering::Release);
-        self.flush_all().await
     }
 
     /// Refuses new pushes and flushes everything.
@@ -75,6 +79,12 @@ impl Store {
     /// Flushes every tenant of every epoch that was cut, oldest first. Returns the last error.
     pub(crate) async fn flush_all(&self) -> Result<(), Fault> {
         let _one_at_a_time = self.flush_lock.lock().await;
+        let result = self.flush_epochs().await;
+        self.has_flush_failed.store(result.is_err(), Ordering::Release);
+        result
+    }
+
+    async fn flush_epochs(&self) -> Result<(), Fault> {
         let epochs = self.state.read().flushing.clone();
         let mut result = self.trim_if_needed();
         for epoch in epochs {
@@ -96,7 +106,6 @@ impl Store {
                 result = self.trim_if_needed().and(result);
             }
         }
-        self.has_flush_failed.store(result.is_err(), Ordering::Release);
         result
     }
 
@@ -218,7 +227,8 @@ impl Store {
         };
         #[cfg(debug_assertions)]
         fail::fail_point!("engine-before-upload", |_| Err(Fault::unavailable("injected")));
-        let committed = upload(&self.bucket, tenant, &written).await?;
+        let uploaded = upload(&self.bucket, tenant, &written).await;
+        let committed = uploaded.map_err(|fault| self.upload_failed(fault, written.meta.stats.bytes))?;
         #[cfg(debug_assertions)]
         fail::fail_point!("engine-after-commit", |_| Err(Fault::unavailable("injected")));
         let meta = committed.meta;

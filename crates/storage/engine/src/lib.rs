@@ -25,6 +25,7 @@ mod generation;
 mod heads;
 pub mod identity;
 mod log_copy;
+mod log_space;
 mod observe;
 mod push;
 mod recent_blocks;

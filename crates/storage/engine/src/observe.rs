@@ -13,6 +13,8 @@ pub enum CutReason {
     Size,
     /// A push waits because `max_memory_bytes` are in use.
     Memory,
+    /// The log is too large for its disk.
+    Disk,
     /// A table of a head is full.
     Full,
     /// A flush was requested.
@@ -27,6 +29,7 @@ impl CutReason {
             CutReason::Age => "max-duration",
             CutReason::Size => "max-head-bytes",
             CutReason::Memory => "max-memory-bytes",
+            CutReason::Disk => "disk-space",
             CutReason::Full => "head-full",
             CutReason::Request => "request",
             CutReason::Shutdown => "shutdown",

@@ -131,6 +131,7 @@ impl Store {
 
     /// Waits for memory and decodes the profiles. Returns them with the maximum memory that they can take in heads.
     async fn admit_batch(&self, batch: PushBatch) -> Result<(Vec<Decoded>, usize, Reservation), Fault> {
+        self.wait_for_space().await?;
         self.accepts()?;
         let PushBatch { mut profiles, mut needs } = batch;
         let max = self.config.max_push_memory_bytes;
@@ -188,6 +189,8 @@ impl Store {
         } else if epoch.head_bytes() >= self.config.max_head_bytes || epoch.log_bytes() >= self.config.max_replay_bytes
         {
             self.cut(epoch, CutReason::Size);
+        } else if self.needs_flush_for_space() {
+            self.wake_flusher.notify_one();
         }
     }
 

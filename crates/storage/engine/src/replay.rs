@@ -365,6 +365,7 @@ fn apply(receiver: &Mutex<Receiver<Work>>, found: &Progress) {
             let normalized = decode_logged(&profile)?;
             // The profile was accepted before, so the limit on series does not apply.
             epoch.admit(&tenant, &mut profile.series, None)?;
+            epoch.count_log_bytes(profile.raw.len() as u64);
             epoch.append(&tenant, &profile, &normalized)
         });
         match applied {

@@ -10,13 +10,13 @@ use flamestore_wal::sync_dir;
 /// A placeholder file that is deleted if the disk is full. Trimming the log frees space, but must write a few lines
 /// first.
 const RESERVE: &str = "reserved-space";
-const RESERVE_BYTES: usize = 256 << 10;
+pub(crate) const RESERVE_BYTES: usize = 256 << 10;
 
 /// Replaces `dir/name` atomically. After a crash the file has either the old or the new content.
 pub(crate) fn replace(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), Fault> {
     let written = write(dir, name, bytes).or_else(|e| match e.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded => {
-            fs::remove_file(dir.join(RESERVE)).map_err(|_| e)?;
+            release_reserve(dir).map_err(|_| e)?;
             write(dir, name, bytes)
         }
         _ => Err(e),
@@ -61,6 +61,10 @@ fn write(dir: &Path, name: &str, bytes: &[u8]) -> io::Result<()> {
     };
     write().inspect_err(|_| drop(fs::remove_file(&draft)))?;
     sync_dir(dir)
+}
+
+pub(crate) fn release_reserve(dir: &Path) -> io::Result<()> {
+    fs::remove_file(dir.join(RESERVE))
 }
 
 /// Creates the placeholder file again if the disk has space for it.

@@ -98,6 +98,7 @@ impl Engine {
             flushed_below: flushed_below.into(),
             needs_trim: false.into(),
             has_flush_failed: false.into(),
+            log_space_bytes: u64::MAX.into(),
             closing: false.into(),
         });
         store.load_ids().await?;
@@ -119,6 +120,7 @@ impl Engine {
             false => Box::pin(store.list_blocks_of_single_process(&found.to_list)).await?,
         }
         store.replayed_lsn.store(store.wal.tail().synced_lsn(), Ordering::Relaxed);
+        store.measure_log_space();
         *self.store.write() = Some(store);
         Ok(replayed)
     }

@@ -75,6 +75,8 @@ pub(crate) struct Store {
     pub(crate) needs_trim: AtomicBool,
     /// Whether the last attempt to flush has failed.
     pub(crate) has_flush_failed: AtomicBool,
+    /// See [`crate::log_space`].
+    pub(crate) log_space_bytes: AtomicU64,
     pub(crate) closing: AtomicBool,
 }
 

@@ -240,6 +240,11 @@ impl Wal {
         self.shared.segments.lock().iter().map(|file| file.segment.bytes).sum()
     }
 
+    /// The free space of the log's disk. `None` if it is unknown.
+    pub fn free_bytes(&self) -> Option<u64> {
+        self.shared.disk.free_bytes(&self.shared.dir)
+    }
+
     /// Number of segments on disk.
     pub fn segments(&self) -> usize {
         self.shared.segments.lock().len()
