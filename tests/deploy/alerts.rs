@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::monitored::{CPU, HOUR, Monitored, pprof};
 use super::{has, now_seconds, read};
-use crate::crash::full_disk::{SmallDisk, stacks, start_on};
+use crate::crash::full_disk::{SmallDisk, stacks, start_with_flags};
 
 const MEMORY: [&str; 2] = ["inuse_space", "bytes"];
 const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
@@ -260,11 +260,11 @@ fn lose_history(cluster: &Monitored) {
 fn fill_disk(cluster: &Monitored) {
     let dir = tempfile::tempdir().unwrap();
     let disk = SmallDisk::new(dir.path(), 4).expect("a small disk");
-    let server = start_on(&disk, "0.5");
+    let server = start_with_flags(&disk, "0.5", &["-compactor.cleanup-interval=1s", "-validation.reject-older-than=0"]);
     scrape_only(cluster, &server);
     let rng = SeededRng::new(1);
-    until_fired(cluster, &["FlamestoreDeletingForSpace"], || {
-        server.client().push_folded("shop", now_seconds(), &stacks(0, &rng)).unwrap();
+    until_fired(cluster, &["FlamestoreVolumeTooSmall", "FlamestoreDeletingForSpace"], || {
+        server.client().push_folded("shop", now_seconds() - 2 * HOUR, &stacks(0, &rng)).unwrap();
     });
 }
 

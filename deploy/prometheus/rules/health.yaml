@@ -128,6 +128,15 @@ groups:
           summary: "{{ $labels.instance }} has completed no cleanup for 2 hours"
           description: "Blocks that are past retention keep their space."
           runbook: docs/operations/runbook.md#flamestorecleanupstopped
+      - alert: FlamestoreVolumeTooSmall
+        expr: flamestore_compactor_disk_history_seconds and flamestore_compactor_disk_too_small == 1
+        for: 30m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.instance }} holds only about {{ $value | humanizeDuration }} of profiles"
+          description: "That is less than the retention period. When the disk is full, the oldest profiles are deleted."
+          runbook: docs/operations/runbook.md#flamestorevolumetoosmall
       - alert: FlamestoreDeletingForSpace
         # A new process can delete before its first scrape, which increase() does not see.
         expr: |

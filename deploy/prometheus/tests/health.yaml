@@ -696,6 +696,30 @@ tests:
       - alertname: FlamestorePushesFailing
         eval_time: 2h10m
 
+  - name: FlamestoreVolumeTooSmall
+    interval: 1m
+    input_series:
+      - series: 'flamestore_compactor_disk_history_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '172800x180'
+      - series: 'flamestore_compactor_disk_too_small{instance="flamestore:4040", job="flamestore"}'
+        values: '0x60 1x59 0x60'
+    alert_rule_test:
+      - alertname: FlamestoreVolumeTooSmall
+        eval_time: 1h20m
+      - alertname: FlamestoreVolumeTooSmall
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: The disk of flamestore:4040 holds only about 2d 0h 0m 0s of profiles
+              description: That is less than the retention period. When the disk is full, the oldest profiles are deleted.
+              runbook: docs/operations/runbook.md#flamestorevolumetoosmall
+      - alertname: FlamestoreVolumeTooSmall
+        eval_time: 2h10m
+
   - name: FlamestoreDeletingForSpace
     interval: 1m
     input_series:

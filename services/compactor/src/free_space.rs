@@ -155,7 +155,7 @@ impl Compactor {
         }
     }
 
-    fn space(&self, limit: DiskLimit<'_>) -> Result<Space, Fault> {
+    pub(crate) fn space(&self, limit: DiskLimit<'_>) -> Result<Space, Fault> {
         self.parts.disk.space(&limit.rules.dir, limit.resource)
     }
 

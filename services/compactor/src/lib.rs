@@ -18,6 +18,7 @@ pub mod sweep;
 mod damaged;
 mod debug_info;
 mod duplicates;
+mod forecast;
 mod idle;
 mod index_form;
 mod metrics;

@@ -64,6 +64,10 @@ metrics! {
         /// 1 if retention stopped on a nearly full disk, because deleting freed no space (nothing_freed) or only the
         /// newest blocks remain (minimum_kept).
         retention_stopped: Gauge["reason"] = "flamestore_compactor_disk_retention_stopped";
+        /// Estimated length of the history that the disk of the bucket can hold; 0 if it is unknown.
+        disk_history_seconds: Gauge = "flamestore_compactor_disk_history_seconds";
+        /// 1 if the disk of the bucket will soon be full, or is full, before profiles reach the end of their retention.
+        disk_too_small: Gauge = "flamestore_compactor_disk_too_small";
         /// Blocks deleted.
         blocks_cleaned_total: Counter = "pyroscope_compactor_blocks_cleaned_total";
         /// Cleanups started.

@@ -23,6 +23,7 @@ use tokio::time::{MissedTickBehavior, interval};
 use crate::config::CompactorConfig;
 use crate::disk::Disk;
 use crate::duplicates::DuplicateRequests;
+use crate::forecast::DiskUsage;
 use crate::free_space;
 use crate::idle::{CHECK_EVERY, Idle};
 use crate::lease::Leases;
@@ -67,6 +68,7 @@ pub struct Compactor {
     pub(crate) leases: Leases,
     /// For each [`crate::Resource`].
     pub(crate) disk: Mutex<[free_space::DiskState; 2]>,
+    pub(crate) disk_usage: parking_lot::Mutex<BTreeMap<TenantId, DiskUsage>>,
     /// Held while the main loop compacts.
     pub(crate) compacting: Mutex<()>,
     /// The blocks that each running merge writes.
@@ -99,6 +101,7 @@ impl Compactor {
             spill,
             leases,
             disk: Mutex::default(),
+            disk_usage: Default::default(),
             compacting: Mutex::default(),
             merging: Default::default(),
             idle: Idle::default(),
@@ -237,17 +240,18 @@ impl Compactor {
             Err(fault) => last = Err(fault),
             Ok(tenants) => {
                 self.idle.keep(&tenants);
-                for tenant in tenants {
+                for tenant in &tenants {
                     if let Some(checks) = idle_checks
-                        && self.is_idle(&tenant, checks).await
+                        && self.is_idle(tenant, checks).await
                     {
                         continue;
                     }
-                    if let Err(fault) = Box::pin(self.clean_found(&tenant)).await {
+                    if let Err(fault) = Box::pin(self.clean_found(tenant)).await {
                         tracing::warn!(target: "compactor", %tenant, %fault, "compactor: cleanup failed; it will be retried");
                         last = Err(fault);
                     }
                 }
+                self.report_forecast(&tenants);
             }
         }
         self.blocks_by_tenant.choose();
@@ -361,6 +365,7 @@ impl Compactor {
     }
 
     pub(crate) fn count(&self, tenant: &TenantId, view: &View) {
+        self.disk_usage.lock().insert(tenant.clone(), DiskUsage::of(view, self.clock.now_nanos()));
         self.show(tenant, self.counted(view));
     }
 

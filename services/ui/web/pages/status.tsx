@@ -1,11 +1,12 @@
 import { useEffect, useMemo } from 'preact/hooks';
-import { has } from '../api/metrics';
+import { has, type Sample } from '../api/metrics';
 import { type Block, type Going, type Retention, Status } from '../api/status';
 import { Card, Facts, Table } from '../components/facts';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
 import { buildFacts, Compaction, Queries, Refused, ServerFacts } from '../components/server-facts';
 import { Targets } from '../components/targets';
+import { diskFacts } from '../query/disk';
 import { formatDuration, formatMoment, zoneName } from '../query/time';
 import { formatBytes, formatCount } from '../query/units';
 import { type Loaded, useLoad } from '../state/load';
@@ -87,7 +88,7 @@ function Blocks({ of }: { of: Loaded<Block[] | null> }) {
   );
 }
 
-function RetentionPlan({ of }: { of: Loaded<Retention | null> }) {
+function RetentionPlan({ of, samples }: { of: Loaded<Retention | null>; samples: readonly Sample[] }) {
   return (
     <Card title="Retention" wide>
       <Answer of={of}>
@@ -103,6 +104,7 @@ function RetentionPlan({ of }: { of: Loaded<Retention | null> }) {
                     plan.enabled && plan.seconds > 0 ? formatDuration(plan.seconds * 1000) : 'ever',
                   ],
                   ['Size of all blocks', formatBytes(plan.totalBytes)],
+                  ...diskFacts(samples),
                 ]}
               />
               <GoingTable title="Removed by the next cleanup" rows={plan.due} />
@@ -186,7 +188,7 @@ export function StatusPage() {
           <Compaction samples={reading.data.samples} />
         </Card>
       )}
-      {reader && <RetentionPlan of={retention} />}
+      {reader && <RetentionPlan of={retention} samples={reading.data?.samples ?? []} />}
       {admin && (
         <Card title="Settings that differ from the defaults">
           <Answer of={settings}>{(text) => <pre>{text?.trim() || 'None.'}</pre>}</Answer>
