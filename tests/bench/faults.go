@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -37,6 +38,9 @@ type faults struct {
 	faultFor time.Duration
 	maxQuery time.Duration
 	cutState linkState
+
+	prometheus  *prometheus // nil if alerts are not checked
+	isThrottled atomic.Bool
 }
 
 func declareFaults(flags *flag.FlagSet) func(*bench) {
@@ -46,6 +50,8 @@ func declareFaults(flags *flag.FlagSet) func(*bench) {
 	realTime := flags.Bool("real-time", false, "take -unflushed for these pushes, so that the copy of the log has all its objects")
 	roles := listFlag(flags, "roles", "role", "the `roles` that get faults", faultRoles, faultRoles)
 	kinds := listFlag(flags, "faults", "fault", "the `faults` of each role", faultKinds, faultKinds)
+	alerts := listFlag(flags, "alerts", "step", "the `steps` that check alerts, which require Prometheus", alertSteps, alertSteps)
+	rules := flags.String("rules", "deploy/prometheus/rules/health.yaml", "the `file` with the alert rules")
 	faultFor := flags.Duration("fault-for", 15*time.Second, "how long a fault lasts")
 	resets := flags.Bool("reset", false, "a cut resets the connections to the bucket, instead of letting them hang")
 	short := flags.Bool("short", false, "the form for CI: a tiny fleet, faults that last a few requests, and no check of times")
@@ -69,16 +75,19 @@ func declareFaults(flags *flag.FlagSet) func(*bench) {
 		}
 		fleet := newSteady(shape, newPool(shape, capturedPrograms(openCorpus(b.corpus)), poolSize, b.seed), 0)
 		since := b.clock.now().Add(-*unflushed - faultsHistory).Truncate(time.Minute)
-		f.server = startRedundant(b, fleet, since)
+		if !alerts.has("none") {
+			f.prometheus = b.startPrometheus(*rules)
+		}
+		f.server = startRedundant(b, fleet, since, &f.isThrottled)
 		f.traffic = newTraffic(f.server, fleet, since, rand.New(rand.NewPCG(b.seed, 0)))
 		f.traffic.warmUp(*unflushed, *realTime)
 		b.say("# %d services, %d pods each, %v unflushed; %v", shape.services, shape.pods, *unflushed, f.server)
-		f.run(*roles, *kinds)
+		f.run(*roles, *kinds, *alerts)
 	}
 }
 
 // startRedundant returns a cluster whose bucket has the history. One process writes that, because it restarts faster.
-func startRedundant(b *bench, fleet *steady, since time.Time) *server {
+func startRedundant(b *bench, fleet *steady, since time.Time, isThrottled *atomic.Bool) *server {
 	target := b.target
 	target.s3 = true
 	s := b.newServer(target, since, withoutCompaction)
@@ -87,6 +96,7 @@ func startRedundant(b *bench, fleet *steady, since time.Time) *server {
 	s.stop(syscall.SIGTERM)
 
 	s.redundant, s.ingesters = true, 3
+	s.s3Address = b.startThrottlingProxy(s.s3Address, isThrottled)
 	// The caches would soon have all of this small history, and a reader would then not notice that it is cut off.
 	s.flags = append([]string{"-ingester.log-copy=sync", "-querier.block-cache-bytes=1"}, s.flags...)
 	s.start(withCompaction)
@@ -94,7 +104,7 @@ func startRedundant(b *bench, fleet *steady, since time.Time) *server {
 	return s
 }
 
-func (f *faults) run(roles, kinds steps) {
+func (f *faults) run(roles, kinds, alerts steps) {
 	s, b := f.server, f.server.bench
 	ctx, stopBalancers := context.WithCancel(context.Background())
 	defer stopBalancers()
@@ -102,6 +112,9 @@ func (f *faults) run(roles, kinds steps) {
 	for _, role := range []string{"distributor", "query-frontend"} {
 		pair := s.processesOf(role)
 		s.balancers[role] = newBalancer(ctx, s.client, b.clock, pair[0].url, pair[1].url)
+	}
+	if f.prometheus != nil {
+		f.prometheus.scrape(s.processes)
 	}
 
 	rows := []string{tableHead("step", "unflushed profiles", "s", "pushes", "slowest push ms", "queries", "slowest query ms", "retries", "failures")}
@@ -116,6 +129,9 @@ func (f *faults) run(roles, kinds steps) {
 		s.restartIngesters()
 		s.awaitWhole()
 		f.report("after the flush", f.traffic.checkTotals())
+	}
+	if f.prometheus != nil {
+		f.checkAlerts(alerts)
 	}
 }
 
@@ -142,21 +158,26 @@ func (f *faults) step(kind string, victim *process) string {
 	s.bench.say("%s", name)
 	before, retries, begin := s.ledger.totals(), s.retries(), clock.now()
 
+	var alertProblems []problem
 	stop := f.traffic.start()
 	f.traffic.awaitRequests(2, 1) // so that the fault meets requests in flight
 	end := s.inflict(kind, victim, f.cutState)
 	f.endure(f.faultFor)
+	if f.prometheus != nil && kind != "cut" {
+		alertProblems = f.prometheus.awaitAlert("FlamestoreDown", victim.name)
+	}
 	end()
 	s.awaitWhole()
 	f.endure(afterReturn)
+	if f.prometheus != nil {
+		alertProblems = append(alertProblems, f.prometheus.awaitQuiet()...)
+	}
 	asked := stop()
 
 	after := s.ledger.totals()
 	pushes := after.latencies[len(before.latencies):]
 	queries, problems := checkAnswers(asked, s.ledger.records())
-	for range after.refused - before.refused {
-		problems = append(problems, problem{"failed pushes", after.lastRefusal.Error()})
-	}
+	problems = slices.Concat(problems, failedPushes(before, after), alertProblems)
 	if !f.short {
 		problems = slices.Concat(problems, tooSlow("pushes", pushes, slowPush), tooSlow("queries", queries, f.maxQuery))
 	}

@@ -70,3 +70,10 @@ func tooSlow(requests string, times latencies, limit time.Duration) (problems []
 	}
 	return problems
 }
+
+func failedPushes(before, after totals) (problems []problem) {
+	for range after.refused - before.refused {
+		problems = append(problems, problem{"failed pushes", after.lastRefusal.Error()})
+	}
+	return problems
+}

@@ -60,14 +60,21 @@ func (s *server) startAgain(old *process) {
 // restartIngesters flushes the heads. A restart of the whole cluster would take most of a minute.
 func (s *server) restartIngesters() {
 	ingesters := s.processesOf("ingester")
+	s.terminate(ingesters...)
 	for _, p := range ingesters {
+		s.startAgain(p)
+	}
+}
+
+// terminate stops processes together, and waits for their orderly exits.
+func (s *server) terminate(processes ...*process) {
+	for _, p := range processes {
 		check(p.child.Process.Signal(syscall.SIGTERM))
 	}
-	for _, p := range ingesters {
+	for _, p := range processes {
 		if !poll(s.bench.clock, 10*time.Minute, 50*time.Millisecond, p.hasExited) || !p.child.ProcessState.Success() {
 			abortf("%s does not stop cleanly, see %[1]s.log", p.name)
 		}
-		s.startAgain(p)
 	}
 }
 

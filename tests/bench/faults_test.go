@@ -66,3 +66,16 @@ func TestALinkCanBeCutAndOpened(t *testing.T) {
 		cancel()
 	}
 }
+
+func TestQuickRulesKeepTheirThresholds(t *testing.T) {
+	for shipped, want := range map[string]string{
+		"for: 10m":                          "for: 30s",
+		"rate(errors[5m]) > 0.05":           "rate(errors[15s]) > 0.05",
+		"min_over_time(x[1d:5m])":           "min_over_time(x[60s:15s])",
+		"process_start_time_seconds < 3600": "process_start_time_seconds < 60",
+	} {
+		if got := quickRules(shipped); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"time"
 )
 
@@ -42,14 +43,30 @@ func s3Flags(address, bucketDir string) []string {
 		"-storage.s3.access-key-id=" + s3Key, "-storage.s3.secret-access-key=" + s3Secret}
 }
 
-// startDelayingProxy returns its address. It keeps the Host header, which is part of the signature.
 func (b *bench) startDelayingProxy(address string, delay time.Duration) string {
+	return b.startProxy(address, func() bool {
+		b.clock.sleep(delay)
+		return true
+	})
+}
+
+// startThrottlingProxy refuses every fourth request while it is on.
+func (b *bench) startThrottlingProxy(address string, isOn *atomic.Bool) string {
+	var requests atomic.Int64
+	return b.startProxy(address, func() bool { return !isOn.Load() || requests.Add(1)%4 != 0 })
+}
+
+// startProxy returns its address. It keeps the Host header, which is part of the signature.
+func (b *bench) startProxy(address string, admit func() bool) string {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	forward.Transport = newClient("").http.Transport
 	forward.ErrorLog = log.New(io.Discard, "", 0)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		b.clock.sleep(delay)
-		forward.ServeHTTP(w, r)
+		if admit() {
+			forward.ServeHTTP(w, r)
+		} else {
+			refuse(w, http.StatusServiceUnavailable, "SlowDown")
+		}
 	}))
 	b.onClose(proxy.Close)
 	return proxy.Listener.Addr().String()

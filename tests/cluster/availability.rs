@@ -70,6 +70,6 @@ fn no_push_and_no_query_fails_while_one_process_is_killed_paused_or_cut_off() {
         return;
     }
     let mut bench = Command::new("go");
-    bench.args(["run", "-buildvcs=false", ".", "faults", "-short", "-binary"]).arg(binary());
+    bench.args(["run", "-buildvcs=false", ".", "faults", "-short", "-alerts", "none", "-binary"]).arg(binary());
     run(bench.current_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/bench")), Duration::from_secs(900));
 }
