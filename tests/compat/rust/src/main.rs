@@ -10,12 +10,15 @@ const HERTZ: u32 = 100;
 /// CPU time of the workload. It is long because a profiler misses a few samples at the start and the end.
 const SPIN_NANOS: u64 = 4_000_000_000;
 
+/// The inner loop calls no function. The SDK finds no name for the first instruction of a callee, and such a sample
+/// then replaces all samples of the caller in that upload.
 #[inline(never)]
 fn spin_for_flamestore(until_cpu_nanos: u64) -> u64 {
     let mut n = 0_u64;
     while cpu_nanos() < until_cpu_nanos {
-        for i in 0..100_000 {
-            n = std::hint::black_box(n.wrapping_add(i % 7));
+        let end = n + 20_000_000;
+        while n < end {
+            n += 1;
         }
     }
     n
