@@ -127,15 +127,16 @@ fn python_that_executes_python_has_the_functions_of_both() {
 def before():
     while time.process_time() < 0.7: sum(range(10_000))
 def after():
-    while time.process_time() < 2.5: sum(range(10_000))
+    while time.process_time() < 5: sum(range(10_000))
 after() if sys.argv[1:] else (before(), os.execv(sys.executable, [sys.executable, 'again.py', 'again']))";
     fs::write(dir.path().join("again.py"), script).unwrap();
     let mut flamectl = record_to(&server, &dir, &["--"]);
     assert!(Running::start(flamectl.arg(tools::python()).arg("again.py")).wait().success());
     let rows = Rows::of(&server, ALL);
     rows.assert_has("before", 0.0, 0.9);
-    rows.assert_has("after", 0.9, 2.0);
-    rows.assert_has("", 2.2, 2.8);
+    // Of its 4.3 s, those in which py-spy attaches again have no Python stack.
+    rows.assert_has("after", 2.1, 4.5);
+    rows.assert_has("", 4.7, 5.3);
 }
 
 #[test]

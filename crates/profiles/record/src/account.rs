@@ -25,6 +25,8 @@ pub(crate) struct Seen {
     /// By the id that a thread has in its container, if the profiler knows that.
     pub(crate) by_thread: HashMap<Option<u32>, Stacks>,
     pub(crate) period_nanos: i64,
+    /// The part of the CPU time in which the profiler had lost the process.
+    pub(crate) blind_share: f64,
 }
 
 /// The code that a profiler sees.
@@ -129,7 +131,8 @@ impl Account {
         rest.sampled = sampled.into_values().flatten().collect();
 
         for mut group in groups.into_iter().chain([rest]).filter(|group| group.used_nanos > 0) {
-            let seen_nanos = group.seen_nanos(seen.period_nanos, sight);
+            let blind_nanos = (group.used_nanos as f64 * seen.blind_share) as i64;
+            let seen_nanos = group.seen_nanos(seen.period_nanos, sight).min(group.used_nanos - blind_nanos);
             if seen_nanos > 0 {
                 group.sampled.retain(|sample| !sight.is_runtime_code(sample.leaf()));
             }

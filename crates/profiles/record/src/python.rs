@@ -94,7 +94,8 @@ impl PySpy {
         let next = has_next.then(|| Run::start(&self.recording, self.process, self.rate).ok()).flatten();
         self.has_ended |= is_last || (has_next && next.is_none());
         let usage = self.account.cut(is_last);
-        let seen = std::mem::replace(&mut self.run, next).map_or_else(Seen::default, Run::finish);
+        let ended = std::mem::replace(&mut self.run, next);
+        let seen = ended.map_or_else(Seen::default, |run| run.finish(self.process, usage.nanos));
         self.account.divide(&usage, seen, &Interpreter, &mut self.cpu);
         if self.run.is_none() {
             self.recording.budget.leave(self.process.pid);
@@ -108,14 +109,16 @@ impl Profiler for PySpy {
         let is_due = match &mut self.run {
             _ if self.has_ended || !self.process.is_alive() => false,
             None => self.is_busy(self.account.used_nanos),
-            Some(run) => match run.sees_process(self.process) {
-                true => self.adjust_rate(),
-                false => {
+            Some(run) => {
+                if run.sees_process(self.process) {
+                    run.visible_nanos = self.account.used_nanos;
+                    self.adjust_rate()
+                } else {
                     // The session pauses between the attempts of a py-spy that keeps failing.
                     self.has_ended = self.recording.parts.clock.since(run.started) < MIN_MEASURED;
                     !self.has_ended
                 }
-            },
+            }
         };
         if is_due {
             self.idle_intervals = 0;

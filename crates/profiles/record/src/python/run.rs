@@ -32,6 +32,8 @@ pub(super) struct Run {
     start_up_nanos: i64,
     /// That of the process when py-spy was started.
     stack_address: Option<u64>,
+    /// The CPU time of the process in this run, at the last tick in which py-spy could see it.
+    pub(super) visible_nanos: i64,
 }
 
 impl Run {
@@ -71,6 +73,7 @@ impl Run {
             started: recording.parts.clock.monotonic_nanos(),
             start_up_nanos: 0,
             stack_address,
+            visible_nanos: 0,
         };
         run.start_up_nanos = run.cost_nanos();
         Ok(run)
@@ -81,15 +84,22 @@ impl Run {
         self.tool.is_running() && process.stat().map(|stat| stat.stack_address) == self.stack_address
     }
 
+    /// A process that is ending has the address 0.
+    fn has_missed_exec(&self, process: Process) -> bool {
+        process.stat().is_some_and(|stat| stat.stack_address != 0 && Some(stat.stack_address) != self.stack_address)
+    }
+
     /// Returns the CPU time of the samples so far.
     pub(super) fn cost_nanos(&self) -> i64 {
         Stat::of(self.tool.child.id()).map_or(0, |stat| stat.cpu_nanos() - self.start_up_nanos)
     }
 
-    pub(super) fn finish(mut self) -> Seen {
+    /// `used_nanos` is the CPU time of the process in this run.
+    pub(super) fn finish(mut self, process: Process, used_nanos: i64) -> Seen {
+        let blind_nanos = if self.has_missed_exec(process) { (used_nanos - self.visible_nanos).max(0) } else { 0 };
         self.tool.interrupt();
         self.tool.end();
-        self.output.join().unwrap_or_default()
+        Seen { blind_share: blind_nanos as f64 / used_nanos.max(1) as f64, ..self.output.join().unwrap_or_default() }
     }
 }
 
