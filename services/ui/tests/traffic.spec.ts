@@ -155,6 +155,11 @@ test('a click on the timeline asks for the exemplar of one step', async ({ page 
   await expect(page.locator('.marked')).toHaveCount(1);
 });
 
+test('the daily points of a function are marked as approximate', async ({ page }) => {
+  await page.goto(PAGES['function page, 30 d']);
+  await expect(page.locator('.timeline-card')).toContainText('Approximate');
+});
+
 test('the table is also shown if the server ignores maxFunctions, as version 0.4 does', async ({ page }) => {
   await page.route('**/SelectMergeStacktraces', (route) =>
     route.continue({ postData: { ...route.request().postDataJSON(), maxFunctions: undefined } }),

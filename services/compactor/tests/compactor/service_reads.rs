@@ -108,3 +108,24 @@ fn the_history_of_a_function_reads_samples_where_summaries_cannot_tell_it() {
         }
     });
 }
+
+#[test]
+fn summaries_divide_a_job_that_runs_across_midnight_as_samples_do() {
+    runtime().block_on(async {
+        let world = filled(14).await;
+        let starts = [START_MS + HOUR_MS, START_MS + 24 * HOUR_MS - MINUTE_MS];
+        push(&world, starts.map(|start_ms| profile(&world, 9, 0, start_ms, TYPE)).into()).await;
+        world.engine().flush().await.unwrap();
+        world.clock.advance(Duration::from_secs(6 * 3600));
+        maintain(&world).await;
+        let mut request = history("{}", "main.run", 24);
+        request.options.group_by = vec!["service_name".into()];
+        let fast = run(&world, request.clone(), true).await;
+        assert_eq!(fast.reads.blocks, 0);
+        let [fast, slow] = [fast, run(&world, request, false).await].map(|mut answer| {
+            let groups = serde_json::from_value::<Quantities>(answer.value["Quantities"].take()).unwrap().groups;
+            groups.iter().find(|group| group.labels[0].1 == "svc-9").unwrap().summary.amount
+        });
+        assert!((fast / slow - 1.0).abs() < 1e-6, "{fast} and {slow}");
+    });
+}

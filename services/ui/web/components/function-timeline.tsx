@@ -5,6 +5,7 @@ import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { formatSegments } from '../state/segments';
 import { tenant } from '../state/session';
+import { HistoryNote } from './history-note';
 import { Swatch } from './legend';
 import { Answer } from './notices';
 import { Segments } from './segments';
@@ -88,6 +89,7 @@ export function FunctionTimeline(props: Props) {
                 ))}
               </ul>
             )}
+            {name && <HistoryNote range={data.range} />}
           </>
         )}
       </Answer>

@@ -11,6 +11,7 @@ import { requestAddress } from '../state/requests';
 import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
 import { Heatmap } from './heatmap';
+import { HistoryNote } from './history-note';
 import { Legend } from './legend';
 import { Answer, Problem, Progress } from './notices';
 import { Segments } from './segments';
@@ -108,6 +109,7 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
           />
           {chosen && <Neighbours points={nearby} chosen={chosen} />}
           {data.group && <Legend chart={data} />}
+          {isOfOneFunction(selection) && <HistoryNote range={data.range} />}
         </>
       )}
     </Answer>
