@@ -1,6 +1,6 @@
 //! Estimates the cost of a query for a block.
 
-use flamestore_model::{Cost, Fault, Filter, Select, TimeRange};
+use flamestore_model::{Cost, Fault, Filter, Select};
 use futures::future::BoxFuture;
 
 use crate::layout::Table;
@@ -46,12 +46,11 @@ impl Block {
     pub async fn estimated_profiles(&self, select: &Select) -> Result<u64, Fault> {
         let filter = &Filter::new(select);
         let mut sum = 0.0;
-        let nanos = |range: TimeRange| (range.to_nanos as f64 - range.from_nanos as f64).max(0.0) + 1.0;
         for of in self.matching_of(&self.candidate_batches(filter, Keeps::Series), filter).await? {
             for piece in &of.pieces {
                 let stored = of.rows[piece.row].range;
                 let profiles = piece.profiles.end - piece.profiles.start;
-                sum += (profiles as f64 * nanos(stored.cut(select.range)) / nanos(stored)).ceil();
+                sum += (profiles as f64 * stored.share_in(select.range)).ceil();
             }
         }
         Ok(sum as u64)
