@@ -5,6 +5,7 @@ import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { formatSegments } from '../state/segments';
 import { tenant } from '../state/session';
+import { loadWidened } from '../state/widened';
 import { HistoryNote } from './history-note';
 import { Swatch } from './legend';
 import { Answer } from './notices';
@@ -22,8 +23,7 @@ function lineOf(whole: Line, part: Line | undefined, shares: boolean): Line {
 }
 
 async function load(props: Props, shares: boolean, signal: AbortSignal): Promise<Chart> {
-  const { name, group } = props;
-  const selection = { ...props.selection, range: rangeOfHistory(props.selection.range) };
+  const { selection, name, group } = props;
   const [whole, part] = await Promise.all([
     loadChart(selection, { group, limit: MOST_VERSIONS }, signal),
     name && loadChart(withFunction(selection, name), { group, limit: MOST_WITH_FUNCTION }, signal),
@@ -49,7 +49,9 @@ export function FunctionTimeline(props: Props) {
   const { selection, name, group, preferred } = props;
   const shown = (['share', 'amount'] as const).find((one) => one === location.value.params.get('chart')) ?? preferred;
   const chart = useLoad(`${tenant.value} ${JSON.stringify([selection, name, group, shown])}`, (signal) =>
-    load(props, shown === 'share', signal),
+    loadWidened(rangeOfHistory(selection.range), selection.range, (range) =>
+      load({ ...props, selection: { ...selection, range } }, shown === 'share', signal),
+    ),
   );
   return (
     <section class="card" aria-label="Function over time">

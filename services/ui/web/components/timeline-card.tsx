@@ -10,6 +10,7 @@ import { go, location, set } from '../state/location';
 import { requestAddress } from '../state/requests';
 import { querier, tenant } from '../state/session';
 import { setSpan } from '../state/time';
+import { loadWidened } from '../state/widened';
 import { Heatmap } from './heatmap';
 import { HistoryNote } from './history-note';
 import { Legend } from './legend';
@@ -80,7 +81,7 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
   const all = { ...selection, range, profiles: [], values: undefined };
   const chosen = selection.profiles?.[0];
   const chart = useLoad(`${tenant.value} ${JSON.stringify(all)} by ${group}`, (signal) =>
-    loadChart(all, { group, limit: MOST_SERIES }, signal),
+    loadWidened(range, selection.range, (range) => loadChart({ ...all, range }, { group, limit: MOST_SERIES }, signal)),
   );
   const { lookup, open } = useOpenProfile(all);
   const nearby = useExemplarsAround(

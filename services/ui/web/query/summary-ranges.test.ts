@@ -14,8 +14,8 @@ test('a long timeline starts at a whole minute, and a short one stays', () => {
 });
 
 test('the history of a function has days over weeks, and hours over days', () => {
-  expect(rangeOfHistory(last('30d'))).toEqual({ start: at('02T00:00'), end: at('31T24:00'), step: DAY });
-  expect(rangeOfHistory(last('2d'))).toEqual({ start: at('29T18:00'), end: at('31T18:00'), step: HOUR });
+  expect(rangeOfHistory(last('30d'))).toEqual({ start: at('01T00:00'), end: at('31T24:00'), step: DAY });
+  expect(rangeOfHistory(last('2d'))).toEqual({ start: at('29T17:00'), end: at('31T18:00'), step: HOUR });
   expect(rangeOfHistory(last('24h'))).toEqual(last('24h'));
 });
 

@@ -14,22 +14,20 @@ const MANY_HOURS = 12 * HOUR;
 const floor = (time: number, unit: number) => Math.floor(time / unit) * unit;
 const ceil = (time: number, unit: number) => Math.ceil(time / unit) * unit;
 
-/** Keeps the length, in whole steps, and moves the end forward to a multiple of `unit`. */
-function aligned({ start, end }: Period, step: number, unit: number): Range {
-  const last = ceil(end, unit);
-  return { start: last - ceil(end - start, step), end: last, step };
-}
-
-/** Long steps start at whole minutes. */
+/** Long steps start at whole minutes. The range keeps its length, in whole steps. */
 export function rangeOfTimeline(range: Range): Range {
-  return range.step < FIVE_MINUTES ? range : aligned(range, range.step, MINUTE);
+  const { step } = range;
+  if (step < FIVE_MINUTES) return range;
+  const end = ceil(range.end, MINUTE);
+  return { start: end - ceil(range.end - range.start, step), end, step };
 }
 
-/** The history of a function has a point for each UTC day over weeks, and for each hour over days. */
+/** The history of a function has a point for each UTC day over weeks, and for each hour over days. They cover the range. */
 export function rangeOfHistory(range: Range): Range {
   const length = range.end - range.start;
-  if (length >= 14 * DAY) return aligned(range, DAY, DAY);
-  return length >= 2 * DAY ? aligned(range, HOUR, HOUR) : range;
+  if (length < 2 * DAY) return range;
+  const step = length >= 14 * DAY ? DAY : HOUR;
+  return { start: floor(range.start, step), end: ceil(range.end, step), step };
 }
 
 /** The whole hours that cover a long period, and so have all its functions. */

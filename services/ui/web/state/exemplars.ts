@@ -28,7 +28,7 @@ export function useOpenProfile(selection: Selection) {
     async (signal) => {
       const [point] = step ? await loadExemplars(selection, step, signal) : [];
       setClicked(undefined);
-      if (point?.profile) set({ profile: point.profile, focus: null });
+      if (point?.profile && point.value !== 0) set({ profile: point.profile, focus: null });
       return null;
     },
     subject,

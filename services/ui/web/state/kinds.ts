@@ -1,5 +1,5 @@
 import { useRef } from 'preact/hooks';
-import { ApiError, missing } from '../api/client';
+import { missing } from '../api/client';
 import { type Cost, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
@@ -9,21 +9,14 @@ import { rangeOfKinds } from '../query/summary-ranges';
 import type { Period } from '../query/time';
 import { useLoad } from './load';
 import { client, tenant } from './session';
+import { loadWidened } from './widened';
 
 const MOST_FUNCTIONS = 10_000;
 const NOT_YET: CodeOf = () => undefined;
 
-async function loadFunctions(selection: Selection, signal: AbortSignal): Promise<Cost[]> {
+function loadFunctions(selection: Selection, signal: AbortSignal): Promise<Cost[]> {
   const exact = lookup(selection.range);
-  const hours = rangeOfKinds(exact);
-  try {
-    return await functionsIn(selection, hours, signal);
-  } catch (error) {
-    // The whole hours may exceed the tenant's `max_query_length`.
-    const isLonger = hours.end - hours.start > exact.end - exact.start;
-    if (isLonger && error instanceof ApiError && error.status === 400) return functionsIn(selection, exact, signal);
-    throw error;
-  }
+  return loadWidened(rangeOfKinds(exact), exact, (period) => functionsIn(selection, period, signal));
 }
 
 async function functionsIn({ type, selector }: Selection, { start, end }: Period, signal: AbortSignal) {
