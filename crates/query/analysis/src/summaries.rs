@@ -2,6 +2,7 @@
 //!
 //! Summaries and samples divide the work by time and by service, so no profile counts twice. See ADR 26.
 
+mod borders;
 mod function;
 mod labels;
 pub(crate) mod loads;

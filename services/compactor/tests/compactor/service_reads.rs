@@ -7,6 +7,7 @@ use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_flamegraph::series::SeriesOptions;
 use flamestore_model::{FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, StoredSeries, TimeRange};
+use flamestore_pprof::encode::PprofWriter;
 
 use crate::summaries::{
     HOUR_MS, MINUTE_MS, START_MS, cpu_of, filled, maintain, profile, push, quantities, run, series, set_limits,
@@ -127,5 +128,33 @@ fn summaries_divide_a_job_that_runs_across_midnight_as_samples_do() {
             groups.iter().find(|group| group.labels[0].1 == "svc-9").unwrap().summary.amount
         });
         assert!((fast / slow - 1.0).abs() < 1e-6, "{fast} and {slow}");
+    });
+}
+
+#[test]
+fn work_at_the_border_of_summaries_and_samples_counts_once() {
+    runtime().block_on(async {
+        let world = filled(15).await;
+        let start_ms = START_MS + 24 * HOUR_MS - 1000;
+        let mut writer = PprofWriter::new();
+        writer.sample_type("cpu", "nanoseconds");
+        writer.time_nanos(start_ms * 1_000_000);
+        writer.duration_nanos(15_000_000_000);
+        let nightly = writer.frame("main.nightly");
+        writer.sample(&[nightly], &[10_000_000_000], &[]);
+        let mut pushed = profile(&world, 2, 5, start_ms, TYPE);
+        pushed.raw = writer.finish().into();
+        push(&world, vec![pushed]).await;
+        world.engine().flush().await.unwrap();
+        world.clock.advance(Duration::from_secs(6 * 3600));
+        maintain(&world).await;
+
+        let past_midnight =
+            |function| QuantitiesRequest { end_ms: start_ms + 30 * MINUTE_MS, ..history("{}", function, 24) };
+        let mut rare = run(&world, past_midnight("main.nightly"), true).await;
+        let total = serde_json::from_value::<Quantities>(rare.value["Quantities"].take()).unwrap().total;
+        assert!((total.summary.amount / 1e10 - 1.0).abs() < 1e-6, "{total:?}");
+        let steady = run(&world, past_midnight("main.run"), true).await;
+        assert!(steady.reads.blocks < rare.reads.blocks, "steady work needs only the blocks at the border");
     });
 }

@@ -81,10 +81,15 @@ impl Session {
                 sum: query.empty_sum(self.max_bytes),
                 has_function: false,
             };
-            if let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &mut skipped).await? {
-                // Only the frames of samples may have a name that no summary has.
-                return Ok(has_function.then(|| Summarised::of_quantities(&plan, query, sum)));
+            let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &mut skipped).await? else { continue };
+            // Only the frames of samples may have a name that no summary has.
+            if !has_function {
+                break;
             }
+            if needs.prefers_samples || !self.has_much_work_at_borders(tenant, query, &plan, sum.clone()).await? {
+                return Ok(Some(Summarised::of_quantities(&plan, query, sum)));
+            }
+            needs.prefers_samples = true;
         }
         Ok(None)
     }
