@@ -75,12 +75,11 @@ const QUIET: [&str; 16] = [
 ];
 
 /// Parts of the messages of the gossip library that an operator can act on.
-const GOSSIP_WARNINGS: [&str; 9] = [
+const GOSSIP_WARNINGS: [&str; 8] = [
     "conflicting address",
     "error accepting",
     "error reading",
     "failed to decode",
-    "failed to send gossip",
     "network may be misconfigured",
     "queue full",
     "stream: failed to receive",
