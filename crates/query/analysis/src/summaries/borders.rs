@@ -3,8 +3,10 @@
 //! A summary usually has the functions of a whole profile, while samples divide it by time. So the part of a profile that
 //! reaches across such a border would count twice, or not at all.
 
+use std::collections::HashMap;
+
 use flamestore_contract::{QuantityQuery, QuantitySteps, Query, produce, whole};
-use flamestore_flamegraph::quantity::{QuantityOptions, QuantitySum};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, QuantitySum};
 use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
 
@@ -26,13 +28,13 @@ impl Session {
         plan: &Plan,
         stored: QuantitySum,
     ) -> Result<bool, Fault> {
-        let stored = blocking(move || stored.finish()).await?.total;
-        let max_amount = MAX_CROSSING_SHARE * stored.summary.amount.abs() / stored.points.len().max(1) as f64;
+        let stored = blocking(move || stored.finish()).await?;
         let queries = &crossing_queries(query, plan);
         let mut parts = produce(|out| async move { self.read_samples(tenant, queries, &out).await });
         for query in queries {
-            let crossing = finished(whole(query, &mut parts, self.max_bytes).await?).await?;
-            if crossing.total.summary.amount.abs() > max_amount {
+            let crossing = whole(query, &mut parts, self.max_bytes).await?;
+            self.note(tenant, &crossing)?;
+            if is_much_in_any_series(&finished(crossing).await?, &stored) {
                 return Ok(true);
             }
         }
@@ -40,9 +42,24 @@ impl Session {
     }
 }
 
+fn is_much_in_any_series(crossing: &Quantities, stored: &Quantities) -> bool {
+    let listed: HashMap<_, _> = stored.groups.iter().map(|group| (&group.labels, group)).collect();
+    is_much(&crossing.total, Some(&stored.total))
+        || crossing
+            .groups
+            .iter()
+            .any(|group| is_much(group, listed.get(&group.labels).copied().or(stored.rest.as_ref())))
+}
+
+fn is_much(crossing: &QuantitySeries, stored: Option<&QuantitySeries>) -> bool {
+    let average = stored.map_or(0.0, |series| series.summary.amount.abs() / series.points.len().max(1) as f64);
+    crossing.summary.amount.abs() > MAX_CROSSING_SHARE * average
+}
+
 /// Asks for each border how much work the profiles that start before it do after it.
 fn crossing_queries(query: &QuantityQuery, plan: &Plan) -> Vec<Query> {
     let asked = query.steps.window;
+    let options = QuantityOptions { group_by: query.steps.options.group_by.clone(), ..QuantityOptions::default() };
     let mut queries = Vec::new();
     for (service, rest) in plan.rest() {
         for border_nanos in [rest.from_nanos, rest.to_nanos.saturating_add(1)] {
@@ -50,8 +67,7 @@ fn crossing_queries(query: &QuantityQuery, plan: &Plan) -> Vec<Query> {
                 continue;
             }
             let window = TimeRange { from_nanos: border_nanos, to_nanos: border_nanos.saturating_add(HOUR_NANOS - 1) };
-            let steps =
-                QuantitySteps { range: window, window, options: QuantityOptions::default(), has_weights: false };
+            let steps = QuantitySteps { range: window, window, options: options.clone(), has_weights: false };
             let mut crossing = QuantityQuery::new(query.points.clone(), steps);
             crossing.points.select.range.to_nanos = border_nanos - 1;
             narrowed(&mut crossing.points.select, service);
