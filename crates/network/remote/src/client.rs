@@ -182,7 +182,9 @@ impl Peer for GrpcPeer {
         let admitted =
             admitted.iter().map(|(tenant, bytes)| wire::Admitted { tenant: tenant.to_string(), bytes: *bytes });
         let request = wire::ChargeRequest { admitted: admitted.collect() };
-        fault::check(self.call(self.timeouts.push, self.client().charge(request)).await?.into_inner().fault)
+        // Its success must not end the avoidance of a member whose other roles are slow. The caller has a timeout.
+        let response = self.client().charge(request).await.map_err(|status| self.unreachable(status))?;
+        fault::check(response.into_inner().fault)
     }
 }
 
@@ -202,17 +204,19 @@ impl GrpcPeer {
             Err(status) if status.code() != Code::Unimplemented => self.unresponsive.failed(),
             _ => self.unresponsive.responded(),
         }
-        result.map_err(|status| {
-            let message = match &*self.member {
-                Member { id, grpc_address, .. } if grpc_address.is_empty() => {
-                    format!("{id} has not joined the cluster")
-                }
-                Member { id, grpc_address, .. } => {
-                    format!("{id} at {grpc_address} does not answer: {}", status.message())
-                }
-            };
-            Fault::of(FaultId::PartUnreachable, message).caused_by(status)
-        })
+        result.map_err(|status| self.unreachable(status))
+    }
+
+    fn unreachable(&self, status: Status) -> Fault {
+        let message = match &*self.member {
+            Member { id, grpc_address, .. } if grpc_address.is_empty() => {
+                format!("{id} has not joined the cluster")
+            }
+            Member { id, grpc_address, .. } => {
+                format!("{id} at {grpc_address} does not answer: {}", status.message())
+            }
+        };
+        Fault::of(FaultId::PartUnreachable, message).caused_by(status)
     }
 
     /// Runs one query with the call of the protocols before [`STREAMS_SINCE`].

@@ -14,6 +14,8 @@ use flamestore_ring::{Member, Ring, Role, key};
 use super::sources::Sources;
 use super::{Shared, WITHOUT_INDEX};
 
+/// Each one that is asked replays the log, so a slow bucket must not pass a query to all ingesters.
+const MAX_STAND_INS: usize = 3;
 /// The silence after which an ingester without a stand-in is given up, if it has failed lately or sends no heartbeats.
 const UNRESPONSIVE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Time in which gossip usually announces a new member.
@@ -41,7 +43,9 @@ impl Sources<'_> {
                     ended => return ended,
                 };
                 let lacks = |query: &Query| may_have(writer, query);
-                tracing::debug!(%tenant, ingester = writer.ingester, %why, "cannot read an ingester");
+                if pending.iter().any(lacks) {
+                    tracing::info!(%tenant, ingester = writer.ingester, %why, "cannot read an ingester");
+                }
                 for partial in pending.iter().map(lacks) {
                     let completeness = partial.then(|| Missing::ingester(&writer.ingester)).into_iter().collect();
                     out.send(AnswerPart {
@@ -105,7 +109,7 @@ impl Sources<'_> {
             return Vec::new();
         }
         let can_stand_in = |member: &&Member| member.id != writer.ingester && member.protocol >= STAND_INS_SINCE;
-        ring.owners(key(&[&writer.ingester])).filter(can_stand_in).collect()
+        ring.owners(key(&[&writer.ingester])).filter(can_stand_in).take(MAX_STAND_INS).collect()
     }
 
     /// A starting ingester enters the index before gossip announces it, so it is awaited while the snapshot is new.
