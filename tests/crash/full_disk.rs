@@ -259,6 +259,7 @@ fn start_with_defaults(disk: &SmallDisk, fail_points: &str) -> Server {
         &[
             &format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
             &format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
+            "-distributor.ingestion-burst-size-mb=1000",
         ],
         &[("FAILPOINTS", fail_points)],
     )

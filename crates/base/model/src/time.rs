@@ -58,7 +58,7 @@ impl TimeRange {
         self.to_nanos.saturating_sub(self.from_nanos).saturating_add(1)
     }
 
-    /// The fraction of its time that is in `other`. An empty range counts as one nanosecond, so the result is above 0.
+    /// The fraction of its time that is in `other`. It is above 0: an empty range or overlap counts as one nanosecond.
     pub fn share_in(self, other: TimeRange) -> f64 {
         self.cut(other).nanos().max(1) as f64 / self.nanos().max(1) as f64
     }

@@ -62,7 +62,7 @@ impl Store {
         Ok(())
     }
 
-    /// One epoch must fit at a time, because the log is trimmed after each.
+    /// The blocks of all epochs must fit, because these can share a segment of the log.
     fn bytes_lacking_for_flush(&self) -> Option<u64> {
         if !self.config.shares_disk_with_bucket || !self.is_log_large() {
             return None;
@@ -70,7 +70,7 @@ impl Store {
         let free_bytes = self.wal.free_bytes()?;
         let state = self.state.read();
         let epochs = state.flushing.iter().chain([&state.current]);
-        let needed_bytes = epochs.map(|epoch| estimated_block_bytes(epoch)).max()?;
+        let needed_bytes: u64 = epochs.map(|epoch| estimated_block_bytes(epoch)).sum();
         (needed_bytes > free_bytes).then(|| needed_bytes - free_bytes)
     }
 

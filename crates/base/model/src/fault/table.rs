@@ -172,7 +172,7 @@ table! {
     TooManyQueries = "too-many-queries", Unavailable, None, ["querier.max_queued", "frontend_worker.max_concurrent"],
         "The query queue is full.", "retry the query after a moment";
     LogFull = "log-full", Unavailable, None, [],
-        "The log has reached its maximum size, because the bucket is down or too slow for flushing.",
+        "The log has no more room, because its disk is nearly full, or the bucket is down or too slow for flushing.",
         "retry the request after a moment";
     LogBusy = "log-busy", Unavailable, None, ["ingester.wal_queue_bytes", "distributor.pushtimeout"],
         "The disk of the log cannot keep up with the pushes.", "retry the request after a moment";
