@@ -37,9 +37,10 @@ pub(crate) const BY_WASTE: &str = "(waste)";
 const MAX_SUSPECTS: usize = 30;
 /// Maximum number of rows of costs that are screened.
 const MAX_ROWS: usize = 100_000;
-/// The number of slices of the time of a service, and the longest part of each that is read.
+/// The number of slices of the time of a service, and the longest one that is read whole.
 const SLICES: i64 = 6;
 const MAX_SLICE_MS: i64 = 30 * 60_000;
+const HOUR_MS: i64 = 3_600_000;
 /// Shorter data may all be start-up work.
 const MIN_DATA_MS: i64 = 60_000;
 
@@ -238,6 +239,27 @@ fn suspects<'a>(waste: &[CostRow], services: &BTreeMap<&str, &'a CostRow>) -> Ve
 fn slices(data: &Summary) -> Vec<TimeRange> {
     let length_ms = data.last_ms.saturating_sub(data.first_ms);
     let limit = |n: i64| data.first_ms + length_ms / SLICES * n + if n == SLICES { length_ms % SLICES } else { 0 };
-    let slice = |n: i64| without_end(TimeRange::from_millis(limit(n).max(limit(n + 1) - MAX_SLICE_MS), limit(n + 1)));
+    let slice = |n: i64| without_end(part_to_read(limit(n), limit(n + 1)));
     (0..SLICES).filter(|_| length_ms >= MIN_DATA_MS).map(slice).collect()
+}
+
+/// Blocks have roll-ups of whole hours. Any other part of a compacted day needs nearly all pages of its samples.
+fn part_to_read(from_ms: i64, until_ms: i64) -> TimeRange {
+    if until_ms - from_ms < 2 * HOUR_MS {
+        return TimeRange::from_millis(from_ms.max(until_ms - MAX_SLICE_MS), until_ms);
+    }
+    let end_ms = until_ms - until_ms.rem_euclid(HOUR_MS);
+    TimeRange::from_millis(end_ms - HOUR_MS, end_ms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_day_is_sampled_in_whole_hours() {
+        let day = Summary { first_ms: 7, last_ms: 24 * HOUR_MS + 7, ..Summary::default() };
+        let hour = |n: i64| without_end(TimeRange::from_millis(n * HOUR_MS, (n + 1) * HOUR_MS));
+        assert_eq!(slices(&day), [3, 7, 11, 15, 19, 23].map(hour));
+    }
 }
