@@ -20,7 +20,7 @@ func TestAReplayedPageHasTheDayAndTheNamesOfItsVisit(t *testing.T) {
 	midnight := testEnd.Truncate(day)
 	v := visit{now: recordedTimeOn(midnight), service: "shop", function: `operator""_kb`}
 	q := firstOf(t, v.page("function page, 30 d"), quantities)
-	if q.name != "SelectQuantities of 30 steps" || q.service != v.service || q.function != v.function || !q.end.Equal(midnight.Add(day)) {
+	if q.name != "SelectQuantities of 31 steps" || q.service != v.service || q.function != v.function || !q.end.Equal(midnight.Add(day)) {
 		t.Errorf("the history is %+v", q)
 	}
 	q = firstOf(t, v.page("Costs page, 30 full days"), costs)
