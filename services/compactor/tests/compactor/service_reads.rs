@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::quantities::QuantitiesRequest;
+use flamestore_contract::PushedProfile;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_flamegraph::series::SeriesOptions;
 use flamestore_model::{FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, StoredSeries, TimeRange};
@@ -110,15 +111,19 @@ fn the_history_of_a_function_reads_samples_where_summaries_cannot_tell_it() {
     });
 }
 
+async fn push_and_summarise(world: &World, late: Vec<PushedProfile>) {
+    push(world, late).await;
+    world.engine().flush().await.unwrap();
+    world.clock.advance(Duration::from_secs(6 * 3600));
+    maintain(world).await;
+}
+
 #[test]
 fn summaries_divide_a_job_that_runs_across_midnight_as_samples_do() {
     runtime().block_on(async {
         let world = filled(14).await;
         let starts = [START_MS + HOUR_MS, START_MS + 24 * HOUR_MS - MINUTE_MS];
-        push(&world, starts.map(|start_ms| profile(&world, 9, 0, start_ms, TYPE)).into()).await;
-        world.engine().flush().await.unwrap();
-        world.clock.advance(Duration::from_secs(6 * 3600));
-        maintain(&world).await;
+        push_and_summarise(&world, starts.map(|start_ms| profile(&world, 9, 0, start_ms, TYPE)).into()).await;
         let mut request = history("{}", "main.run", 24);
         request.options.group_by = vec!["service_name".into()];
         let fast = run(&world, request.clone(), true).await;
@@ -144,10 +149,7 @@ fn work_at_the_border_of_summaries_and_samples_counts_once() {
         writer.sample(&[nightly], &[10_000_000_000], &[]);
         let mut pushed = profile(&world, 2, 5, start_ms, TYPE);
         pushed.raw = writer.finish().into();
-        push(&world, vec![pushed]).await;
-        world.engine().flush().await.unwrap();
-        world.clock.advance(Duration::from_secs(6 * 3600));
-        maintain(&world).await;
+        push_and_summarise(&world, vec![pushed]).await;
 
         let past_midnight =
             |function| QuantitiesRequest { end_ms: start_ms + 30 * MINUTE_MS, ..history("{}", function, 24) };
