@@ -1,6 +1,7 @@
 //! Tests clusters of real processes.
 
 mod availability;
+mod churn;
 mod faults;
 mod healing;
 mod identity;
