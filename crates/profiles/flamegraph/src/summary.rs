@@ -220,6 +220,9 @@ pub struct FunctionTotal {
 
 pub type LibraryFilter = fn(&str) -> bool;
 
+/// Tells from the other fields of a section whether its labels must be read.
+pub type NeedsLabels<'a> = dyn Fn(&Section) -> bool + Sync + 'a;
+
 /// Summaries store it, so it must not change. Among ten million functions, two have the same id in one of 400,000 cases.
 #[inline]
 pub fn function_id(function: &str, library: &str, file: &str) -> u64 {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_flamegraph::summary::{
-    AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionTotal, LibraryFilter, LoadRow, Section, SectionScope,
+    AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionTotal, LibraryFilter, LoadRow, NeedsLabels, Section,
+    SectionScope,
 };
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TenantId, TimeRange};
 
@@ -139,6 +140,9 @@ pub trait SummaryFiles: Send + Sync {
     async fn sections(&self) -> Result<Arc<[Section]>, Fault> {
         self.sections_of(SectionScope::Service, None).await
     }
+
+    /// The same, but labels that are not needed stay empty. Labels are most of the work.
+    async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault>;
 
     /// Prepares reads of a table of code, or else of the load.
     async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>);

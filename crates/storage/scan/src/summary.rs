@@ -16,7 +16,7 @@ use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{
     AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles, TotalDecoder,
 };
-use flamestore_flamegraph::summary::{CodeTable, CodeValues, LibraryFilter, Section, SectionScope};
+use flamestore_flamegraph::summary::{CodeTable, CodeValues, LibraryFilter, NeedsLabels, Section, SectionScope};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
@@ -125,6 +125,10 @@ impl StoredSummary {
 impl SummaryFiles for StoredSummary {
     async fn sections_of(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Arc<[Section]>, Fault> {
         self.reported(self.open().await?.sections_of(scope, of_type).await)
+    }
+
+    async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault> {
+        self.reported(self.open().await?.sections_with_some_labels(needs_labels).await)
     }
 
     async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>) {

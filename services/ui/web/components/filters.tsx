@@ -36,27 +36,29 @@ export function useLabelNames({ selector, range }: Scope) {
   });
 }
 
+/** Loads the names only while it is shown: they take seconds for a month of a large fleet. */
+export function LabelNames({ onPick, ...scope }: Scope & { onPick(name: string): void }) {
+  const names = useLabelNames(scope);
+  return (
+    <OptionList
+      label="Label name"
+      placeholder="Label"
+      free
+      loading={names.loading}
+      options={(names.data ?? []).map((value) => ({ value, title: value }))}
+      onPick={onPick}
+    />
+  );
+}
+
 function MatcherForm({ selector, range, matcher, onApply }: Scope & { matcher?: Matcher; onApply(m: Matcher): void }) {
   const [name, setName] = useState(matcher?.name ?? '');
   const [op, setOp] = useState<Operator>(matcher?.op ?? '=');
-  const names = useLabelNames({ selector, range });
   const values = useLoad(
     name && range ? `${tenant.value} values ${name} ${selector} ${range.start} ${range.end}` : undefined,
     async (signal) => (range ? querier.labelValues(name, selector, range, signal) : []),
   );
-  if (!name) {
-    return (
-      <OptionList
-        key="name"
-        label="Label name"
-        placeholder="Label"
-        free
-        loading={names.loading}
-        options={(names.data ?? []).map((value) => ({ value, title: value }))}
-        onPick={setName}
-      />
-    );
-  }
+  if (!name) return <LabelNames selector={selector} range={range} onPick={setName} />;
   const regex = op === '=~' || op === '!~';
   return (
     <div class="matcher-form">

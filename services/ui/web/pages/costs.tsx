@@ -1,10 +1,10 @@
 import { type Cost, type Costs, loadCosts } from '../api/costs';
 import { CostTable, scaleOf } from '../components/cost-table';
 import { Estimate } from '../components/estimate';
-import { LabelFilter, useLabelNames } from '../components/filters';
+import { LabelFilter, LabelNames } from '../components/filters';
 import { LeftOutNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
-import { Picker } from '../components/picker';
+import { Popover } from '../components/popover';
 import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
@@ -99,7 +99,7 @@ export function CostsPage() {
     ...readQuery(params.get('filter')),
     type: params.get('show') === 'inuse_space' ? 'inuse_space' : 'cpu',
   };
-  const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
+  const byLabel = GROUPS.some(([id]) => id === by) ? 'none' : by;
   const frames = { function: params.get('function'), library: params.get('library'), file: params.get('file') };
   const ofCode = by === 'function' || by === 'library';
   // Callers such as `main` would be first by their total.
@@ -132,14 +132,25 @@ export function CostsPage() {
           onPick={(show) => set({ show: show === 'cpu' ? null : show })}
         />
         <Segments<string> label="Rows" value={by} options={GROUPS} onPick={group} />
-        <Picker
-          label="By label"
-          prefix
-          value={by}
-          text={GROUPS.some(([id]) => id === by) ? 'none' : by}
-          options={(labels.data ?? []).map((value) => ({ value, title: value }))}
-          onPick={group}
-        />
+        <Popover
+          label={`By label: ${byLabel}`}
+          button={
+            <>
+              <span class="prefix">By label:</span> <span class="clip">{byLabel}</span>
+            </>
+          }
+        >
+          {(close) => (
+            <LabelNames
+              selector={formatSelector(allMatchers(choice))}
+              range={range}
+              onPick={(name) => {
+                close();
+                group(name);
+              }}
+            />
+          )}
+        </Popover>
         <LabelFilter matchers={allMatchers(choice)} range={range} />
         {Object.entries(frames).map(
           ([param, name]) =>

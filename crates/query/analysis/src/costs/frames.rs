@@ -66,7 +66,7 @@ impl Frames {
         let has_label = self.parts.group_by.len() > 1;
         let mut found = Vec::new();
         for piece in self.pieces() {
-            let fraction = piece.range.nanos() as f64 / piece.window.nanos() as f64;
+            let fraction = piece.window.share_in(piece.range);
             for ChosenSection { section, labels } in &piece.sections {
                 let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
                 if let Some(&part) = numbers.get(&(&*section.service, value)) {

@@ -225,9 +225,8 @@ impl Session {
                 opened: Vec::new(),
                 coarse_days: Vec::new(),
             };
-            // One day has nearly all services and types. The others then need not look at the labels of these.
-            let starts_with_day = needs.lists_sections() && is_day(&choices[0].summary);
-            let later = choices.split_off(usize::from(starts_with_day));
+            // One summary has nearly all services and types. The others then need not read the labels of these.
+            let later = choices.split_off(usize::from(needs.lists_sections()));
             let is_complete = self.add_choices(&mut plan, choices, needs, skipped).await?
                 && self.add_choices(&mut plan, later, needs, skipped).await?;
             if is_complete && plan.coarse_days.is_empty() {
@@ -247,7 +246,7 @@ impl Session {
         needs: &Needs,
         skipped: &mut Skipped,
     ) -> Result<bool, Fault> {
-        let question = Arc::new(Question::new(needs.clone(), skipped.services.clone(), plan.label_sets.clone()));
+        let question = Arc::new(Question::new(needs.clone(), skipped.services.clone(), &plan.label_sets));
         let select = |choice| question.clone().select(choice);
         let mut selected = futures::stream::iter(choices).map(select).buffered(PARALLEL_SUMMARIES);
         let mut is_complete = true;

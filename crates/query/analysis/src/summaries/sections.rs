@@ -19,8 +19,8 @@ pub(super) struct Question {
     selector: Selector,
     /// The services that must be read from samples, by window.
     skipped: HashMap<TimeRange, BTreeSet<String>>,
-    /// Labels of the answer that another summary has given.
-    known: HashSet<LabelSet>,
+    /// The services of each profile type that another summary has given. A label that the answer lacks is empty.
+    known: HashMap<String, HashSet<String>>,
 }
 
 /// The sections and labels that one summary contributes, and the services that it misses.
@@ -57,7 +57,11 @@ enum Verdict {
 }
 
 impl Question {
-    pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>, known: HashSet<LabelSet>) -> Self {
+    pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>, given: &HashSet<LabelSet>) -> Self {
+        let mut known = HashMap::<String, HashSet<String>>::default();
+        for set in given {
+            known.entry(value_in(set, PROFILE_TYPE)).or_default().insert(value_in(set, SERVICE_NAME));
+        }
         let of_type = needs.select.profile_type.iter().map(|it| Matcher::equal(PROFILE_TYPE, it.to_string()));
         Question { selector: of_type.fold(needs.select.selector.clone(), Selector::and), needs, skipped, known }
     }
@@ -71,7 +75,11 @@ impl Question {
         let Some(files) = choice.summary.files.clone() else {
             return Ok(Selecting::new(self, choice, &[]).finish());
         };
-        let sections = self.read(&*files, SectionScope::Service).await?;
+        let sections = if self.known.is_empty() || self.needs.select.profile_type.is_some() {
+            self.read(&*files, SectionScope::Service).await?
+        } else {
+            files.sections_with_some_labels(&|section| !self.knows(section) && self.admits(&section.service)).await?
+        };
         if let (Content::Code(_), Some(changed), false) =
             (self.needs.content, &mut choice.summary.changed, choice.is_final)
         {
@@ -103,11 +111,10 @@ impl Question {
 
     /// Returns whether the answer already has all that a section could add.
     fn knows(&self, section: &Section) -> bool {
-        let label = |name: &String| {
-            let value = if name == SERVICE_NAME { &section.service } else { &section.profile_type };
-            Label { name: name.as_str().into(), value: value.clone() }
-        };
-        !self.known.is_empty() && self.known.contains(&LabelSet::from_iter(self.needs.labels.iter().map(label)))
+        let is_asked = |name: &str| self.needs.labels.iter().any(|asked| asked == name);
+        let profile_type = if is_asked(PROFILE_TYPE) { &*section.profile_type } else { "" };
+        let service = if is_asked(SERVICE_NAME) { &*section.service } else { "" };
+        self.known.get(profile_type).is_some_and(|services| services.contains(service))
     }
 
     fn admits(&self, service: &str) -> bool {
@@ -268,6 +275,10 @@ impl Selecting {
     fn miss(&mut self, section: &Section) {
         self.found.missed.insert(section.service.to_string());
     }
+}
+
+fn value_in(set: &LabelSet, name: &str) -> String {
+    set.iter().find(|label| &*label.name == name).map(|label| label.value.to_string()).unwrap_or_default()
 }
 
 /// Returns the distinct values of some labels, of which at most one has several.

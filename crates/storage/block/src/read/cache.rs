@@ -62,6 +62,8 @@ pub(crate) enum CachedItem {
     Meta,
     /// The sections of a summary: all, or those for the profile type with this hash.
     Sections(SectionScope, Option<u64>),
+    /// The sections of all services, with empty labels.
+    SectionsWithoutLabels,
     Footer(Table),
     /// The page index of a row group of a large file.
     Pages(Table, u32),

@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::slice;
 use std::sync::Arc;
 
-use flamestore_flamegraph::summary::{Section, SectionScope};
+use flamestore_flamegraph::summary::{NeedsLabels, Section, SectionScope};
 use flamestore_model::{AskedType, Fault, ProfileType, TimeRange};
 use flamestore_tasks::try_blocking;
 use xxhash_rust::xxh3::xxh3_64;
@@ -17,8 +17,9 @@ use crate::read::pieces::joined;
 
 /// The columns that tell where the rows of each section are.
 const PLACES: [&str; 4] = ["profile_type", "load_rows", "function_rows", "library_rows"];
-const DETAILS: [&str; 8] =
-    ["service_name", "labels", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount"];
+const DETAILS: [&str; 7] =
+    ["service_name", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount"];
+const LABELS: &str = "labels";
 
 /// A section without its details.
 struct Place {
@@ -46,8 +47,42 @@ impl SummaryReader {
             return Ok(Arc::default());
         }
         let item = CachedItem::Sections(scope, of_type.map(|asked| xxh3_64(asked.to_string().as_bytes())));
+        self.cached_sections(item, scope, of_type).await
+    }
+
+    /// Returns the sections of all services and types. Labels that are not needed stay empty.
+    pub async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault> {
+        let scope = SectionScope::Service;
+        let listed = self.cached_sections(CachedItem::SectionsWithoutLabels, scope, None).await?;
+        let needed = listed.iter().zip(0..).filter(|(section, _)| needs_labels(section));
+        let rows = joined(needed.map(|(_, row)| row..row + 1));
+        if rows.is_empty() {
+            return Ok(listed);
+        }
+        let table = Table::Summary(scope, SummaryTable::Services);
+        let columns = Box::pin(self.files.columns(table, &[LABELS], &rows)).await?;
+        try_blocking(move || {
+            let mut sections = listed.to_vec();
+            let labels = texts(&columns.check()?, LABELS, &rows)?;
+            for (row, labels) in rows.into_iter().flatten().zip(labels) {
+                sections[row as usize].labels = labels;
+            }
+            Ok(sections.into())
+        })
+        .await
+    }
+
+    async fn cached_sections(
+        &self,
+        item: CachedItem,
+        scope: SectionScope,
+        of_type: Option<&ProfileType>,
+    ) -> Result<Arc<[Section]>, Fault> {
+        let files = &self.files;
+        let has_labels = item != CachedItem::SectionsWithoutLabels;
         let key = Key { tenant: files.tenant.clone(), block: files.meta.ulid, item };
-        let load = Box::pin(async { Ok(Entry::Sections(self.read_sections(scope, of_type).await?.into())) });
+        let load =
+            Box::pin(async { Ok(Entry::Sections(self.read_sections(scope, of_type, has_labels).await?.into())) });
         match files.cache.get(files.account(), key, load).await? {
             Entry::Sections(sections) => Ok(sections),
             _ => Err(wrong_entry()),
@@ -66,7 +101,12 @@ impl SummaryReader {
         )
     }
 
-    async fn read_sections(&self, scope: SectionScope, of_type: Option<&ProfileType>) -> Result<Vec<Section>, Fault> {
+    async fn read_sections(
+        &self,
+        scope: SectionScope,
+        of_type: Option<&ProfileType>,
+        has_labels: bool,
+    ) -> Result<Vec<Section>, Fault> {
         if let Some(sections) = of_type.and_then(|asked| self.among_cached_sections(scope, asked)) {
             return Ok(sections);
         }
@@ -77,10 +117,15 @@ impl SummaryReader {
         let places = try_blocking(move || places(&columns.check()?, all, asked.as_ref())).await?;
 
         let rows = joined(places.iter().map(|place| place.row..place.row + 1));
-        let columns = Box::pin(self.files.columns(table, &DETAILS, &rows)).await?;
+        let mut paths = DETAILS.to_vec();
+        if has_labels {
+            paths.push(LABELS);
+        }
+        let columns = Box::pin(self.files.columns(table, &paths, &rows)).await?;
         let is_version1 = self.is_version1();
         let mut found =
-            try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1)).await?;
+            try_blocking(move || with_details(&columns.check()?, &rows, places, scope, is_version1, has_labels))
+                .await?;
         if !is_version1 {
             return Ok(found);
         }
@@ -140,9 +185,10 @@ fn with_details(
     places: Vec<Place>,
     scope: SectionScope,
     is_version1: bool,
+    has_labels: bool,
 ) -> Result<Vec<Section>, Fault> {
     let services = texts(columns, "service_name", rows)?;
-    let labels = texts(columns, "labels", rows)?;
+    let labels = if has_labels { texts(columns, LABELS, rows)? } else { vec![Arc::default(); services.len()] };
     let tables = texts(columns, "symbol_tables", rows)?;
     let first = columns.i64s("min_time", rows)?;
     let last = columns.i64s("max_time", rows)?;
