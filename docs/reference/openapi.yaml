@@ -2311,6 +2311,7 @@ components:
         groups: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantitySeries" } }
         totalGroups: { type: [string, integer], format: int64 }
         rest: { $ref: "#/components/schemas/querier.v1.QuantitySeries" }
+        isEstimate: { type: boolean }
     querier.v1.SelectSeriesRequest:
       type: object
       properties:

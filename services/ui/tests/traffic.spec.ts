@@ -155,9 +155,26 @@ test('a click on the timeline asks for the exemplar of one step', async ({ page 
   await expect(page.locator('.marked')).toHaveCount(1);
 });
 
-test('the daily points of a function are marked as approximate', async ({ page }) => {
+test('the daily points of a function say that they exceed the range, and if they are estimated', async ({ page }) => {
+  const card = page.locator('.timeline-card');
   await page.goto(PAGES['function page, 30 d']);
-  await expect(page.locator('.timeline-card')).toContainText('Approximate');
+  await expect(card).toContainText('beyond the range');
+  await expect(card).not.toContainText('Estimated');
+  // Summaries need compacted hours, which this server does not have yet.
+  await page.route('**/SelectQuantities', async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, json: { ...(await response.json()), isEstimate: true } });
+  });
+  await page.reload();
+  await expect(card).toContainText('Estimated from summaries');
+  await page.unrouteAll({ behavior: 'ignoreErrors' });
+});
+
+test('the Costs page groups by a label from its list', async ({ page }) => {
+  await page.goto(PAGES['Costs page, 1 h']);
+  await page.getByRole('button', { name: 'By label: none' }).click();
+  await page.getByRole('option', { name: 'zone' }).click();
+  await expect(page.locator('.answer-data').first()).toContainText('eu-central-1a');
 });
 
 test('the table is also shown if the server ignores maxFunctions, as version 0.4 does', async ({ page }) => {

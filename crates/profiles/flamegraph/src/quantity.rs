@@ -76,6 +76,9 @@ pub struct Quantities {
     pub total_groups: usize,
     /// The groups that are not listed, together.
     pub rest: Option<QuantitySeries>,
+    /// Some values are a function's share of a summary, which may count a profile on the wrong side of the end of a step.
+    #[serde(default)]
+    pub is_estimate: bool,
     /// The longest time that a profile stands for. The newest data can be this much delayed.
     #[serde(skip)]
     pub longest_profile_ms: i64,

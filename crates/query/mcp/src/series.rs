@@ -51,6 +51,10 @@ impl Toolbox {
         let mut notes = scope.notes(&found.total.summary);
         notes.push(format!("A step is the mean of {step_seconds} s. Steps without data are missing."));
         notes.extend(function.as_ref().map(|name| format!("Function, with its callees: {}", arguments.shown(name))));
+        if found.is_estimate {
+            notes
+                .push("Estimated from summaries: a profile may count whole in the step in which it starts.".to_owned());
+        }
         notes.push(format!("Labels: {}", names::list(public_labels(&labels), MAX_LISTED_LABELS)));
         let mut tables = Vec::new();
         match group_by {

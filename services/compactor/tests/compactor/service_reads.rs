@@ -7,7 +7,9 @@ use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_contract::PushedProfile;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_flamegraph::series::SeriesOptions;
-use flamestore_model::{FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, StoredSeries, TimeRange};
+use flamestore_model::{
+    FrameFilter, FramePatterns, LabelQuery, Labels, LabelsWanted, Select, Selector, StoredSeries, TimeRange,
+};
 use flamestore_pprof::encode::PprofWriter;
 
 use crate::summaries::{
@@ -82,6 +84,7 @@ fn the_history_of_a_function_in_long_steps_needs_no_block() {
             assert_eq!(fast.reads.blocks, 0);
             let [fast, slow] = [fast, run(&world, request, false).await]
                 .map(|mut answer| serde_json::from_value::<Quantities>(answer.value["Quantities"].take()).unwrap());
+            assert!(fast.is_estimate && !slow.is_estimate);
             assert!(slow.groups.len() >= 2 && fast.groups.len() == slow.groups.len());
             for slow in &slow.groups {
                 let fast = fast.groups.iter().find(|group| group.labels == slow.labels).unwrap();
@@ -154,9 +157,30 @@ fn work_at_the_border_of_summaries_and_samples_counts_once() {
         let past_midnight =
             |function| QuantitiesRequest { end_ms: start_ms + 30 * MINUTE_MS, ..history("{}", function, 24) };
         let mut rare = run(&world, past_midnight("main.nightly"), true).await;
+        assert_eq!(rare.value["Quantities"]["is_estimate"], false);
         let total = serde_json::from_value::<Quantities>(rare.value["Quantities"].take()).unwrap().total;
         assert!((total.summary.amount / 1e10 - 1.0).abs() < 1e-6, "{total:?}");
         let steady = run(&world, past_midnight("main.run"), true).await;
+        assert_eq!(steady.value["Quantities"]["is_estimate"], true);
         assert!(steady.reads.blocks < rare.reads.blocks, "steady work needs only the blocks at the border");
+    });
+}
+
+#[test]
+fn a_list_of_services_has_those_that_only_a_later_hour_has_or_matches() {
+    runtime().block_on(async {
+        let world = filled(16).await;
+        let jobs = [(8, 3), (9, 7)].map(|(service, hour)| profile(&world, service, 0, START_MS + hour * HOUR_MS, TYPE));
+        push_and_summarise(&world, jobs.into()).await;
+        let range = TimeRange::from_millis(START_MS + HOUR_MS, START_MS + 12 * HOUR_MS);
+        for (selector, late) in [("{}", "svc-8"), ("{team=\"t1\"}", "svc-9"), ("{version=\"v2\"}", "svc-1")] {
+            for names in [&["service_name"][..], &["service_name", "__profile_type__"]] {
+                let select = Select { selector: Selector::parse(selector).unwrap(), ..Select::everything(range) };
+                let wanted = LabelsWanted::Of(names.iter().map(|name| (*name).to_owned()).collect());
+                let query = LabelQuery { select, wanted };
+                assert!(run(&world, query.clone(), true).await.value.to_string().contains(late), "{selector}");
+                assert_eq!(blocks_read(&world, query).await, 0, "{selector}");
+            }
+        }
     });
 }

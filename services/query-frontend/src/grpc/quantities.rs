@@ -41,6 +41,7 @@ pub(super) fn response(found: Quantities) -> wire::SelectQuantitiesResponse {
         groups: found.groups.into_iter().map(series).collect(),
         total_groups: i64::try_from(found.total_groups).unwrap_or(i64::MAX),
         rest: found.rest.map(series),
+        is_estimate: found.is_estimate,
     }
 }
 

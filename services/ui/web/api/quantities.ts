@@ -64,6 +64,8 @@ export interface Quantities {
   totalGroups: number;
   /** The groups that are not listed, together. */
   rest: Series | undefined;
+  /** The history of a function comes from summaries. */
+  isEstimate: boolean;
 }
 
 /** The server's comparison warns below the same coverage. The newest profiles of a range are always under way. */
@@ -126,5 +128,6 @@ export function readQuantities(type: ProfileType, value: unknown): Quantities {
     groups: list(answer.groups, readSeries),
     totalGroups: number(answer.totalGroups),
     rest: answer.rest ? readSeries(answer.rest) : undefined,
+    isEstimate: answer.isEstimate === true,
   };
 }

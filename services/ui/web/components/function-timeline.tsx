@@ -31,7 +31,7 @@ async function load(props: Props, shares: boolean, signal: AbortSignal): Promise
   if (!part) return { ...whole, lines: whole.lines.map(perInstance), rest: undefined };
   const parts = new Map(part.lines.map((line) => [line.name, line]));
   const lines = whole.lines.map((line) => lineOf(line, parts.get(line.name), shares));
-  return { ...whole, lines, rest: undefined, shares };
+  return { ...whole, lines, rest: undefined, shares, isEstimate: part.isEstimate };
 }
 
 interface Props {
@@ -91,7 +91,7 @@ export function FunctionTimeline(props: Props) {
                 ))}
               </ul>
             )}
-            {name && <HistoryNote range={data.range} />}
+            {name && <HistoryNote chart={data} asked={selection.range} />}
           </>
         )}
       </Answer>

@@ -1,12 +1,14 @@
-import { HOUR, type Range } from '../query/time';
+import type { Period } from '../query/time';
+import type { Chart } from '../state/chart';
 
-/** The server may answer steps of whole hours from summaries, which do not divide the functions of a profile. */
-export function HistoryNote({ range }: { range: Range }) {
-  if (range.step % HOUR !== 0) return null;
+/** Says how the history of a function differs from the exact values of the range that was asked for. */
+export function HistoryNote({ chart, asked }: { chart: Chart; asked: Period }) {
+  const isWidened = chart.range.start < asked.start || chart.range.end > asked.end;
+  if (!chart.isEstimate && !isWidened) return null;
   return (
     <p class="quiet pad">
-      Approximate: a profile at the end of a step may count whole in that step, and the first and last steps may reach
-      beyond the range.
+      {chart.isEstimate && 'Estimated from summaries: a profile may count whole in the step in which it starts. '}
+      {isWidened && 'The chart has whole steps, which reach beyond the range.'}
     </p>
   );
 }

@@ -110,7 +110,7 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
           />
           {chosen && <Neighbours points={nearby} chosen={chosen} />}
           {data.group && <Legend chart={data} />}
-          {isOfOneFunction(selection) && <HistoryNote range={data.range} />}
+          {isOfOneFunction(selection) && <HistoryNote chart={data} asked={selection.range} />}
         </>
       )}
     </Answer>

@@ -22,6 +22,8 @@ export interface Chart {
   group: string;
   /** Values are parts of a total, from 0 to 1, instead of rates or levels. */
   shares?: boolean;
+  /** The history of a function comes from summaries. */
+  isEstimate?: boolean | undefined;
 }
 
 export interface SelectionChart extends Chart {
@@ -57,6 +59,7 @@ export async function loadChart(
     annotated: total.points.filter(({ annotations }) => annotations.length > 0),
     total,
     values: totalGroups,
+    isEstimate: answer.isEstimate,
     type,
     range,
     group,

@@ -40,6 +40,8 @@ pub struct QuantitySum {
     /// By service, until [`QuantitySum::end_services`].
     #[serde(default)]
     gaps: BTreeMap<String, ServiceGaps>,
+    #[serde(default)]
+    is_estimate: bool,
 }
 
 /// A gap is missing data only while another instance of its service has some, so it waits for all instances.
@@ -103,6 +105,7 @@ impl QuantitySum {
             weights: None,
             longest_nanos: 0,
             gaps: BTreeMap::new(),
+            is_estimate: false,
         }
     }
 
@@ -110,6 +113,12 @@ impl QuantitySum {
     #[must_use]
     pub fn with_weights(self) -> Self {
         QuantitySum { weights: Some(Weights::new(self.steps.range)), ..self }
+    }
+
+    /// Sets [`Quantities::is_estimate`], also for the sums that this one is merged into.
+    #[must_use]
+    pub fn estimated(self) -> Self {
+        QuantitySum { is_estimate: true, ..self }
     }
 
     /// The options of a fold that adds a window of the range to this sum.
@@ -237,6 +246,7 @@ impl QuantitySum {
         self.max_bytes = max_bytes;
         self.total.merge(&other.total);
         self.longest_nanos = self.longest_nanos.max(other.longest_nanos);
+        self.is_estimate |= other.is_estimate;
         let mut new_numbers = BTreeMap::new();
         for (labels, number) in other.numbers {
             let group = self.group(labels)?;
@@ -289,7 +299,7 @@ impl QuantitySum {
     }
 
     pub fn finish(self) -> Quantities {
-        let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, longest_nanos, .. } = self;
+        let QuantitySum { kind, steps, options, total, numbers, groups, mut annotations, is_estimate, .. } = self;
         let whole = total.amount();
         let has_steps = options.step_ms.is_some();
         let mut groups: Vec<Option<Totals>> = groups.into_iter().map(Some).collect();
@@ -319,7 +329,8 @@ impl QuantitySum {
             let step = steps.index_of(point.time_ms.saturating_mul(MILLISECOND));
             point.annotations.extend(annotations.remove(&step).unwrap_or_default());
         }
-        Quantities { kind, total, groups, total_groups, rest, longest_profile_ms: longest_nanos / MILLISECOND }
+        let longest_profile_ms = self.longest_nanos / MILLISECOND;
+        Quantities { kind, total, groups, total_groups, rest, is_estimate, longest_profile_ms }
     }
 }
 

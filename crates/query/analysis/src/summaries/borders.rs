@@ -26,10 +26,14 @@ impl Session {
         tenant: &TenantLimits,
         query: &QuantityQuery,
         plan: &Plan,
-        stored: QuantitySum,
+        stored: &QuantitySum,
     ) -> Result<bool, Fault> {
-        let stored = blocking(move || stored.finish()).await?;
         let queries = &crossing_queries(query, plan);
+        if queries.is_empty() {
+            return Ok(false);
+        }
+        let stored = stored.clone();
+        let stored = blocking(move || stored.finish()).await?;
         let mut parts = produce(|out| async move { self.read_samples(tenant, queries, &out).await });
         for query in queries {
             let crossing = whole(query, &mut parts, self.max_bytes).await?;

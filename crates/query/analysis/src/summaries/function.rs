@@ -78,7 +78,7 @@ impl Session {
             let empty = History {
                 function: function.to_owned(),
                 step_seconds: step_nanos as f64 / 1e9,
-                sum: query.empty_sum(self.max_bytes),
+                sum: query.empty_sum(self.max_bytes).estimated(),
                 has_function: false,
             };
             let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &mut skipped).await? else { continue };
@@ -86,7 +86,7 @@ impl Session {
             if !has_function {
                 break;
             }
-            if needs.prefers_samples || !self.has_much_work_at_borders(tenant, query, &plan, sum.clone()).await? {
+            if needs.prefers_samples || !self.has_much_work_at_borders(tenant, query, &plan, &sum).await? {
                 return Ok(Some(Summarised::of_quantities(&plan, query, sum)));
             }
             needs.prefers_samples = true;
