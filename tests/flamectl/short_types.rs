@@ -14,6 +14,8 @@ const NODE_CPU: &str = "wall:cpu:nanoseconds:wall:nanoseconds";
 const WALL: &str = "wall:wall:nanoseconds:wall:nanoseconds";
 const IN_TLAB: &str = "memory:alloc_in_new_tlab_bytes:bytes:space:bytes";
 const OUTSIDE_TLAB: &str = "memory:alloc_outside_tlab_bytes:bytes:space:bytes";
+const GO_ALLOCATIONS: &str = "memory:alloc_space:bytes:space:bytes";
+const OTLP_ALLOCATIONS: [&str; 2] = ["space:alloc_space:bytes:space:bytes", "space:allocated_space:bytes:space:bytes"];
 const CORE: i64 = 1_000_000_000;
 
 /// Pushes a profile for each minute, in which one function has a constant rate.
@@ -31,7 +33,11 @@ fn push(fleet: &Fleet, service: &str, profile_type: &str, minutes: Range<i64>, f
         writer.sample(&[location], &[60 * per_second], &[]);
         json!({ "rawProfile": base64(&writer.finish()) })
     };
-    let labels = json!([{ "name": "__name__", "value": id[0] }, { "name": "service_name", "value": service }]);
+    let mut labels =
+        vec![json!({ "name": "__name__", "value": id[0] }), json!({ "name": "service_name", "value": service })];
+    if OTLP_ALLOCATIONS.contains(&profile_type) {
+        labels.push(json!({ "name": "__otel__", "value": "true" }));
+    }
     let body = json!({ "series": [{ "labels": labels, "samples": Vec::from_iter(minutes.map(profile)) }] });
     let path = "/push.v1.PusherService/Push";
     let (status, text) =
@@ -69,6 +75,23 @@ fn costs_add_the_parts_of_one_profiler_but_not_a_second_profiler() {
     let sampled = "memory:alloc_sample_bytes:bytes:space:bytes";
     push(&fleet, "jvm", sampled, 0..10, "both", 880);
     assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected, left_out(sampled, "jvm")));
+}
+
+#[test]
+fn allocations_count_once_under_each_name_that_opentelemetry_has_for_them() {
+    let fleet = Fleet::start();
+    push(&fleet, "sdk", GO_ALLOCATIONS, 0..10, "a", 300);
+    push(&fleet, "collector", OTLP_ALLOCATIONS[0], 0..10, "b", 20);
+    push(&fleet, "newer", OTLP_ALLOCATIONS[1], 0..10, "c", 1);
+    let expected = json!([["a", 30_000], ["b", 2000], ["c", 100]]);
+    assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected.clone(), json!([])));
+    assert_eq!(costs(&fleet, r#"alloc_space{service_name="newer"}"#, 0..10).0, json!([["c", 100]]));
+    assert_eq!(get(&fleet, "/api/v1/query?", "alloc_space{}", 0..10)["flamebearer"]["numTicks"], 321 * 600);
+
+    push(&fleet, "sdk", OTLP_ALLOCATIONS[0], 0..10, "a", 300);
+    assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected, left_out(OTLP_ALLOCATIONS[0], "sdk")));
+    let of_sdk = get(&fleet, "/api/v1/query?", r#"alloc_space{service_name="sdk"}"#, 0..10);
+    assert_eq!(of_sdk["flamebearer"]["numTicks"], 300 * 600);
 }
 
 #[test]

@@ -24,13 +24,25 @@ impl Measure {
             (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
         let measure = match (sample_type, sample_unit) {
             ("off_cpu" | "events", "nanoseconds") => Measure::OffCpuTime,
-            ("alloc_space" | "allocated_space", "bytes") => Measure::AllocatedBytes,
+            // async-profiler names the type after its engine.
+            ("alloc_space" | "allocated_space" | "object_sampler", "bytes") => Measure::AllocatedBytes,
             ("alloc_objects" | "allocated_objects" | "allocations", "count") => Measure::AllocatedObjects,
             _ => return None,
         };
         let is_usual = matches!(name, "off_cpu" | "events" | "memory");
         (is_usual || name == period_type).then_some(measure)
     }
+}
+
+impl ProfileType {
+    /// Whether the two are different names of one type.
+    pub fn is_synonym_of(&self, other: &ProfileType) -> bool {
+        self != other && are_one_measure(&self.to_string(), &other.to_string())
+    }
+}
+
+pub(crate) fn are_one_measure(id: &str, other_id: &str) -> bool {
+    Measure::of(id).is_some_and(|measure| Measure::of(other_id) == Some(measure))
 }
 
 /// The id of a type that is asked for.
@@ -64,7 +76,7 @@ impl AskedType {
 /// Whether a series has the type `id`, under this name or another.
 pub(crate) fn has_type(labels: &impl LabelLookup, id: &str) -> bool {
     let stored = labels.get(names::PROFILE_TYPE).unwrap_or_default();
-    stored == id || (is_of_otel(labels) && Measure::of(id).is_some_and(|measure| Measure::of(stored) == Some(measure)))
+    stored == id || (is_of_otel(labels) && are_one_measure(id, stored))
 }
 
 fn is_of_otel(labels: &impl LabelLookup) -> bool {
@@ -83,6 +95,7 @@ mod tests {
             "memory:alloc_space:bytes:space:bytes",
             "space:allocated_space:bytes:space:bytes",
             "memory:allocated_space:bytes::",
+            "object_sampler:object_sampler:bytes:object_sampler:bytes",
             "allocated_bytes:alloc_space:bytes:allocated_bytes:bytes",
         ],
         &["cpu:cpu:nanoseconds:cpu:nanoseconds"],

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{CoveredTime, QuantityOptions, reach_range};
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Gauge;
 use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, UncountedServices};
 use flamestore_model::{
@@ -149,7 +149,8 @@ impl Session {
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let mut queries = Vec::new();
         for profile_type in &types {
-            let wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
+            let mut wanted = CheckedSelect::new((*profile_type).clone(), selector.clone());
+            wanted.selector.matchers.extend(without_synonyms(profile_type, types.iter().copied())?);
             queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
         }
         let mut results = self.read_all(&queries);
@@ -159,6 +160,18 @@ impl Session {
         }
         Ok(times)
     }
+}
+
+/// A query for a type also finds OpenTelemetry's series of its synonyms. If one of these is among `all` types of an answer,
+/// it would count twice. A regular expression matches only the stored id.
+fn without_synonyms<'a>(
+    one: &ProfileType,
+    mut all: impl Iterator<Item = &'a ProfileType>,
+) -> Result<Option<Matcher>, Fault> {
+    if !all.any(|other| one.is_synonym_of(other)) {
+        return Ok(None);
+    }
+    Matcher::any_of(PROFILE_TYPE, [one.to_string().as_str()]).map(Some)
 }
 
 #[derive(Default)]
@@ -215,6 +228,11 @@ impl<'a> Choice<'a> {
             parts.push(TypePart { services, shares_instances, ..TypePart::whole(profile_type) });
         }
         parts.extend(self.partial);
+        let counted = parts.iter().map(|part| &part.profile_type);
+        let meant = BTreeSet::from_iter(counted.chain(self.left_out.iter().map(|(one, _)| one)).cloned());
+        for part in &mut parts {
+            part.services.matchers.extend(without_synonyms(&part.profile_type, meant.iter())?);
+        }
         Ok(Counted { parts, left_out: UncountedServices::by_type(self.left_out) })
     }
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::fault::Fault;
 use crate::measure::{Gauge, Measure};
+use crate::otel_type::are_one_measure;
 use crate::profile_type::ProfileType;
 
 pub(super) const CPU: &str = "cpu";
@@ -165,7 +166,7 @@ impl ShortType {
         let mut rows = self.profilers.iter().enumerate();
         let listed = rows.find_map(|(row, parts)| Some((row, parts.iter().position(|part| *part == spelling)?)));
         let rank = cpu_rank(one).filter(|_| self.word == CPU);
-        if listed.is_none() && rank.is_none() {
+        if listed.is_none() && rank.is_none() && !are_one_measure(self.usual, &one.to_string()) {
             return None;
         }
         let (row, part) = listed.unwrap_or((usize::MAX, 0));
