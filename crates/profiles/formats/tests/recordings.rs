@@ -1,6 +1,6 @@
 //! Tests with recordings of real profilers. The expected counts are those of the JDK's own reader.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::Path;
 
@@ -193,4 +193,19 @@ fn damaged_recordings_do_not_cause_a_panic() {
         }
         let _ = upload("", bytes);
     }
+}
+
+#[test]
+fn spans_of_go_in_the_ebpf_profiler_have_their_usual_labels() {
+    let body = gunzip(include_bytes!("fixtures/otlp/ebpf.pb.gz"));
+    let export = flamestore_formats::otlp::read(&body, None, &DecodeLimits::default()).unwrap();
+    let raw = export.ingested.profiles.iter().find(|raw| raw.label("service_name") == Some("checkout")).unwrap();
+    let profile = flamestore_pprof::decode(&raw.pprof, 0).unwrap();
+    let mut values = BTreeMap::<&str, BTreeSet<&str>>::new();
+    for label in profile.samples.iter().flat_map(|sample| profile.labels_of(sample)) {
+        values.entry(profile.str(label.key)).or_default().insert(profile.str(label.text));
+    }
+    assert_eq!(values["span_name"], ["GET /checkCoupon", "GET /encodeOrder", "GET /parseIds", "GET /sumCart"].into());
+    assert!(values["span_id"].len() > 4, "{values:?}");
+    assert!(values.keys().all(|name| !name.starts_with("process.context")), "{values:?}");
 }

@@ -25,6 +25,9 @@ const BUILD_ID: &[u8] = b"process.executable.build_id.gnu";
 const FRAME_TYPE: &[u8] = b"profile.frame.type";
 /// Types of GPU frames, which have no mapping.
 const GPU_FRAMES: [&str; 2] = ["cuda", "rocm"];
+/// The eBPF profiler writes this before the names of Go's pprof labels.
+const CONTEXT_LABEL_PREFIX: &str = "process.context.label.";
+const SPAN_LABELS: [&str; 4] = [names::SPAN_ID, names::TRACE_ID, names::PROFILE_ID, "span_name"];
 /// Maximum number of attributes of one profile. They become labels, and a series may not have more.
 const MAX_PROFILE_ATTRIBUTES: usize = 256;
 /// Size of a sample without its stack and labels.
@@ -328,7 +331,7 @@ impl<'d, 'a> Builder<'d, 'a> {
         let value = attribute.value.text().filter(|_| attribute.as_service().is_none());
         let label = value.map(|value| {
             self.bytes += attribute.key.len() + value.len();
-            let key = self.writer.string(&String::from_utf8_lossy(attribute.key));
+            let key = self.writer.string(label_name(&String::from_utf8_lossy(attribute.key)));
             EncodedLabel::Interned { key, text: self.writer.string(&value) }
         });
         self.attributes.insert(index, label);
@@ -457,6 +460,11 @@ impl<'d, 'a> Builder<'d, 'a> {
         self.bytes += text.len();
         Ok(id)
     }
+}
+
+/// Gives the labels of spans their usual names. Otherwise each span would be a series.
+fn label_name(key: &str) -> &str {
+    key.strip_prefix(CONTEXT_LABEL_PREFIX).filter(|name| SPAN_LABELS.contains(name)).unwrap_or(key)
 }
 
 /// Formats an id of `length` bytes in hex. Returns `None` if it has another length or is zero.
