@@ -133,7 +133,7 @@ impl Profiler for FlightRecorder {
             let mut all = Stacks::default();
             for (thread, stacks) in stacks.split_by(THREAD_ID_LABEL) {
                 match kind {
-                    ProfileKind::Cpu => seen.by_thread.entry(thread.and_then(|id| id.parse().ok())).or_default(),
+                    ProfileKind::Cpu => seen.by_thread.entry(thread.as_deref().and_then(kernel_thread)).or_default(),
                     _ => &mut all,
                 }
                 .add_all(stacks);
@@ -152,6 +152,11 @@ impl Profiler for FlightRecorder {
         }
         Ok(Taken { profiles, problems })
     }
+}
+
+/// A virtual thread has the id 0, and its samples do not name its carrier. All threads are then settled together.
+fn kernel_thread(id: &str) -> Option<u32> {
+    id.parse().ok().filter(|id| *id != 0)
 }
 
 impl Drop for FlightRecorder {
