@@ -176,6 +176,9 @@ fn answered(client: &Client, path: &str, kind: &str, body: &[u8], expected: &Val
     if expected["id"].as_str() != header("x-flamestore-error") {
         return Err(format!("id {:?}: {text}", header("x-flamestore-error")));
     }
+    if expected.get("left_out").is_some_and(|text| text.as_str() != header("x-flamestore-left-out")) {
+        return Err(format!("left out {:?}", header("x-flamestore-left-out")));
+    }
     match (expected["retry_after"].as_str(), header("retry-after")) {
         (None, None) => {}
         (Some(pattern), Some(found)) if fits(pattern, found) && found.parse::<u32>().is_ok_and(|s| s > 0) => {}
@@ -266,6 +269,7 @@ fn pprof_of(spec: &Value) -> Vec<u8> {
     // An unused string.
     writer.string(&"p".repeat(number("padding", 0) as usize));
     let names: Vec<String> = (0..number("sample_labels", 0)).map(|i| format!("l{i}")).collect();
+    let text = spec["sample_label_value"].as_str().unwrap_or("v");
     let samples = number("samples", 1);
     for sample in 0..samples {
         let root = spec["function"].as_str().unwrap_or("f0");
@@ -275,7 +279,7 @@ fn pprof_of(spec: &Value) -> Vec<u8> {
         if sample > 0 {
             stack.insert(0, writer.frame(&format!("of_sample_{sample}")));
         }
-        let value = if spec["distinct_sample_labels"] == true { format!("v{sample}") } else { "v".to_owned() };
+        let value = if spec["distinct_sample_labels"] == true { format!("v{sample}") } else { text.to_owned() };
         let labels: Vec<_> = names.iter().map(|key| EncodedLabel::Text { key, text: &value }).collect();
         // The first sample has the largest value, so that it is known which ones are truncated.
         let count = i64::try_from(samples - sample).expect("a few samples");

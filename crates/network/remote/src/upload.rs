@@ -80,7 +80,7 @@ fn pairs(texts: Vec<String>) -> impl Iterator<Item = (String, String)> {
 pub(crate) fn result_to_wire(
     UploadResult { report, left_out, fault, is_degraded }: UploadResult,
 ) -> wire::UploadResult {
-    let LeftOut { dropped, repairs, by_rules, .. } = &left_out;
+    let LeftOut { dropped, repairs, by_rules, cut_labels, .. } = &left_out;
     let received = |sizes: ReceivedSizes| wire::ReceivedSizes {
         compressed_bytes: sizes.compressed_bytes,
         inflated_bytes: sizes.inflated_bytes,
@@ -121,6 +121,7 @@ pub(crate) fn result_to_wire(
             cut_stacks: repairs.cut_stacks,
             objects: repairs.objects,
             by_rules: *by_rules,
+            cut_labels: *cut_labels,
         }),
     }
 }
@@ -152,6 +153,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
         dropped: Dropped { zero: one.zero, negative: one.negative, dangling: one.dangling, stackless: one.stackless },
         repairs: Repairs { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
         by_rules: one.by_rules,
+        cut_labels: one.cut_labels,
         ..LeftOut::default()
     };
     let report = ProfileReport {
@@ -225,6 +227,7 @@ mod tests {
             dropped: Dropped { zero: 1, negative: 2, dangling: 3, stackless: 4 },
             repairs: Repairs { negative_values: 5, cut_stacks: 6, objects: 7 },
             by_rules: 8,
+            cut_labels: 9,
             ..LeftOut::default()
         };
         for result in [UploadResult { report, left_out, fault: None, is_degraded: true }, UploadResult::default()] {

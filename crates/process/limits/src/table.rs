@@ -198,7 +198,7 @@ limits! {
         Effect::None("the series of a push are decoded one after another and written in one batch");
     /// Maximum length of a label name, in bytes.
     max_label_name_length: u64 = 1024, Some("validation.max-length-label-name"), ENFORCED;
-    /// Maximum length of a label value, in bytes.
+    /// Maximum length of a label value, in bytes. Longer values of sample labels are cut.
     max_label_value_length: u64 = 2048, Some("validation.max-length-label-value"), ENFORCED;
     /// Maximum labels per series, including `__name__` and `service_name`.
     max_label_names_per_series: u64 = 30, Some("validation.max-label-names-per-series"), ENFORCED;

@@ -166,6 +166,18 @@ fn fold_session(labels: &mut LabelsBuilder, limit: u64) {
     labels.set(names::SESSION_ID, folded.as_deref().unwrap_or(""));
 }
 
+/// Cuts the values of sample labels to the tenant's limit, and returns whether one was longer. Programs put such things as
+/// queries there, and one long value must not cost the whole profile.
+pub(crate) fn cut_sample_labels(labels: &mut LabelsBuilder, series: &SeriesLabels, limits: &Limits) -> bool {
+    let max = usize::try_from(limits.max_label_value_length).unwrap_or(usize::MAX);
+    let is_too_long = |label: &&Label| max > 0 && label.value.len() > max && series.get(&label.name).is_none();
+    let long: Vec<Label> = labels.iter().filter(is_too_long).cloned().collect();
+    for Label { name, value } in &long {
+        labels.set(name, &value[..value.floor_char_boundary(max)]);
+    }
+    !long.is_empty()
+}
+
 /// Checks the final labels against the tenant's limits.
 pub fn validate(labels: &LabelsBuilder, max_labels: u64, limits: &Limits) -> Result<(), Fault> {
     let shown = || labels.clone().build();

@@ -13,6 +13,8 @@ pub struct LeftOut {
     pub repairs: Repairs,
     /// Number of samples that the tenant's rules dropped.
     pub by_rules: u64,
+    /// Number of samples with a label value that was cut.
+    pub cut_labels: u64,
     /// Number of refused profiles, if others were stored.
     pub refused: u64,
     /// The reason for the first refused profile.
@@ -25,6 +27,7 @@ impl LeftOut {
         self.dropped.add(&other.dropped);
         self.repairs.add(&other.repairs);
         self.by_rules += other.by_rules;
+        self.cut_labels += other.cut_labels;
         self.refuse(other.refused, &other.refusal);
     }
 
@@ -50,11 +53,16 @@ impl fmt::Display for LeftOut {
             0 => String::new(),
             refused => format!("{refused} profiles ({})", self.refusal),
         };
+        let cut_labels = match self.cut_labels {
+            0 => String::new(),
+            samples => format!("the end of a label value in {samples} samples (limits.max_label_value_length)"),
+        };
         let parts = [
             self.notes.to_string(),
             dropped,
             self.repairs.to_string(),
             count(self.by_rules, "samples by the tenant's rules"),
+            cut_labels,
             refused,
         ];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();

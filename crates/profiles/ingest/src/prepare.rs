@@ -99,7 +99,13 @@ impl Preparer<'_> {
                 )),
             };
         };
-        let left_out = LeftOut { dropped, repairs, by_rules: split.dropped_samples, ..LeftOut::default() };
+        let left_out = LeftOut {
+            dropped,
+            repairs,
+            by_rules: split.dropped_samples,
+            cut_labels: split.cut_labels,
+            ..LeftOut::default()
+        };
         if split.series.is_empty() {
             report.discarded(Discard::DroppedByRelabelRules, split.dropped_samples, bytes);
             return Ok(PreparedProfile { profile: None, left_out });

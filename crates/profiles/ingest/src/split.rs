@@ -18,6 +18,8 @@ pub struct SplitOutcome {
     pub series: Vec<StoredSeries>,
     /// Number of samples that are not stored because of the tenant's rules.
     pub dropped_samples: u64,
+    /// Number of samples with a label value that was cut.
+    pub cut_labels: u64,
     /// Labels of a pod were dropped, because a series had too many.
     pub has_lost_labels: bool,
 }
@@ -60,6 +62,9 @@ pub fn into_series(
             continue;
         };
         out.has_lost_labels |= drop_surplus(&mut labels, series, limits);
+        if labels::cut_sample_labels(&mut labels, series, limits) {
+            out.cut_labels += samples.rows.len() as u64;
+        }
         labels::validate(&labels, max_labels(&labels, series, limits), limits)?;
         for (column, labels) in columns.iter().zip(derived.build(profile, &columns, &labels)) {
             out.series.push(StoredSeries { labels, group, column: *column });
