@@ -27,6 +27,11 @@ const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 /// negative, or if no line has a count.
 pub(crate) fn groups(body: &[u8], stacks: &mut Stacks, notes: &mut Notes) -> Result<(), Fault> {
     check_text(body)?;
+    if has_joined_lines(body) {
+        return Err(Fault::unprocessable(
+            "folded text: its lines are joined, as by `curl -d @file`: send it with `curl --data-binary @file`",
+        ));
+    }
     let body = &*commands::on_one_line(body);
     let body = &*thousands::without_separators(body)?;
     let converted = columns::converted(body)?;
@@ -98,6 +103,20 @@ pub(crate) fn groups(body: &[u8], stacks: &mut Stacks, notes: &mut Notes) -> Res
     }
     notes.lines_without_count += uncounted;
     Ok(())
+}
+
+/// Returns whether the text has no line end, and its first frame comes again right after a count: `main;a 30main;b 20`.
+fn has_joined_lines(body: &[u8]) -> bool {
+    if memchr::memchr2(b'\n', b'\r', body).is_some() {
+        return false;
+    }
+    let Some(end) = memchr::memchr2(b';', b' ', body).filter(|end| *end > 0) else { return false };
+    let root = &body[..end];
+    let mut words = body.split(|byte| *byte == b' ').skip(1);
+    words.any(|word| {
+        let digits = word.iter().take_while(|byte| byte.is_ascii_digit()).count();
+        digits > 0 && matches!(word[digits..].strip_prefix(root), Some([] | [b';', ..]))
+    })
 }
 
 /// Removes spaces around separators: `a ; b; 1` becomes `a;b 1`.
@@ -356,6 +375,17 @@ mod tests {
 
     fn expected(stacks: &[(&str, i64)]) -> Vec<(String, i64)> {
         stacks.iter().map(|(s, v)| (s.to_string(), *v)).collect()
+    }
+
+    #[test]
+    fn lines_that_curl_has_joined_are_refused() {
+        let read = |text| crate::testing::ingest_text("svc", "folded", text);
+        for joined in ["main;tax 30main;round 20", "main 5main;tax 30", "run (a.py:1);f (a.py:2) 3run (a.py:1) 4"] {
+            assert!(read(joined).unwrap_err().message.contains("--data-binary"), "{joined}");
+        }
+        for whole in ["main;sleep 10ms;main 30", "m;sleep 10ms 30", "main;a 30main;b 20\n"] {
+            assert!(read(whole).is_ok(), "{whole}");
+        }
     }
 
     #[test]

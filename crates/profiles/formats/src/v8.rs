@@ -25,6 +25,12 @@ const NANOS_PER_MILLI: f64 = 1e6;
 const DEFAULT_PERIOD_NANOS: i64 = 1_000_000;
 /// The frame of samples that were taken while the thread waited for events.
 const IDLE: &str = "(idle)";
+/// The frame of V8's samples outside of JavaScript.
+const PROGRAM: &str = "(program)";
+/// If a profiler rests while the program waits, a gap of more periods than this is such a wait.
+const MAX_PERIODS_PER_SAMPLE: f64 = 10.0;
+/// Fewer samples do not tell their period.
+const MIN_SAMPLES_FOR_PERIOD: usize = 20;
 const MICROS_PER_SECOND: f64 = 1e6;
 /// The name of the root node, which is not a function.
 const ROOT: &str = "(root)";
@@ -160,8 +166,20 @@ impl<'a> CpuProfile<'a> {
         samples
     }
 
+    /// Returns the usual microseconds between samples, if the profiler takes none outside of JavaScript, as in Bun.
+    fn period_if_it_rests(&self, samples: &[(Index, f64)]) -> Option<f64> {
+        let samples_always = self.nodes.iter().any(|node| [IDLE, PROGRAM].contains(&node.call_frame.name()));
+        if samples_always || samples.len() < MIN_SAMPLES_FOR_PERIOD {
+            return None;
+        }
+        let mut gaps: Vec<f64> = samples.windows(2).map(|pair| pair[1].1 - pair[0].1).collect();
+        gaps.sort_by(f64::total_cmp);
+        gaps.get(gaps.len() / 2).copied().filter(|median| *median > 0.0)
+    }
+
     /// Returns the nanoseconds of each node, and the duration of the profile.
-    fn values(&self, at: &ById, period_nanos: i64, notes: &mut Notes) -> (Vec<i64>, Lasted) {
+    fn values(&self, at: &ById, options: CpuOptions, notes: &mut Notes) -> (Vec<i64>, Lasted) {
+        let period_nanos = options.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS);
         let start = self.start_time.0;
         let end = self.end_time.0;
         let nanos = |micros: f64| (micros * NANOS_PER_MICRO).round() as i64;
@@ -191,9 +209,14 @@ impl<'a> CpuProfile<'a> {
         };
         let mut values = vec![0i64; self.nodes.len()];
         let ends = samples.iter().skip(1).map(|(_, time)| *time).chain([end]);
+        let period = if options.keeps_idle { None } else { self.period_if_it_rests(&samples) };
         for ((id, time), next) in samples.iter().zip(ends) {
+            let gap = next - time;
+            let micros = period.filter(|period| gap > MAX_PERIODS_PER_SAMPLE * period).unwrap_or(gap);
+            let idle_millis = (gap - micros) * NANOS_PER_MICRO / NANOS_PER_MILLI;
+            notes.idle_millis = notes.idle_millis.saturating_add(idle_millis.round() as u64);
             match at.get(id).and_then(|at| values.get_mut(*at)) {
-                Some(value) => *value = value.saturating_add(fraction.whole((next - time) * NANOS_PER_MICRO)),
+                Some(value) => *value = value.saturating_add(fraction.whole(micros * NANOS_PER_MICRO)),
                 None => notes.samples_dropped += 1,
             }
         }
@@ -257,7 +280,7 @@ pub(crate) fn read_cpu(
     }
     let at: ById = profile.nodes.iter().enumerate().map(|(at, node)| (node.id, at)).collect();
     let callers = nested_callers.unwrap_or_else(|| profile.callers(&at));
-    let (values, lasted) = profile.values(&at, options.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS), notes);
+    let (values, lasted) = profile.values(&at, options, notes);
     let mut stacks = Stacks::new(caps, 1);
     let mut frames = Vec::new();
     for (leaf, value) in values.into_iter().enumerate().filter(|(_, value)| *value > 0) {
@@ -381,6 +404,17 @@ mod tests {
         // The samples were taken after 1, 0.5, 2 and 4 ms.
         let times = r#""startTime":0,"endTime":4100,"samples":[2,7,2,2],"timeDeltas":[1000.0,-500,1500,2000]"#;
         assert_eq!(cpu(times), [("work".to_owned(), 3_100_000), ("work;(anonymous)".to_owned(), 500_000)]);
+    }
+
+    #[test]
+    fn a_wait_without_samples_is_no_cpu_time() {
+        let mut deltas = [1000; 40];
+        deltas[20] = 2_001_000;
+        let file = format!(r#"{{{},"endTime":2041000,"samples":{:?},"timeDeltas":{deltas:?}}}"#, nodes(), [2; 40]);
+        let (stacks, _, notes) = read_with(&file, CpuOptions::default()).unwrap();
+        assert_eq!((stacks, notes.idle_millis), (vec![("work".to_owned(), 40_000_000)], 2000));
+        let (wall, ..) = read_with(&file, CpuOptions { keeps_idle: true, ..CpuOptions::default() }).unwrap();
+        assert_eq!(wall, [("work".to_owned(), 2_040_000_000)]);
     }
 
     #[test]

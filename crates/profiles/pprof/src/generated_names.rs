@@ -7,9 +7,11 @@ use regex::{Captures, Regex};
 
 /// Generated classes of the JVM and of .NET. The group of a pattern is kept, and the rest is replaced by `_`.
 /// `LambdaForm$MH.0x…` and `GeneratedConstructorAccessor7` stay, because Pyroscope's responses to Java agents have them.
-const CLASSES: [&str; 8] = [
+const CLASSES: [&str; 9] = [
     // A counter, an address and a hash code. Which of them a name has depends on the JDK and on the profiler.
     r"(\$\$Lambda)(?:\$[0-9]+|[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
+    // Some JVMs put the name of the method before them.
+    r"(\$\$Lambda\$[A-Za-z_][0-9A-Za-z_$]*)\$[0-9]+[/.+]0x[0-9a-f]+",
     r"(Generated(?:Method|SerializationConstructor)Accessor)[0-9]+",
     r"(jdk[./]proxy|\$Proxy)[0-9]+(?-u:\b)",
     r"(\$\$(?:Enhancer|FastClass)By[A-Za-z]+\$\$)[0-9a-f]+",
@@ -75,6 +77,7 @@ mod tests {
             ("a.B$$Lambda$93+0x00007f479400ed90/446691317", "a.B$$Lambda_"),
             ("int B$$Lambda$1+<hidden>.compare(java.lang.Object)", "int B$$Lambda_.compare(java.lang.Object)"),
             ("sun.reflect.GeneratedMethodAccessor31.invoke", "sun.reflect.GeneratedMethodAccessor_.invoke"),
+            ("a/B$$Lambda$lambda$total$2$987654321.0x00000000000200bb.call", "a/B$$Lambda$lambda$total$2_.call"),
             ("jdk/proxy2/$Proxy131.find", "jdk/proxy_/$Proxy_.find"),
             (
                 "a.B$$EnhancerBySpringCGLIB$$ef996e77$$FastClassBySpringCGLIB$$2de19373.invoke",
