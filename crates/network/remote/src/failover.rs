@@ -122,7 +122,7 @@ impl<'a> Failover<'a> {
                 running.push((member, ask(member, signs.clone())));
             }
             let Some(&(newest, _)) = running.last() else { return best.unwrap_or_else(|| Err(no_member(self.role))) };
-            let silence = self.until_silent(newest, &signs);
+            let silence = self.until_silent(newest, running.len(), &signs);
             let ended = tokio::select! {
                 biased;
                 (result, at, _) = select_all(running.iter_mut().map(|(_, call)| call)) => Some((result, at)),
@@ -161,10 +161,11 @@ impl<'a> Failover<'a> {
     }
 
     /// Returns when no running call has shown a sign of life for too long. `newest` was asked last.
-    async fn until_silent(&self, newest: &Member, signs: &SignsOfLife) {
+    async fn until_silent(&self, newest: &Member, running: usize, signs: &SignsOfLife) {
         let mut limit = match self.untried.is_empty() {
             true => self.give_up_after,
-            false if self.peers.is_avoided(newest) => Some(HEDGE_AVOIDED_AFTER),
+            // If many are silent, they may all wait for the bucket, and each further call adds to its load.
+            false if self.peers.is_avoided(newest) && running < MAX_RUNNING => Some(HEDGE_AVOIDED_AFTER),
             false if newest.protocol < STAND_INS_SINCE && self.role != Role::StoreGateway => Some(HEDGE_OLDER_AFTER),
             false => Some(HEDGE_AFTER),
         };

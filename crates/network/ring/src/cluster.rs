@@ -102,9 +102,10 @@ impl Cluster {
     /// Returns whether this ingester is probably cut off, so that others will soon take it over. A member counts as lost
     /// after half the heartbeat timeout.
     pub fn is_in_minority(&self) -> bool {
+        let members = self.members();
         let (heard, lost): (Vec<_>, Vec<_>) =
-            self.members().into_iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
-        is_minority(heard.len(), lost.iter())
+            members.iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
+        is_minority(&heard, &lost)
     }
 
     /// The id of the bucket that most healthy members use. The oldest member decides a tie.
@@ -304,6 +305,9 @@ mod tests {
         let me = network.node();
         me.publish(ingester("a")).await;
         network.node().publish(ingester("b")).await;
+        let lost = network.node();
+        lost.publish(ingester("c")).await;
+        lost.kill();
         for id in ["q-1", "q-2", "q-3"] {
             let querier = network.node();
             querier.publish(Member { roles: vec![Role::Querier], ..ingester(id) }).await;

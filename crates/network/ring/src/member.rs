@@ -44,10 +44,11 @@ impl fmt::Display for MemberState {
 /// to other distributors, and it sends its heartbeats to every member.
 pub const PROTOCOL: u32 = 6;
 
-/// Whether a process that still hears from `heard` members is probably cut off. Other roles come and go in numbers, so they
-/// count only if an ingester is lost too.
-pub(crate) fn is_minority<'a>(heard: usize, mut lost: impl ExactSizeIterator<Item = &'a Member>) -> bool {
-    heard < lost.len() && lost.any(|member| member.has(Role::Ingester))
+/// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the
+/// ingesters are lost too.
+pub(crate) fn is_minority(heard: &[&Member], lost: &[&Member]) -> bool {
+    let ingesters = |members: &[&Member]| members.iter().filter(|member| member.has(Role::Ingester)).count();
+    heard.len() < lost.len() && ingesters(lost) >= ingesters(heard).max(1)
 }
 
 /// A process of the cluster.

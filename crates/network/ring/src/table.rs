@@ -159,14 +159,16 @@ impl Table {
     }
 
     /// Deletes old tombstones, and removes members that have sent no heartbeat for a long time. Ingesters stay,
-    /// because they may have profiles on their disks. Nothing is removed while most members and an ingester are silent.
-    /// This process may then be cut off, and must not forget that it is in the minority.
+    /// because they may have profiles on their disks. Nothing is removed while most members and half of the ingesters are
+    /// silent. This process may then be cut off, and must not forget that it is in the minority.
     pub(crate) fn clean(&self, heartbeat_timeout: Duration, gone_timeout: Duration) {
         let mut entries = self.entries.lock();
         entries.retain(|_, known| !known.entry.is_gone() || self.age(known) < gone_timeout);
         let members = entries.values().filter(|known| !known.entry.is_gone());
         let (heard, lost): (Vec<_>, Vec<_>) = members.partition(|known| self.age(known) < heartbeat_timeout);
-        if is_minority(heard.len(), lost.iter().map(|known| &known.entry.member)) {
+        let [heard_members, lost_members] =
+            [&heard, &lost].map(|all| Vec::from_iter(all.iter().map(|known| &known.entry.member)));
+        if is_minority(&heard_members, &lost_members) {
             return;
         }
         let long = heartbeat_timeout.saturating_mul(SILENT_TIMEOUTS);
