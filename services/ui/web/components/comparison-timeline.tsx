@@ -102,6 +102,7 @@ async function loadLines(lines: readonly Line[], range: Range, signal: AbortSign
         : { ...total, name: lines[i]?.title ?? '' },
     ),
     annotated: charts.flatMap(({ annotated }) => annotated),
+    isEstimate: charts.some(({ isEstimate }) => isEstimate),
     type: charts[0]?.type ?? profileType(''),
     range,
     group: '',

@@ -275,6 +275,9 @@ export function Timeline(props: Props) {
           </div>
         )}
       </div>
+      {props.chart.isEstimate && (
+        <p class="quiet pad">Estimated from summaries: a profile may count whole in the step in which it starts.</p>
+      )}
       {notes.length > 0 && (
         <ul class="notes" aria-label="Annotations">
           {notes.map((note) => (
