@@ -53,6 +53,8 @@ pub(crate) struct Account {
     pub(crate) used_nanos: i64,
     /// The time that has no stack because perf had no samples at all.
     unseen_nanos: i64,
+    /// The labels of the threads of the last interval. A thread that runs only native code has no samples that tell them.
+    labels: HashMap<u32, Vec<(String, String)>>,
 }
 
 /// The measurements between two cuts.
@@ -70,6 +72,7 @@ impl Account {
             claim,
             used_nanos: 0,
             unseen_nanos: 0,
+            labels: HashMap::new(),
         }
     }
 
@@ -102,7 +105,11 @@ impl Account {
     }
 
     pub(crate) fn divide<S: Sight>(&mut self, usage: &Usage, mut seen: Seen, sight: &S, cpu: &mut Stacks) {
-        let labels: HashMap<u32, _> = usage.threads.iter().map(|it| (it.id, seen.labels_of(it.inner_id))).collect();
+        let mut labels = HashMap::new();
+        for thread in &usage.threads {
+            let known = seen.labels_of(thread.inner_id).or_else(|| self.labels.remove(&thread.id));
+            labels.insert(thread.id, known.unwrap_or_default());
+        }
         let labels_of = |thread: u32| labels.get(&thread).cloned().unwrap_or_default();
         let mut sampled = HashMap::<u32, Vec<Sampled<'_>>>::new();
         usage.window.samples().for_each(|sample| sampled.entry(sample.thread()).or_default().push(sample));
@@ -146,6 +153,7 @@ impl Account {
                 &[left],
             );
         }
+        self.labels = labels;
     }
 
     /// Tells if much of an interval lacks the stacks of perf.
@@ -181,9 +189,9 @@ impl Account {
 }
 
 impl Seen {
-    fn labels_of(&self, inner_id: u32) -> Vec<(String, String)> {
+    fn labels_of(&self, inner_id: u32) -> Option<Vec<(String, String)>> {
         let row = self.by_thread.get(&Some(inner_id)).and_then(|stacks| stacks.rows.keys().next());
-        row.map(|row| row.labels.clone()).unwrap_or_default()
+        row.map(|row| row.labels.clone())
     }
 }
 
