@@ -92,6 +92,10 @@ fn allocations_count_once_under_each_name_that_opentelemetry_has_for_them() {
     assert_eq!(costs(&fleet, "alloc_space{}", 0..10), (expected, left_out(OTLP_ALLOCATIONS[0], "sdk")));
     let of_sdk = get(&fleet, "/api/v1/query?", r#"alloc_space{service_name="sdk"}"#, 0..10);
     assert_eq!(of_sdk["flamebearer"]["numTicks"], 300 * 600);
+
+    // In a rollout of the sender, both names are pods of one service.
+    push(&fleet, "newer", OTLP_ALLOCATIONS[0], 0..10, "c", 2);
+    assert_eq!(costs(&fleet, r#"alloc_space{service_name="newer"}"#, 0..10), (json!([["c", 300]]), json!([])));
 }
 
 #[test]

@@ -32,6 +32,7 @@ pub mod names {
     pub const SPY: &str = "pyroscope_spy";
     pub const APP_NAME: &str = "app_name";
     pub const SPAN_ID: &str = "span_id";
+    pub const SPAN_NAME: &str = "span_name";
     pub const TRACE_ID: &str = "trace_id";
     /// The old name of `span_id` on samples.
     pub const PROFILE_ID: &str = "profile_id";

@@ -41,7 +41,19 @@ impl ProfileType {
     }
 }
 
-pub(crate) fn are_one_measure(id: &str, other_id: &str) -> bool {
+/// Returns the `name:sample_type` that Go has for the allocations of this type, unless it is Go's type itself.
+pub(crate) fn go_spelling(one: &ProfileType) -> Option<&'static str> {
+    let id = one.to_string();
+    let spelling = match Measure::of(&id)? {
+        Measure::AllocatedBytes => "memory:alloc_space",
+        Measure::AllocatedObjects => "memory:alloc_objects",
+        Measure::OffCpuTime => return None,
+    };
+    let is_of_go = id.starts_with(spelling) && id.ends_with(":space:bytes");
+    (!is_of_go).then_some(spelling)
+}
+
+fn are_one_measure(id: &str, other_id: &str) -> bool {
     Measure::of(id).is_some_and(|measure| Measure::of(other_id) == Some(measure))
 }
 

@@ -53,7 +53,7 @@ pub struct ChosenType {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TypePart {
     pub profile_type: ProfileType,
-    /// Conditions for the name of the service.
+    /// Conditions for the name of the service, and for the stored type if another part is its synonym.
     pub services: Selector,
     pub range: TimeRange,
     /// Another part has the same processes, so this one adds no instances.

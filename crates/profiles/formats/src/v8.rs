@@ -30,7 +30,7 @@ const PROGRAM: &str = "(program)";
 /// If a profiler rests while the program waits, a gap of more periods than this is such a wait.
 const MAX_PERIODS_PER_SAMPLE: f64 = 10.0;
 /// Fewer samples do not tell their period.
-const MIN_SAMPLES_FOR_PERIOD: usize = 20;
+const MIN_SAMPLES_FOR_PERIOD: usize = 30;
 const MICROS_PER_SECOND: f64 = 1e6;
 /// The name of the root node, which is not a function.
 const ROOT: &str = "(root)";
@@ -174,7 +174,10 @@ impl<'a> CpuProfile<'a> {
         }
         let mut gaps: Vec<f64> = samples.windows(2).map(|pair| pair[1].1 - pair[0].1).collect();
         gaps.sort_by(f64::total_cmp);
-        gaps.get(gaps.len() / 2).copied().filter(|median| *median > 0.0)
+        let median = gaps[gaps.len() / 2];
+        // Converters write weights as gaps. Those are not regular.
+        let is_regular = median > 0.0 && gaps[gaps.len() * 9 / 10] <= 2.0 * median;
+        is_regular.then_some(median)
     }
 
     /// Returns the nanoseconds of each node, and the duration of the profile.

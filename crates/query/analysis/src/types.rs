@@ -162,6 +162,11 @@ impl Session {
     }
 }
 
+/// The further parts of a profiler come from the processes of the first one, but its synonyms come from others.
+fn shares_instances(part: &ProfileType, profiler: &Profiler) -> bool {
+    *part != profiler[0] && !part.is_synonym_of(&profiler[0])
+}
+
 /// A query for a type also finds OpenTelemetry's series of its synonyms. If one of these is among `all` types of an answer,
 /// it would count twice. A regular expression matches only the stored id.
 fn without_synonyms<'a>(
@@ -185,15 +190,16 @@ struct Choice<'a> {
 
 impl<'a> Choice<'a> {
     fn take(&mut self, service: &'a str, profiler: &Profiler) {
-        for (at, part) in profiler.iter().enumerate() {
-            self.whole.entry((part.clone(), at > 0)).or_default().insert(service);
+        for part in profiler {
+            self.whole.entry((part.clone(), shares_instances(part, profiler))).or_default().insert(service);
         }
     }
 
     fn take_during(&mut self, service: &str, profiler: &Profiler, range: TimeRange) {
-        for (at, part) in profiler.iter().enumerate() {
+        for part in profiler {
             let services = Selector::default().and(Matcher::equal(SERVICE_NAME, service));
-            self.partial.push(TypePart { profile_type: part.clone(), services, range, shares_instances: at > 0 });
+            let shares_instances = shares_instances(part, profiler);
+            self.partial.push(TypePart { profile_type: part.clone(), services, range, shares_instances });
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use crate::fault::Fault;
 use crate::measure::{Gauge, Measure};
-use crate::otel_type::are_one_measure;
+use crate::otel_type::go_spelling;
 use crate::profile_type::ProfileType;
 
 pub(super) const CPU: &str = "cpu";
@@ -162,22 +162,28 @@ impl ShortType {
     }
 
     fn position(&self, one: &ProfileType) -> Option<Position> {
-        let spelling = format!("{}:{}", one.name, one.sample_type);
+        let synonym_of = go_spelling(one);
+        let spelling = synonym_of.map_or_else(|| format!("{}:{}", one.name, one.sample_type), str::to_owned);
         let mut rows = self.profilers.iter().enumerate();
         let listed = rows.find_map(|(row, parts)| Some((row, parts.iter().position(|part| *part == spelling)?)));
         let rank = cpu_rank(one).filter(|_| self.word == CPU);
-        if listed.is_none() && rank.is_none() && !are_one_measure(self.usual, &one.to_string()) {
+        if listed.is_none() && rank.is_none() {
             return None;
         }
         let (row, part) = listed.unwrap_or((usize::MAX, 0));
         let units = format!("{}:{}:{}", one.sample_unit, one.period_type, one.period_unit);
-        let profiler = Profiler {
+        let mut profiler = Profiler {
             cpu_rank: rank.unwrap_or(WALL_TIME_RANK - 1),
             row,
             is_unusual: one.to_string() != self.usual,
             lacks_period: one.period_type.is_empty(),
             rest: [if listed.is_some() { String::new() } else { spelling }, units],
         };
+        if synonym_of.is_some() {
+            // The versions of a sender differ in these names, so all of them are one profiler.
+            profiler.lacks_period = true;
+            profiler.rest = Default::default();
+        }
         Some(Position { profiler, part })
     }
 }

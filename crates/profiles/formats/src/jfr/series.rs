@@ -28,7 +28,6 @@ const STACK_BYTES: usize = 96;
 const LOCATION_BYTES: usize = 128;
 const NAME_BYTES: usize = 96;
 const KNOWN_BYTES: usize = 32;
-const SPAN_NAME: &str = "span_name";
 const JFR_EVENT: &str = "jfr_event";
 /// Available since JDK 25. If these events exist, CPU time is computed from them only.
 const CPU_TIME_SAMPLE: &str = "jdk.CPUTimeSample";
@@ -671,7 +670,7 @@ impl Correlation {
             texts.push((names::PROFILE_ID, Cow::Owned(format!("{:016x}", self.span_id))));
         }
         if let Some(name) = snapshot.text(self.span_name).filter(|_| self.span_name != 0) {
-            texts.push((SPAN_NAME, Cow::Borrowed(name)));
+            texts.push((names::SPAN_NAME, Cow::Borrowed(name)));
         }
         if self.trace_id != (0, 0) {
             texts.push((names::TRACE_ID, Cow::Owned(format!("{:016x}{:016x}", self.trace_id.0, self.trace_id.1))));

@@ -27,7 +27,7 @@ const FRAME_TYPE: &[u8] = b"profile.frame.type";
 const GPU_FRAMES: [&str; 2] = ["cuda", "rocm"];
 /// The eBPF profiler writes this before the names of Go's pprof labels.
 const CONTEXT_LABEL_PREFIX: &str = "process.context.label.";
-const SPAN_LABELS: [&str; 4] = [names::SPAN_ID, names::TRACE_ID, names::PROFILE_ID, "span_name"];
+const SPAN_LABELS: [&str; 4] = [names::SPAN_ID, names::TRACE_ID, names::PROFILE_ID, names::SPAN_NAME];
 /// Maximum number of attributes of one profile. They become labels, and a series may not have more.
 const MAX_PROFILE_ATTRIBUTES: usize = 256;
 /// Size of a sample without its stack and labels.
