@@ -183,9 +183,13 @@ fn java_has_its_pools_its_roots_and_none_of_the_time_of_native_code() {
     let web = Rows::of(&server, r#"{thread_pool="web-exec"}"#);
     web.assert_has("", 0.25, 0.6);
     web.assert_has("Thread.run", 0.1, 0.6);
-    web.assert_has("[truncated]", 0.0, 0.0);
+    // Only Java stacks must be whole. perf cannot unwind a signal handler of the JVM.
+    for (stack, _) in web.0.iter().filter(|(stack, _)| stack.contains("Pools.")) {
+        assert!(stack.starts_with("java/lang/Thread.run;"), "{stack}");
+    }
     let batch = Rows::of(&server, r#"{thread_pool="batch"}"#);
-    batch.assert_has("Pools.price", 0.1, 0.7);
+    // It has 0.5 s. With the time of the stub or of the native method, it would have 1 s.
+    batch.assert_has("Pools.price", 0.1, 0.8);
     assert!(batch.seconds(|stack| stack.contains("Deflater")) > 0.25, "{batch:?}");
 }
 

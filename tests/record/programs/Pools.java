@@ -1,6 +1,8 @@
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 import java.util.Random;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.locks.LockSupport;
 import java.util.zip.Deflater;
 
 /** One thread uses 0.5 s of CPU time in Java, 100 calls deep. Another one uses as much there, in a stub, and in a native method. */
@@ -33,10 +35,17 @@ public class Pools {
         deflater.end();
     }
 
+    /** The thread outlives its work, as in a pool. The kernel's account of a thread disappears with it. */
     static void run(String name, Runnable work) throws InterruptedException {
-        Thread thread = new Thread(work, name);
+        CountDownLatch done = new CountDownLatch(1);
+        Thread thread = new Thread(() -> {
+            work.run();
+            done.countDown();
+            while (true) LockSupport.park();
+        }, name);
+        thread.setDaemon(true);
         thread.start();
-        thread.join();
+        done.await();
     }
 
     /** It starts to work after a line of input. */
@@ -46,9 +55,12 @@ public class Pools {
         System.in.read();
         run("web-8080-exec-1", () -> filter(100));
         run("batch-2", () -> {
-            repeat(500, Pools::price);
-            repeat(500, Pools::copy);
-            repeat(500, Pools::pack);
+            // Native time gets its pool from the Java samples of the same interval, which can end at any moment.
+            for (int round = 0; round < 5; round++) {
+                repeat(100, Pools::pack);
+                repeat(100, Pools::copy);
+                repeat(100, Pools::price);
+            }
         });
         Thread.sleep(300);
     }
