@@ -15,7 +15,9 @@ use crate::compat::build;
 /// Records a command for some CPU seconds, in several intervals. `file` is its source.
 fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server {
     let server = Server::start(&[]);
-    let mut flamectl = record(dir, &["--url", server.client().url(), "--service", "split", "--interval=2s", "--"]);
+    let mut flamectl = record(dir, &["--url", server.client().url(), "--service", "split", "--interval=2s"]);
+    // With the default budget, py-spy takes fewer samples on a slow machine.
+    flamectl.args(["--cpu-budget=100", "--"]);
     let mut running = Running::program(flamectl.args(command).arg(seconds));
     let account: f64 = running.line().parse().unwrap();
     assert!(running.wait().success(), "{}", running.errors());
@@ -187,7 +189,8 @@ fn java() -> Option<TempDir> {
 #[ignore = "needs a JDK"]
 fn java_has_its_split_its_time_and_its_allocations() {
     let Some(dir) = java() else { return };
-    let server = check(&dir, &["java".as_ref(), "Split".as_ref()], "12", "Split.java");
+    // The flight recorder misses the first seconds, which must be less than a fifth also on a slow machine.
+    let server = check(&dir, &["java".as_ref(), "Split".as_ref()], "24", "Split.java");
     let allocations = "memory:alloc_sample_bytes:bytes:space:bytes";
     let flame = server.client().merged(allocations, "{}", now_seconds() - 600, now_seconds() + 60);
     assert!(total(&flame.totals, "spin") > 0, "{flame:?}");
