@@ -32,6 +32,8 @@ fn the_go_sdk_sends_all_profile_types_and_tags() {
     let untagged = flame(&server, CPU, r#"{service_name="compat.golang", phase=""}"#);
     assert!(!untagged.totals.contains_key("main.spinForFlamestore"), "{untagged:?}");
 
+    // A sleep can take much longer than planned, so the upper limit follows the measured time of both kinds of waits.
+    let delay = of("wait_ns") / 2..=of("elapsed_ns") * 3 / 2;
     for (profile_type, function, expected) in [
         ("memory:alloc_space:bytes:space:bytes", "allocateForFlamestore", about(of("alloc_bytes"))),
         ("memory:alloc_objects:count:space:bytes", "allocateForFlamestore", about(of("alloc_count"))),
@@ -40,9 +42,9 @@ fn the_go_sdk_sends_all_profile_types_and_tags() {
         ("memory:inuse_objects:count:space:bytes", "allocateForFlamestore", of("inuse_count")..=i64::MAX),
         ("goroutines:goroutine:count:goroutine:count", "parkForFlamestore", of("goroutines")..=i64::MAX),
         ("mutex:contentions:count:contentions:count", "unlockForFlamestore", about(of("waits"))),
-        ("mutex:delay:nanoseconds:contentions:count", "unlockForFlamestore", of("wait_ns") / 2..=of("wait_ns") * 3),
+        ("mutex:delay:nanoseconds:contentions:count", "unlockForFlamestore", delay.clone()),
         ("block:contentions:count:contentions:count", "waitForFlamestore", about(of("waits"))),
-        ("block:delay:nanoseconds:contentions:count", "waitForFlamestore", of("wait_ns") / 2..=of("wait_ns") * 3),
+        ("block:delay:nanoseconds:contentions:count", "waitForFlamestore", delay),
     ] {
         check(&server, profile_type, SELECTOR, function, expected);
     }

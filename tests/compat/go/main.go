@@ -140,8 +140,10 @@ func main() {
 		go parkForFlamestore(done)
 	}
 	allocateForFlamestore()
+	began := time.Now()
 	contend()
 	block()
+	waited := time.Since(began)
 	var spun int64
 	pyroscope.TagWrapper(context.Background(), pyroscope.Labels("phase", "spin"), func(context.Context) {
 		before := cpuNanos()
@@ -161,5 +163,6 @@ func main() {
 		"goroutines":  parked,
 		"waits":       handovers,
 		"wait_ns":     handovers * held.Nanoseconds(),
+		"elapsed_ns":  waited.Nanoseconds(),
 	}))
 }
