@@ -211,6 +211,10 @@ fn all_store_gateways_share_the_timeline_of_a_large_service() {
         }
     }
     cluster.members.push(Member::start("ingester-1", "ingester", &cluster.flags, &cluster.members));
+    for member in &cluster.members {
+        let client = member.server.client();
+        until("both ingesters", || is(2, metric(&client, r#"pyroscope_ring_members{name="ingester",state="ACTIVE"}"#)));
+    }
     cluster.members.iter_mut().find(|member| member.name == "ingester-0").unwrap().server.stop();
     push_large(&distributor, 9, past.time_ms(25));
 
