@@ -3,7 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page, Request } from '@playwright/test';
-import { asked, test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
+import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
 import { DAY, HOUR, MINUTE, pointAt, query, type Scrape, sendPprof, T0, times } from './scenes';
 import { ROOT, type Server, start } from './server';
 
@@ -144,13 +144,18 @@ test('side panels wait for the graph, and only two requests of a service need si
 test('a click on the timeline asks for the exemplar of one step', async ({ page }) => {
   await page.goto(PAGES['service page, 24 h']);
   await pointAt(page, 0.5);
-  const question = asked(page, 'SelectQuantities', (body) => body.exemplars === true);
+  const lengths: number[] = [];
+  page.on('request', (request) => {
+    if (!request.url().endsWith('/SelectQuantities')) return;
+    const body = request.postDataJSON();
+    if (body.exemplars) lengths.push(Number(body.end) - Number(body.start));
+  });
   await page.mouse.down();
   await page.mouse.up();
-  const step = await question;
-  expect(Number(step.end) - Number(step.start)).toBe(10 * MINUTE * 1000);
-  const around = await asked(page, 'SelectQuantities', (body) => body.exemplars === true);
-  expect(Number(around.end) - Number(around.start)).toBeLessThan(2 * HOUR * 1000);
+  await expect.poll(() => lengths.length).toBeGreaterThanOrEqual(2);
+  const [step, around] = lengths;
+  expect(step).toBe(10 * MINUTE * 1000);
+  expect(around).toBeLessThan(2 * HOUR * 1000);
   await expect(page.locator('.sum h2')).toHaveText('1 min');
   await expect(page.locator('.marked')).toHaveCount(1);
 });
