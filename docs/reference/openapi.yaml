@@ -136,7 +136,7 @@ paths:
       operationId: advice
       tags: [query]
       summary: List well-known waste of CPU time, for one service or for all
-      description: "[advice.md](../using/advice.md) describes the parameters and the fields."
+      description: "[analysis-api.md](analysis-api.md#advice) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "{}" }
         - { $ref: "#/components/parameters/from" }
@@ -152,7 +152,7 @@ paths:
       operationId: growth
       tags: [query]
       summary: Measure the growth of a level within processes, by function
-      description: "[compare.md](../using/compare.md#find-a-memory-leak) describes the parameters and the fields."
+      description: "[analysis-api.md](analysis-api.md#growth) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: checkout }
         - { $ref: "#/components/parameters/from" }
@@ -168,7 +168,7 @@ paths:
       operationId: endpoints
       tags: [query]
       summary: List each span name with its cost, its change and its most expensive spans
-      description: "[requests.md](../using/requests.md) describes the parameters and the fields."
+      description: "[analysis-api.md](analysis-api.md#endpoints) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
         - { $ref: "#/components/parameters/from" }
@@ -185,7 +185,7 @@ paths:
       operationId: spans
       tags: [query]
       summary: List the most expensive spans, or find a trace, span or profile
-      description: "[requests.md](../using/requests.md) describes the parameters and the fields."
+      description: "[analysis-api.md](analysis-api.md#spans) describes the parameters and the fields."
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
         - { $ref: "#/components/parameters/from" }
@@ -222,7 +222,7 @@ paths:
       tags: [query]
       summary: List the most expensive functions, libraries, services or label values
       description: >-
-        [costs.md](../using/costs.md) describes the parameters and the fields. Without `from` and `until`, the range is the last hour,
+        [analysis-api.md](analysis-api.md#costs) describes the parameters and the fields. Without `from` and `until`, the range is the last hour,
         and the costs of a short run are means over its own time.
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
@@ -400,7 +400,7 @@ paths:
       operationId: regressions
       tags: [query]
       summary: List the functions that got slower in a time range
-      description: "[regressions.md](../using/regressions.md#api) describes the fields."
+      description: "[analysis-api.md](analysis-api.md#regressions) describes the fields."
       parameters:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }

@@ -55,7 +55,7 @@ public class Pools {
         System.in.read();
         run("web-8080-exec-1", () -> filter(100));
         run("batch-2", () -> {
-            // Native time gets its pool from the Java samples of the same interval, which can end at any moment.
+            // Native time gets its pool from the thread's Java samples so far, and an interval can end at any moment.
             for (int round = 0; round < 5; round++) {
                 repeat(100, Pools::pack);
                 repeat(100, Pools::copy);
