@@ -25,7 +25,7 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
-use line::{Fields, Line};
+use line::{Fields, Line, Scalar};
 use queue::Queue;
 
 pub use queue::dropped_lines;
@@ -75,12 +75,11 @@ const QUIET: [&str; 16] = [
 ];
 
 /// Parts of the messages of the gossip library that an operator can act on.
-const GOSSIP_WARNINGS: [&str; 8] = [
+const GOSSIP_WARNINGS: [&str; 7] = [
     "conflicting address",
     "error accepting",
     "error reading",
     "failed to decode",
-    "network may be misconfigured",
     "queue full",
     "stream: failed to receive",
     "too many pending",
@@ -202,7 +201,7 @@ where
         let mut fields = Fields::default();
         event.record(&mut fields);
         let meta = event.metadata();
-        let level = level_of(meta, &fields.message);
+        let level = level_of(meta, &fields);
         if level > self.level {
             return Ok(());
         }
@@ -239,14 +238,21 @@ impl<'w> FormatFields<'w> for SpanFields {
 }
 
 /// The library of gossip reports the usual signs of a restarted peer as errors, such as a ping for its former name.
-fn level_of(event: &Metadata<'_>, message: &str) -> Level {
+fn level_of(event: &Metadata<'_>, fields: &Fields) -> Level {
     if !event.target().starts_with("memberlist") {
         *event.level()
-    } else if GOSSIP_WARNINGS.iter().any(|part| message.contains(part)) {
+    } else if GOSSIP_WARNINGS.iter().any(|part| fields.message.contains(part)) && !has_peer_closed(fields) {
         Level::WARN
     } else {
         Level::DEBUG
     }
+}
+
+/// A member that stops closes its connections, also in the middle of an exchange.
+fn has_peer_closed(fields: &Fields) -> bool {
+    fields.others.iter().any(|(_, Scalar::Text(text) | Scalar::Bare(text))| {
+        text == "unexpected end of file" || text.starts_with("Connection reset")
+    })
 }
 
 fn level_word(level: Level) -> &'static str {
@@ -299,6 +305,10 @@ mod tests {
         let routine = || tracing::error!(target: "memberlist_core::network", "got ping for unexpected node");
         assert_eq!(lines("info", LogFormat::Logfmt, routine), "");
         assert!(lines("debug", LogFormat::Logfmt, routine).contains("level=debug"));
+        for (err, is_warning) in [("unexpected end of file", false), ("no installed keys", true)] {
+            let ended = || tracing::error!(target: "memberlist_core::network", %err, "stream: failed to receive");
+            assert_eq!(lines("info", LogFormat::Logfmt, ended).contains("level=warn"), is_warning, "{err}");
+        }
         let foreign = || tracing::error!(target: "memberlist_core::network", "failed to decode message");
         assert!(lines("info", LogFormat::Logfmt, foreign).contains("level=warn"));
     }
