@@ -111,6 +111,15 @@ tests:
       - alertname: FlamestoreLogLost
         eval_time: 2h10m
 
+  - name: flushes that fail for three minutes
+    interval: 1m
+    input_series:
+      - series: 'pyroscope_head_flushed_blocks_total{instance="flamestore:4040", job="flamestore", status="failed"}'
+        values: '0 10 20 30 40x20'
+    alert_rule_test:
+      - alertname: FlamestoreFlushFailing
+        eval_time: 12m
+
   - name: FlamestoreFlushFailing
     interval: 1m
     input_series:

@@ -490,7 +490,7 @@ spec:
             description: "An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial."
             runbook: docs/operations/runbook.md#flamestoreloglost
         - alert: FlamestoreFlushFailing
-          expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[10m]) > 0
+          expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0
           for: 10m
           labels:
             severity: critical
