@@ -13,6 +13,8 @@ use crate::run::Compactor;
 const GROWTH_WINDOW: Duration = Duration::from_hours(7 * 24);
 /// A shorter history says too little about the growth.
 const MIN_HISTORY: Duration = Duration::from_hours(1);
+/// The oldest blocks with this part of the bytes do not count, because a trial before the rollout would dilute the growth.
+const IGNORED_SHARE: f64 = 0.05;
 /// The earliest warning before the disk is full.
 const NOTICE: Duration = Duration::from_hours(14 * 24);
 
@@ -28,22 +30,15 @@ pub(crate) struct DiskUsage {
 impl DiskUsage {
     pub(crate) fn of(view: &View, now_nanos: i64) -> Self {
         let age_seconds = |nanos: i64| now_nanos.saturating_sub(nanos) as f64 / 1e9;
-        let window_seconds = GROWTH_WINDOW.as_secs_f64();
-        let mut recent_bytes = 0.0;
-        let mut history_seconds = 0.0_f64;
-        for block in &view.live {
-            let oldest = age_seconds(block.min_time_nanos);
-            let newest = age_seconds(block.max_time_nanos);
-            if newest < window_seconds {
-                recent_bytes += block.stats.bytes as f64;
-                history_seconds = history_seconds.max(oldest);
-            }
+        let mut recent = Vec::new();
+        for block in view.live.iter().filter(|block| age_seconds(block.max_time_nanos) < GROWTH_WINDOW.as_secs_f64()) {
+            recent
+                .push(RecentBlock { age_seconds: age_seconds(block.min_time_nanos), bytes: block.stats.bytes as f64 });
         }
-        let is_known = history_seconds >= MIN_HISTORY.as_secs_f64();
         DiskUsage {
             live_bytes: view.live.iter().map(|block| block.stats.bytes).sum(),
             marked_bytes: view.snapshot.dead.iter().map(|dead| dead.bytes).sum(),
-            bytes_per_second: if is_known { recent_bytes / history_seconds } else { 0.0 },
+            bytes_per_second: growth(recent),
         }
     }
 
@@ -55,6 +50,27 @@ impl DiskUsage {
         let by_age = retention.map_or(f64::INFINITY, |period| period.as_secs_f64() * self.bytes_per_second);
         max_bytes.map_or(by_age, |bytes| by_age.min(bytes as f64))
     }
+}
+
+struct RecentBlock {
+    /// That of its first profile.
+    age_seconds: f64,
+    bytes: f64,
+}
+
+/// Returns bytes per second, or 0 if the history is too short.
+fn growth(mut blocks: Vec<RecentBlock>) -> f64 {
+    blocks.sort_by(|a, b| a.age_seconds.total_cmp(&b.age_seconds));
+    let all_bytes: f64 = blocks.iter().map(|block| block.bytes).sum();
+    let mut bytes = 0.0;
+    for block in blocks {
+        bytes += block.bytes;
+        if bytes >= (1.0 - IGNORED_SHARE) * all_bytes {
+            let is_known = block.age_seconds >= MIN_HISTORY.as_secs_f64();
+            return if is_known { bytes / block.age_seconds } else { 0.0 };
+        }
+    }
+    0.0
 }
 
 /// Sums of all tenants.
@@ -132,6 +148,14 @@ mod tests {
             bytes_per_second: usage.bytes_per_second,
         };
         forecast.is_too_small()
+    }
+
+    #[test]
+    fn a_small_old_block_does_not_dilute_the_growth() {
+        let day = DAY_SECONDS as f64;
+        let blocks =
+            [(6.5, 100.0), (1.0, day), (2.0, day)].map(|(days, bytes)| RecentBlock { age_seconds: days * day, bytes });
+        assert!((growth(blocks.into()) - 1.0).abs() < 1e-9);
     }
 
     #[test]
