@@ -254,15 +254,11 @@ fn blocks_with_hard_links_are_not_all_deleted() {
 }
 
 /// Starts a server with default settings, whose flushes are not due for minutes.
-fn start_with_defaults(disk: &SmallDisk, fail_points: &str) -> Server {
-    Server::start_with(
-        &[
-            &format!("-storage.filesystem.dir={}", disk.0.join("bucket").display()),
-            &format!("-pyroscopedb.data-path={}", disk.0.join("local").display()),
-            "-distributor.ingestion-burst-size-mb=1000",
-        ],
-        &[("FAILPOINTS", fail_points)],
-    )
+fn start_with_defaults(disk: &SmallDisk, fail_points: &str, more_flags: &[&str]) -> Server {
+    let bucket = format!("-storage.filesystem.dir={}", disk.0.join("bucket").display());
+    let local = format!("-pyroscopedb.data-path={}", disk.0.join("local").display());
+    let flags = [bucket.as_str(), local.as_str(), "-distributor.ingestion-burst-size-mb=1000"];
+    Server::start_with(&[&flags[..], more_flags].concat(), &[("FAILPOINTS", fail_points)])
 }
 
 /// Repeats each push until it is stored. The same seed gives the same stacks, which a block has only once.
@@ -288,7 +284,7 @@ fn stored_pushes(server: &Server) -> i64 {
 fn the_log_is_flushed_before_it_fills_a_small_disk() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = SmallDisk::new(dir.path(), 8) else { return };
-    let server = start_with_defaults(&disk, "");
+    let server = start_with_defaults(&disk, "", &[]);
     push_seeds(&server, [1; 300]);
     assert_eq!(stored_pushes(&server), 300);
     assert!(!server.log().contains("level=error"), "{}", server.log());
@@ -299,7 +295,7 @@ fn the_log_is_flushed_before_it_fills_a_small_disk() {
 fn pushes_can_use_most_of_the_disk_during_a_flush_but_leave_room_for_it() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = SmallDisk::new(dir.path(), 8) else { return };
-    let mut server = start_with_defaults(&disk, "engine-before-upload=return");
+    let mut server = start_with_defaults(&disk, "engine-before-upload=return", &[]);
     let now = SystemClock::default().now_millis() / 1000;
     let stacks = stacks(0, &SeededRng::new(1));
     let push = || server.client().push_folded("full", now, &stacks).expect("an answer");
@@ -319,7 +315,7 @@ fn a_log_on_a_full_disk_is_flushed_or_the_error_says_how_much_to_free() {
     for fits_into_reserve in [true, false] {
         let dir = tempfile::tempdir().expect("a directory");
         let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
-        let mut server = start_with_defaults(&disk, "");
+        let mut server = start_with_defaults(&disk, "", &[]);
         // With a larger log that cannot be flushed, the server would not be ready until there is space.
         let seeds: Vec<u64> = if fits_into_reserve { vec![0; 30] } else { (0..15).collect() };
         push_seeds(&server, seeds.iter().copied());
@@ -334,6 +330,33 @@ fn a_log_on_a_full_disk_is_flushed_or_the_error_says_how_much_to_free() {
         server.wait_for_log("blocks written");
         push_seeds(&server, [0]);
         assert_eq!(stored_pushes(&server), seeds.len() as i64 + 1);
+    }
+}
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn the_blocks_of_an_unfinished_flush_are_not_deleted_for_space() {
+    const TENANTS: [&str; 3] = ["a", "b", "c"];
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
+    // Two blocks are written, which together exceed the minimum that is always kept.
+    let server = start_with_defaults(&disk, "engine-before-block=2*off->return", &["-auth.multitenancy-enabled=true"]);
+    let now = SystemClock::default().now_millis() / 1000;
+    let rng = SeededRng::new(3);
+    let clients = TENANTS.map(|tenant| server.client().tenant(tenant));
+    let mut rounds = 0;
+    // The flush starts when the log has a quarter of the disk. The folder also has the reserve.
+    while local_bytes(&disk) < (DISK_MIB << 20) / 4 + (256 << 10) {
+        for client in &clients {
+            assert_eq!(client.push_folded("full", now, &stacks(rounds, &rng)).expect("an answer").0, 200);
+        }
+        rounds += 1;
+    }
+    server.wait_for_log("blocks written");
+    leave_free(&disk, 0);
+    server.wait_for_log("only the newest blocks are left");
+    for client in &clients {
+        assert_eq!(client.cpu("{}", now - 60, now + 60).total / 10_000_000, (rounds * (STACKS + 1)) as i64);
     }
 }
 

@@ -168,13 +168,15 @@ impl Compactor {
         freed_space: &mut FreedSpace,
     ) -> (Option<RetentionStopped>, Result<(), Fault>) {
         let mut last = Ok(());
+        let flushing = self.blocks_of_unfinished_flushes(tenants);
         let mut space = match self.space(limit) {
             Ok(space) => space,
             Err(fault) => return (None, Err(fault)),
         };
         let blocks: Vec<Meta> = tenants.iter().flat_map(|t| t.view.live.iter().cloned()).collect();
-        let mut removable =
-            removable(&blocks, limit.min_kept(space), |block| limit.resource.used_by(block)).into_iter();
+        let mut removable = removable(&blocks, limit.min_kept(space), |block| limit.resource.used_by(block))
+            .into_iter()
+            .filter(|block| !flushing.contains(&block.ulid));
         let mut deleted = 0;
         let mut inconclusive = 0;
         loop {
@@ -218,6 +220,12 @@ impl Compactor {
             }
             freed_space.measured(space);
         }
+    }
+
+    /// The log still has their profiles, and frees that space when the flush ends.
+    fn blocks_of_unfinished_flushes(&self, tenants: &[Tenant]) -> Vec<Ulid> {
+        let Some(store) = &self.admin.parts.store else { return Vec::new() };
+        tenants.iter().flat_map(|tenant| store.pending_block_ids(tenant.index.tenant())).collect()
     }
 
     async fn delete_at_once(
@@ -327,7 +335,7 @@ fn report_stopped(state: &mut DiskState, stopped: Option<RetentionStopped>, spac
         Some(RetentionStopped::MinimumKept) => tracing::error!(
             target: "compactor", %dir, free, required, unit,
             "compactor: retention: the disk is nearly full, and only the newest blocks are left, which are kept: \
-             something else fills the disk"
+             the write-ahead log or something else fills the disk"
         ),
         None => tracing::info!(
             target: "compactor", %dir, free, required, unit, "compactor: retention: the disk has enough free space again"

@@ -62,16 +62,19 @@ impl Store {
         Ok(())
     }
 
-    /// The blocks of all epochs must fit, because these can share a segment of the log.
     fn bytes_lacking_for_flush(&self) -> Option<u64> {
         if !self.config.shares_disk_with_bucket || !self.is_log_large() {
             return None;
         }
         let free_bytes = self.wal.free_bytes()?;
-        let state = self.state.read();
-        let epochs = state.flushing.iter().chain([&state.current]);
-        let needed_bytes: u64 = epochs.map(|epoch| estimated_block_bytes(epoch)).sum();
+        let needed_bytes = self.estimated_flush_bytes();
         (needed_bytes > free_bytes).then(|| needed_bytes - free_bytes)
+    }
+
+    /// The blocks of all epochs must fit, because these can share a segment of the log.
+    fn estimated_flush_bytes(&self) -> u64 {
+        let state = self.state.read();
+        state.flushing.iter().chain([&state.current]).map(|epoch| estimated_block_bytes(epoch)).sum()
     }
 
     /// Handles the failed upload of a block. If the disk is full, the next attempt of a small block gets the reserve.
@@ -83,11 +86,13 @@ impl Store {
             // An earlier attempt may have released it.
             let _ = small_file::release_reserve(&self.config.data_dir);
         }
+        let has_more_blocks = self.tenants_in_heads().len() > 1;
+        let needed_bytes = if has_more_blocks { block_bytes.max(self.estimated_flush_bytes()) } else { block_bytes };
         let message = format!(
-            "the disk of {} is full: free {} MiB for this block, or inodes if it lacks those. Do not delete the log: it has \
-             the profiles, and frees its {} MiB after the flush",
+            "the disk of {} is full: free {} MiB for the flush, or inodes if it lacks those. Do not delete the log: it has \
+             the profiles, and frees its {} MiB afterwards",
             self.config.data_dir.display(),
-            block_bytes.div_ceil(MIB) + 1,
+            needed_bytes.div_ceil(MIB) + 1,
             self.wal.bytes().div_ceil(MIB)
         );
         Fault::of(fault.id, message).caused_by(fault)
