@@ -50,7 +50,11 @@ impl Engine {
             last.0 == 0 || (has_copy && !last.1.is_fence && wal.tail().has_written(last.1.last_lsn, last.1.salt)?);
         let is_own_record =
             found.as_ref().is_none_or(|found| Some(found.generation) == saved && found.has_copy == has_copy);
-        let continued = saved.filter(|_| needs_record && is_own_copy && is_own_record);
+        // Only its record tells queriers of the log of a single process. A takeover lists the blocks before it ends that.
+        let joins_cluster =
+            found.as_ref().is_some_and(|found| found.is_standalone) && !self.recovery.process.is_standalone;
+        let can_continue = needs_record && is_own_copy && is_own_record && !joins_cluster;
+        let continued = if can_continue { saved } else { None };
         if continued.is_none() {
             if let Some(found) = &found {
                 // A copy that this disk cannot continue may be from a backup, and lack acknowledged profiles.

@@ -77,6 +77,11 @@ fn a_bucket_passes_between_a_cluster_and_a_single_process() {
 }
 
 #[test]
+fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_single_process() {
+    run(807..808);
+}
+
+#[test]
 fn a_single_process_leaves_a_running_cluster_alone() {
     run_plan(0..3, Plan::Only(Action::StrayProcess));
     run(1371..1372);
