@@ -11,7 +11,7 @@ use crate::keys::registry;
 const HEAD: &str = "\
 # Configuration
 
-Generated from the registry of keys in `crates/process/config`; do not edit by hand.
+Generated from the registry of keys in `crates/base/config`; do not edit by hand.
 
 Values come from the defaults, then from the YAML file of `-config.file`, then from flags. Flags take one dash or two,
 `-name=value` or `-name value`; a bool may stand alone. With `-config.expand-env` the file may hold `${VAR}` and
@@ -25,7 +25,7 @@ Keys marked *ours* exist only here; all others have the name and the meaning the
 const IGNORED_HEAD: &str = "\
 # Keys of Pyroscope without effect
 
-Generated from the registry of keys in `crates/process/config`; do not edit by hand. [Configuration](config.md) has the other keys.
+Generated from the registry of keys in `crates/base/config`; do not edit by hand. [Configuration](config.md) has the other keys.
 
 ## Accepted, without effect
 
