@@ -28,11 +28,13 @@ fn cargo_install_from_git_builds_the_ui_and_cargo_run_does_not() {
         return;
     }
     let dir = tempfile::tempdir().unwrap();
-    let (ui, repository) = (Path::new(env!("CARGO_MANIFEST_DIR")).join("../services/ui"), dir.path().join("git"));
-    let package = repository.join("services/ui");
-    for file in run(Command::new("git").args(["ls-files", ":!src"]).current_dir(&ui), LIMIT).lines() {
-        fs::create_dir_all(package.join(file).parent().unwrap()).unwrap();
-        fs::copy(ui.join(file), package.join(file)).unwrap();
+    let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
+    let repository = dir.path().join("git");
+    let package = repository.join("crates/network/ui");
+    let list = ["ls-files", "services/ui", "crates/network/ui/build.rs"];
+    for file in run(Command::new("git").args(list).current_dir(&checkout), LIMIT).lines() {
+        fs::create_dir_all(repository.join(file).parent().unwrap()).unwrap();
+        fs::copy(checkout.join(file), repository.join(file)).unwrap();
     }
     fs::create_dir(package.join("src")).unwrap();
     fs::write(package.join("src/main.rs"), MAIN).unwrap();
@@ -48,7 +50,7 @@ fn cargo_install_from_git_builds_the_ui_and_cargo_run_does_not() {
     };
 
     assert_eq!(embedded_page(&cargo(&["run"])), None);
-    assert!(!package.join("node_modules").exists());
+    assert!(!repository.join("services/ui/node_modules").exists());
 
     let url = format!("file://{}", repository.display());
     cargo(&["install", "--debug", "--git", &url, "--root", dir.path().to_str().unwrap()]);

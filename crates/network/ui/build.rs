@@ -1,6 +1,6 @@
 //! Selects the folder with the built UI. If it is empty, the server has a page that explains how to build the UI.
 //!
-//! In a clone, the folder is `dist`, which `cargo xtask ui` writes, and this script runs no program. With
+//! In a clone, the folder is `services/ui/dist`, which `cargo xtask ui` writes, and this script runs no program. With
 //! `cargo install --git` no such step can come first, so this script builds the UI if Node.js is installed.
 
 use std::path::{Path, PathBuf};
@@ -9,7 +9,8 @@ use std::time::SystemTime;
 use std::{env, fs, io};
 
 /// Cargo creates this file at the top of its own git checkouts.
-const CARGO_CHECKOUT_MARKER: &str = "../../.cargo-ok";
+const CARGO_CHECKOUT_MARKER: &str = "../../../.cargo-ok";
+const SOURCES: &str = "../../../services/ui";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -20,13 +21,14 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
         copy.join("dist")
     } else {
+        let dist = Path::new(SOURCES).join("dist");
         // A missing folder would count as changed at each build, and one with the current time at the next build.
-        if !Path::new("dist").exists() {
-            fs::create_dir_all("dist")?;
-            fs::File::open("dist")?.set_modified(SystemTime::UNIX_EPOCH)?;
+        if !dist.exists() {
+            fs::create_dir_all(&dist)?;
+            fs::File::open(&dist)?.set_modified(SystemTime::UNIX_EPOCH)?;
         }
-        println!("cargo::rerun-if-changed=dist");
-        PathBuf::from("dist")
+        println!("cargo::rerun-if-changed={}", dist.display());
+        dist
     };
     println!("cargo::rerun-if-env-changed=FLAMESTORE_REQUIRE_UI");
     if env::var_os("FLAMESTORE_REQUIRE_UI").is_some() && !dist.join("index.html").exists() {
@@ -37,9 +39,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     Ok(fs::write(out.join("dist.rs"), code)?)
 }
 
-/// Builds the UI in a copy of this package, because Cargo shares its checkouts between builds.
+/// Builds the UI in a copy of its sources, because Cargo shares its checkouts between builds.
 fn build_in(copy: &Path) -> io::Result<()> {
-    copy_folder(Path::new("."), copy)?;
+    copy_folder(Path::new(SOURCES), copy)?;
     for args in [&["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"][..], &["run", "build"]] {
         // Cargo interprets the standard output of a build script.
         match Command::new("npm").args(args).current_dir(copy).stdout(io::stderr()).status() {
