@@ -5,6 +5,7 @@ use std::fs;
 use crate::edges;
 use crate::shell::{Failure, Profile, build_programs, output, root};
 
+const TYPES_OF_UI: &str = "services/ui/web/query/types.json";
 /// Each page with the program and the argument that generate it.
 const PAGES: &[(&str, &str, &str)] = &[
     ("config", "flamestore", "-reference=config"),
@@ -40,6 +41,8 @@ fn pages() -> Result<Vec<(String, String)>, Failure> {
         let text = output(&programs.join(program), &[argument])?;
         pages.push((format!("docs/reference/{page}.md"), text));
     }
+    let types = output(&programs.join("flamestore"), &["-reference=types"])?;
+    pages.push((TYPES_OF_UI.to_owned(), types));
     Ok(pages)
 }
 

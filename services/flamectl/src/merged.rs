@@ -101,7 +101,7 @@ impl Selection {
             }
             max_nodes = i64::try_from(table.functions.saturating_mul(2)).ok();
         }
-        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&self.whole(client)?), quantity })
+        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&self.whole(client)?.into_shown()), quantity })
     }
 
     /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles.

@@ -308,9 +308,11 @@ impl Destination<'_> {
 }
 
 fn link(url: &str, connection: &Connection, target: &Target) -> String {
-    let kind = target.kinds.first().unwrap_or(&ProfileKind::Cpu).as_str();
+    // Without a type, the server shows wall time if that is what the CPU profiles of the program have.
+    let kind = target.kinds.first().filter(|kind| **kind != ProfileKind::Cpu);
+    let of_type = kind.map_or(String::new(), |kind| format!("{{type={:?}}}", kind.as_str()));
     let mut query = form_urlencoded::Serializer::new(String::new());
-    query.append_pair("query", &format!("{{service_name={:?}}}{{type={kind:?}}}", target.service));
+    query.append_pair("query", &format!("{{service_name={:?}}}{of_type}", target.service));
     query.extend_pairs(connection.tenant.iter().map(|tenant| ("tenant", tenant)));
     format!("{url}/explore?{}", query.finish())
 }

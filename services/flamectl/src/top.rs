@@ -158,7 +158,7 @@ fn write_rows(out: &mut impl Write, report: &CostReport, title: &str) -> io::Res
             show(row.cost.total),
             row.earlier
                 .map_or("-".to_owned(), |earlier| column.difference(earlier.total * factor, row.cost.total * factor)),
-            row.kind.map_or("-", |kind| kind.words()).to_owned(),
+            row.kind_text(),
             library.map_or(name.to_owned(), |library| format!("{name}  ({library})")) + &run,
         ]
     };

@@ -216,7 +216,8 @@ impl AdHocRpc {
             let common = first_left.types.iter().filter(|t| both_nameless || first_right.types.contains(t));
             let profile_types: Vec<String> = common.cloned().collect();
             let asked = request.profile_type.as_ref().filter(|t| profile_types.contains(t));
-            let Some(wanted) = asked.or(profile_types.first()).cloned() else {
+            let default = first_left.types.get(first_left.chosen).filter(|t| profile_types.contains(t));
+            let Some(wanted) = asked.or(default).or(profile_types.first()).cloned() else {
                 return Err(Fault::invalid("the two profiles have no type in common"));
             };
             let left = of(&left, &left_file, Some(&wanted))?;

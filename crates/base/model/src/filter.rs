@@ -4,7 +4,7 @@
 use crate::ids::ProfileId;
 use crate::labels::LabelLookup;
 use crate::labels::names::SERVICE_NAME;
-use crate::otel_type::AskedType;
+use crate::meaning::synonyms::AskedType;
 use crate::select::Select;
 use crate::time::TimeRange;
 

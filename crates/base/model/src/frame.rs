@@ -3,27 +3,33 @@
 //! Stored names stay as the profiler wrote them. Everything here is derived from them.
 
 mod known;
+mod languages;
 mod origin;
 mod own;
 mod position;
+mod program;
+pub mod synthetic;
 
 use std::borrow::Cow;
 
 pub use known::RuntimeWork;
-pub use origin::{CodeKind, CodeOrigin, Frame};
+pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
 pub use own::{OwnCode, may_be_foreign};
-pub use position::{NamedPosition, function_of, java_file, unnamed_binary, without_position};
+pub use position::{
+    NamedPosition, function_of, is_interpreter_frame, java_file, shown_name, unnamed_binary, without_position,
+};
+pub use program::ProfiledProgram;
 
-/// Returns the names that select a frame: its own with and without a mark for inlining, that of its function with and
-/// without the file, that without generic arguments, and that without the signature too.
-pub fn names_of(frame: &str) -> [Cow<'_, str>; 6] {
+/// Returns the names that select a frame: its own with and without a mark for inlining, that in a graph, that of its
+/// function with and without the file, that without generic arguments, and that without the signature too.
+pub fn names_of(frame: &str) -> [Cow<'_, str>; 7] {
     let short = without_position(frame);
     let plain = without_generics(short);
     let bare = match &plain {
         Cow::Borrowed(plain) => Cow::Borrowed(without_signature(plain)),
         Cow::Owned(plain) => Cow::Owned(without_signature(plain).to_owned()),
     };
-    [frame.into(), without_inline_mark(frame).into(), function_of(frame), short.into(), plain, bare]
+    [frame.into(), without_inline_mark(frame).into(), shown_name(frame), function_of(frame), short.into(), plain, bare]
 }
 
 /// Converts a name that a user gives to one of the [names](names_of) of its frames.
@@ -111,6 +117,9 @@ mod tests {
     #[test]
     fn a_function_is_selected_at_all_its_lines_and_in_all_its_generic_forms() {
         for (frame, name) in [
+            ("shop/Cart.price_[j]", "shop/Cart.price"),
+            ("shop/Cart.price:7_[1]", "shop/Cart.price:7"),
+            ("python3.11+0x12c98c", "[python3.11]"),
             ("price (shop.py:7)", "price"),
             ("price (shop.py:7)", "price (shop.py)"),
             ("price (shop.py:7)", "price (shop.py:7)"),

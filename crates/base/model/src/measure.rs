@@ -4,6 +4,7 @@ mod column;
 
 use std::mem::discriminant;
 
+use crate::meaning::table::CPU_TIME;
 use crate::profile_type::QuantityKind;
 use crate::{ProfileType, Unit};
 pub use column::Column;
@@ -167,7 +168,7 @@ impl Gauge {
     pub fn of(profile_type: &ProfileType, is_rate: bool) -> Gauge {
         match Measure::of(&profile_type.sample_unit) {
             measure if !is_rate => Gauge::Level(measure),
-            Measure::Time(seconds) if is_on_cpu(profile_type) => Gauge::Cores(seconds),
+            Measure::Time(seconds) if CPU_TIME.includes(profile_type) => Gauge::Cores(seconds),
             measure => Gauge::Rate(measure),
         }
     }
@@ -195,14 +196,6 @@ impl Gauge {
             Gauge::Cores(seconds) => format!("{} cores", number(value * seconds)),
         }
     }
-}
-
-/// Whether the time of a profile type is processor time. Agents also send wall-clock time under the name `process_cpu`.
-fn is_on_cpu(profile_type: &ProfileType) -> bool {
-    let [name, sample] =
-        [&profile_type.name, &profile_type.sample_type].map(|s| s.to_lowercase().replace(['_', '-'], ""));
-    let is_cpu = matches!(&*sample, "cpu" | "cputime" | "cpuclock" | "taskclock" | "itimer");
-    !name.contains("offcpu") && (is_cpu || (name == "processcpu" && sample == "samples"))
 }
 
 /// Formats a mean number of instances.

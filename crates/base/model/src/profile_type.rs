@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::{Fault, FaultId};
 use crate::labels::{Labels, names};
+use crate::meaning::Meaning;
 
 /// The type of one value column of a pprof, e.g. `process_cpu:cpu:nanoseconds:cpu:nanoseconds`.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord, Default, Serialize, Deserialize)]
@@ -64,11 +65,7 @@ pub enum QuantityKind {
 
 impl QuantityKind {
     pub fn of(profile_type: &ProfileType) -> Self {
-        let name = profile_type.sample_type.as_str();
-        // `space` and `objects` are the names of memory in use in heap profiles of Node.js and gperftools.
-        let is_level = matches!(name, "live" | "space" | "objects" | "thread" | "threads" | "threadcreate")
-            || ["inuse_", "goroutine", "live_", "heap-live-"].iter().any(|prefix| name.starts_with(prefix));
-        if is_level { QuantityKind::Level } else { QuantityKind::Rate }
+        Meaning::of(profile_type).map_or(QuantityKind::Rate, |meaning| meaning.kind)
     }
 }
 

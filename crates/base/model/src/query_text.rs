@@ -16,7 +16,7 @@ use crate::fault::{Fault, FaultId};
 use crate::labels::names;
 use crate::profile_type::ProfileType;
 use crate::selector::{MatchOp, Matcher, Selector};
-use crate::short_types::{TypeWanted, id_pattern, known_word};
+use crate::short_types::{TypeWanted, known_word, matchers_of};
 use scan::outside_quotes;
 
 pub use offset::{MAX_OFFSET_MS, parse_offset_ms};
@@ -147,9 +147,7 @@ impl QueryText {
         Ok(match query.profile_type {
             TypeWanted::Unsaid => query.selector,
             TypeWanted::Exact(id) => query.selector.and(Matcher::equal(names::PROFILE_TYPE, id.to_string())),
-            TypeWanted::Short(word) => {
-                query.selector.and(Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, id_pattern(&word)?)?)
-            }
+            TypeWanted::Short(word) => matchers_of(&word)?.into_iter().fold(query.selector, Selector::and),
         })
     }
 
@@ -284,6 +282,20 @@ mod tests {
     }
 
     #[test]
+    fn the_selector_of_a_short_type_has_all_its_spellings_and_no_other_meaning() {
+        for (text, id, is_selected) in [
+            ("alloc_space{}", "space:allocated_space:bytes:space:bytes", true),
+            ("alloc_space{}", "memory:inuse_space:bytes:space:bytes", false),
+            ("cpu{}", "wall:cpu:nanoseconds:wall:nanoseconds", true),
+            ("cpu{}", "wall:wall:nanoseconds:wall:nanoseconds", false),
+            ("cpu{}", "off_cpu:cpu:nanoseconds:cpu:nanoseconds", false),
+        ] {
+            let labels = crate::Labels::from_pairs([(names::PROFILE_TYPE, id)]);
+            assert_eq!(QueryText::selector_of(text).unwrap().matches(&labels), is_selected, "{text} {id}");
+        }
+    }
+
+    #[test]
     fn requests_for_a_selector_take_the_same_texts() {
         let selector = |text: &str| QueryText::selector_of(text).map(|selector| selector.to_string());
         let id = "memory:inuse_space:bytes:space:bytes";
@@ -292,7 +304,7 @@ mod tests {
             (r#"{service="a", pod=~"b"}"#, r#"{service_name="a", pod=~"b"}"#.to_owned()),
             (&format!(r#"{id}{{a="b"}}"#), format!(r#"{{a="b", __profile_type__="{id}"}}"#)),
             (r#"process_cpu{a="b"}"#, r#"{__name__="process_cpu", a="b"}"#.to_owned()),
-            (r#"wall{a="b"}"#, r#"{a="b", __profile_type__=~"(wall|wall:wall):.*"}"#.to_owned()),
+            (r#"live{a="b"}"#, r#"{a="b", __profile_type__=~"(live|[^:]*:live):.*"}"#.to_owned()),
             ("{}", "{}".to_owned()),
         ] {
             assert_eq!(selector(text).unwrap(), expected, "{text}");

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::{Fault, FaultId};
 use crate::labels::{LabelLookup, is_legacy_name, names};
-use crate::otel_type;
+use crate::meaning::synonyms;
 use crate::profile_type::ProfileType;
 use crate::re2;
 
@@ -135,8 +135,8 @@ impl Matcher {
 
     pub fn matches(&self, labels: &impl LabelLookup) -> bool {
         match self.op {
-            MatchOp::Equal if self.name == names::PROFILE_TYPE => otel_type::has_type(labels, &self.value),
-            MatchOp::NotEqual if self.name == names::PROFILE_TYPE => !otel_type::has_type(labels, &self.value),
+            MatchOp::Equal if self.name == names::PROFILE_TYPE => synonyms::has_type(labels, &self.value),
+            MatchOp::NotEqual if self.name == names::PROFILE_TYPE => !synonyms::has_type(labels, &self.value),
             _ => self.matches_value(labels.get(&self.name).unwrap_or("")),
         }
     }

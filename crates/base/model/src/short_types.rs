@@ -12,14 +12,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
 use crate::labels::names;
+use crate::meaning::table::WALL_TIME;
 use crate::measure::Gauge;
 use crate::profile_type::ProfileType;
 use crate::select::{LabelSet, value_of};
-use crate::selector::Selector;
+use crate::selector::{Matcher, Selector};
 use crate::time::TimeRange;
 use table::{CPU, ShortType};
 
-pub use table::cpu_rank;
+pub use table::table_for_ui;
 
 /// The number of services that a message names.
 const MAX_NAMED_SERVICES: usize = 3;
@@ -53,7 +54,7 @@ pub struct ChosenType {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct TypePart {
     pub profile_type: ProfileType,
-    /// Conditions for the name of the service, and for the stored type if another part is its synonym.
+    /// Conditions for the name of the service, for its instances, and for the stored type if another part is its synonym.
     pub services: Selector,
     pub range: TimeRange,
     /// Another part has the same processes, so this one adds no instances.
@@ -166,7 +167,7 @@ impl TypeWanted {
     /// `Invalid` for a word that is no short type, unless it names exactly one stored type.
     pub fn among(&self, stored: &BTreeSet<ProfileType>) -> Result<ProfileType, Fault> {
         let best = self.by_profiler(stored).into_iter().flatten().next();
-        let best = best.filter(|best| *self == TypeWanted::Unsaid || !self.is_cpu() || !table::is_wall_time(best));
+        let best = best.filter(|best| *self == TypeWanted::Unsaid || !self.is_cpu() || !WALL_TIME.includes(best));
         match (best, self) {
             (Some(best), _) => Ok(best),
             (None, TypeWanted::Exact(id)) => Ok(id.clone()),
@@ -218,11 +219,9 @@ pub(crate) fn known_word(word: &str) -> Result<&'static str, Fault> {
     table::find(word).map(|short| short.word)
 }
 
-/// Returns a regular expression for the ids of the types that a short type means.
-pub(crate) fn id_pattern(word: &str) -> Result<String, Fault> {
-    let spellings = table::find(word)?.profilers.iter().copied().flatten();
-    let spellings: String = spellings.map(|spelling| format!("|{spelling}")).collect();
-    Ok(format!("({word}{spellings}):.*"))
+/// Returns conditions for the ids of the types that a short type means.
+pub(crate) fn matchers_of(word: &str) -> Result<Vec<Matcher>, Fault> {
+    table::find(word)?.matchers()
 }
 
 /// Returns the types with this sample type, or else those with this name.

@@ -6,7 +6,7 @@ use regex::{RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
-use crate::frame::{names_of, selecting_name};
+use crate::frame::{is_interpreter_frame, names_of, selecting_name, shown_name};
 use crate::re2;
 use crate::selector::MAX_REGEX_BYTES;
 
@@ -135,6 +135,19 @@ impl FrameFilter {
     }
 }
 
+/// Takes the next frame of a stack that has matched the first names of a call site. Returns the new number of these, or
+/// `None` if the stack differs. The call site has stored names, or those of a graph.
+pub fn follow_call_site(call_site: &[String], matched: u32, frame: &str) -> Option<u32> {
+    let (before, after) = call_site.split_at_checked(matched as usize)?;
+    let Some(wanted) = after.first() else { return Some(matched) };
+    let shown = shown_name(frame);
+    if wanted == frame || *wanted == shown {
+        return Some(matched + 1);
+    }
+    let continues_run = before.last().is_some_and(|last| *last == shown) && is_interpreter_frame(&shown);
+    continues_run.then_some(matched)
+}
+
 /// The combined contribution of some frames of a stack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FrameVerdict {
@@ -209,6 +222,15 @@ mod tests {
 
     fn list(texts: &[&str]) -> Vec<String> {
         texts.iter().map(|t| (*t).to_owned()).collect()
+    }
+
+    #[test]
+    fn a_call_site_has_the_names_of_the_graph_or_the_stored_ones() {
+        let stack = ["python3+0x1", "python3+0x2", "serve", "price"];
+        let matched = |site| stack.iter().try_fold(0, |matched, frame| follow_call_site(&list(site), matched, frame));
+        assert_eq!(matched(&["[python3]", "serve"]), Some(2));
+        assert_eq!(matched(&stack[..3]), Some(3));
+        assert_eq!(matched(&["[python3]", "price"]), None);
     }
 
     fn wants(filter: &FrameFilter, stack: &[&str]) -> bool {

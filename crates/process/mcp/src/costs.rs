@@ -42,7 +42,7 @@ impl Toolbox {
         let share = |cost: f64| if report.total > 0.0 { cost / report.total } else { 0.0 };
         let row = |row: &CostRow| {
             let costs = [row.cost.own, row.cost.total].map(|cost| [percentage(share(cost)), report.show_of(row, cost)]);
-            let kind = row.kind.map_or("-", |kind| kind.words()).to_owned();
+            let kind = row.kind_text();
             let name = if row.name.is_empty() { "(unknown)".to_owned() } else { arguments.shown(&row.full_name()) };
             (share(row.cost.own), [costs.as_flattened(), &[report.change(row), kind, name]].concat())
         };

@@ -6,6 +6,7 @@ use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::Summary;
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::{Gauge, estimate, gaps, instances, is_estimate};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
@@ -259,13 +260,13 @@ pub(crate) fn profile_types(sets: &[LabelSet]) -> Vec<ProfileType> {
 }
 
 /// Finds the stored type for a full id or a word. The default is CPU or wall time. If there is none, or if several
-/// types have the word as their sample type, it is the first one.
+/// types have the word as their sample type, it is the most useful one.
 fn choose_type(arguments: &Arguments, sets: &[LabelSet]) -> Result<ChosenType, Fault> {
     let asked = arguments.get("profile_type");
     let stored = StoredTypes::of(sets);
     let all = stored.all();
     let chosen = TypeWanted::parse(asked).and_then(|wanted| wanted.choose(&stored));
-    let first = all.iter().find(|one| asked.is_none_or(|word| one.sample_type == word));
+    let first = most_useful(all.iter().filter(|one| asked.is_none_or(|word| one.sample_type == word)));
     let first = first.map(|first| ChosenType::only(first.clone()));
     chosen.ok().filter(|chosen| all.contains(&chosen.profile_type)).or(first).ok_or_else(|| {
         let known = names::list(values(sets, PROFILE_TYPE), MAX_LISTED_TYPES);

@@ -91,8 +91,9 @@ fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
         "errors" => flamestore_rpc::errors::reference_markdown(),
         "metrics" => metrics::of_roles(roles).reference_markdown(),
         "senders" => flamestore_model::senders::reference(),
+        "types" => format!("{:#}\n", serde_json::json!(flamestore_model::short_types::table_for_ui())),
         _ => {
-            let pages = "config, config-ignored, errors, metrics or senders";
+            let pages = "config, config-ignored, errors, metrics, senders or types";
             eprintln!("flamestore: unknown reference page {page:?}: use {pages}");
             return ExitCode::FAILURE;
         }

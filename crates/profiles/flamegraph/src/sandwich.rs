@@ -1,5 +1,6 @@
 //! The sandwich view: one function with its callers and callees.
 
+use flamestore_model::frame::{function_of, names_of, selecting_name, shown_name};
 use flamestore_stacks::tables::ROOT;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
@@ -47,12 +48,12 @@ pub struct HalfNode {
 
 impl Sandwich {
     /// Creates the sandwich view of `function` with about `max_nodes` nodes in each half (0: all). The tree must not be
-    /// truncated. If it does not contain the function, both halves have one node with value 0. A function
-    /// whose frames have lines in their names is shown [with all of them](Tree::by_function).
+    /// truncated. If it does not contain the function, both halves have one node with value 0. A name
+    /// that no frame has stands for all frames that it [selects](names_of).
     pub fn of(tree: &Tree, function: &str, max_nodes: usize) -> Sandwich {
         let is_frame = (0..tree.names.len() as u32).any(|id| tree.names.get(id) == function);
-        let by_function = if is_frame { None } else { tree.by_function() };
-        let tree = by_function.as_ref().unwrap_or(tree);
+        let joined = if is_frame { None } else { with_function(tree, function) };
+        let tree = joined.as_ref().unwrap_or(tree);
         let wanted: Vec<bool> = (0..tree.names.len() as u32).map(|id| tree.names.get(id) == function).collect();
         let totals = tree.totals();
         // For each node, whether the path to it contains the function.
@@ -79,6 +80,13 @@ impl Sandwich {
         let (callers, callees) = (half(callers(tree, &totals, &calls)), half(callees(tree, &totals, &calls)));
         Sandwich { names: names.list, callers, callees, total, self_value }
     }
+}
+
+/// Gives the name `function` to the frames that it selects, and removes the lines of all others.
+fn with_function(tree: &Tree, function: &str) -> Option<Tree> {
+    let shown = shown_name(function);
+    let selecting = selecting_name(&shown);
+    tree.renamed(|frame| if names_of(frame).contains(&selecting) { function.into() } else { function_of(frame) })
 }
 
 /// A node of a half, with the source nodes that it combines and their values.

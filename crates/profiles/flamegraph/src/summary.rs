@@ -215,7 +215,7 @@ pub struct FunctionTotal {
     pub row: u64,
     /// See [`function_id`].
     pub id: u64,
-    pub total: f64,
+    pub amount: CodeAmount,
 }
 
 pub type LibraryFilter = fn(&str) -> bool;

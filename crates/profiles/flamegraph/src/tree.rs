@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, is_interpreter_frame, shown_name};
 use flamestore_stacks::tables::{ROOT, push, reserve};
 use flamestore_stacks::{ChildIndex, Strings};
 use hashbrown::HashMap;
@@ -105,23 +105,37 @@ impl Tree {
         sum_up(&self.parent, self.self_values.clone())
     }
 
-    /// Joins the frames that are lines of one [function](function_of). Returns `None` if no name has a line.
+    /// Joins the frames of each [function](function_of). Returns `None` if that changes no name.
     pub fn by_function(&self) -> Option<Tree> {
-        let functions = (0..self.names.len() as u32).map(|id| function_of(self.names.get(id)));
-        functions.clone().find(|function| matches!(function, Cow::Owned(_)))?;
+        self.renamed(function_of)
+    }
+
+    /// Gives the frames the [names of a graph](shown_name).
+    pub fn into_shown(self) -> Tree {
+        self.renamed(shown_name).unwrap_or(self)
+    }
+
+    /// Joins the siblings that get the same name, and each run of an interpreter's frames. Returns `None` if no name changes.
+    pub(crate) fn renamed<'a>(&'a self, rename: impl Fn(&'a str) -> Cow<'a, str>) -> Option<Tree> {
+        let stored = (0..self.names.len() as u32).map(|id| self.names.get(id));
+        if stored.clone().all(|name| rename(name) == name) {
+            return None;
+        }
         let mut tree = Tree { cuts: self.cuts, is_pruned: self.is_pruned, ..Tree::default() };
         let mut ids: HashMap<Cow<'_, str>, u32> = [("".into(), 0)].into_iter().collect();
         let new_id = |(id, function)| match self.cut_name == Some(id) {
             true => tree.name_for_cut(),
             false => *ids.entry(function).or_insert_with_key(|function| tree.names.push(function)),
         };
-        let names: Vec<u32> = (0..).zip(functions).map(new_id).collect();
+        let names: Vec<u32> = (0..).zip(stored.map(rename)).map(new_id).collect();
         let mut nodes = vec![ROOT; self.parent.len()];
         let mut index = ChildIndex::default();
         for node in 1..nodes.len() {
             let parent = nodes[self.parent[node] as usize];
             let name = names[self.name[node] as usize];
-            nodes[node] = index.find(&tree.parent, &tree.name, parent, name).unwrap_or_else(|| {
+            let continues_run = tree.name[parent as usize] == name && is_interpreter_frame(tree.names.get(name));
+            let known = if continues_run { Some(parent) } else { index.find(&tree.parent, &tree.name, parent, name) };
+            nodes[node] = known.unwrap_or_else(|| {
                 let child = tree.push(parent, name, 0);
                 index.insert(&tree.parent, &tree.name, child);
                 child

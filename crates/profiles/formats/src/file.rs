@@ -1,7 +1,8 @@
 //! Reads files of any format for display. Their values need neither a service nor a time.
 
 use bytes::Bytes;
-use flamestore_model::{Fault, Unit};
+use flamestore_model::meaning::most_useful;
+use flamestore_model::{Fault, ProfileType, Unit};
 use flamestore_pprof::Profile;
 
 use crate::app_name::AppName;
@@ -29,6 +30,27 @@ pub struct Value {
     /// Positions of this value: the index of a profile, and one of its columns. There are several positions if the
     /// file has several profiles with this value.
     pub columns: Vec<(usize, usize)>,
+}
+
+impl Contents {
+    /// Returns the index of the value to show first: the one that the file names, or else the most useful.
+    pub fn default_value(&self) -> usize {
+        let mut types = Vec::new();
+        for (at, Value { name, unit, columns }) in self.values.iter().enumerate() {
+            let profile = &self.profiles[columns[0].0];
+            if !name.is_empty() && profile.str(profile.default_sample_type) == name {
+                return at;
+            }
+            types.push(ProfileType {
+                sample_type: name.clone(),
+                sample_unit: unit.clone(),
+                period_type: profile.str(profile.period_type.kind).to_owned(),
+                ..ProfileType::default()
+            });
+        }
+        let best = most_useful(&types);
+        types.iter().position(|one| Some(one) == best).unwrap_or(0)
+    }
 }
 
 /// Reads a file, which may be compressed with gzip. The maximum inflated size is `max_bytes`. Sample counts are not

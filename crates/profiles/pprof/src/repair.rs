@@ -12,7 +12,7 @@ use crate::encode::encode_profile;
 use crate::profile::{Function, Line, Location, MISSING, NO_MAPPING, Profile, StrRef};
 
 /// Replaces the frames that were removed from the middle of a deep stack, between the leaf and the root side.
-pub const CUT_FRAME: &str = "[truncated]";
+pub const CUT_FRAME: &str = flamestore_model::frame::synthetic::TRUNCATED;
 
 const HAS_FUNCTIONS: u8 = 1;
 

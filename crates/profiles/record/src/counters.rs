@@ -86,7 +86,9 @@ fn hasher_of(row: &Row) -> DefaultHasher {
     let mut hasher = DefaultHasher::new();
     for location in &row.stack {
         match &**location {
-            Location::Named(frames) => frames.iter().for_each(|frame| (&frame.function, frame.line).hash(&mut hasher)),
+            Location::Named { frames, .. } => {
+                frames.iter().for_each(|frame| (&frame.function, frame.line).hash(&mut hasher))
+            }
             Location::Address { address, .. } => address.hash(&mut hasher),
         }
     }

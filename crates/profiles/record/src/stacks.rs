@@ -3,23 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use flamestore_model::{Fault, FaultId};
+pub(crate) use flamestore_model::frame::synthetic as frames;
+use flamestore_model::{Fault, FaultId, ProfileType, QuantityKind};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{Line, Mapping, Profile, StrRef, ValueType};
 
 use crate::budget::{MAX_RATE, period_nanos};
-
-/// The frames that stand for something other than a function. `docs/reference/recording.md` explains them.
-pub(crate) mod frames {
-    pub(crate) const GENERATED_CODE: &str = "[generated code]";
-    pub(crate) const JAVA_CODE: &str = "[Java code]";
-    pub(crate) const KERNEL: &str = "[kernel]";
-    pub(crate) const NATIVE_CODE: &str = "[native code]";
-    pub(crate) const NOT_SAMPLED: &str = "[not sampled]";
-    pub(crate) const START_UP: &str = "[start-up]";
-    pub(crate) const TRUNCATED: &str = flamestore_pprof::CUT_FRAME;
-    pub(crate) const UNKNOWN: &str = "[unknown]";
-}
 
 pub(crate) const MAX_PPROF_BYTES: usize = 32 << 20;
 /// A merged profile keeps only the leaves of further stacks.
@@ -39,15 +28,16 @@ pub(crate) struct Frame {
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) enum Location {
-    /// The innermost inlined call is first.
-    Named(Vec<Frame>),
+    /// The innermost inlined call is first. The binary tells the library of native code.
+    Named { frames: Vec<Frame>, binary: Option<Arc<str>> },
     /// The server can name it later, by the build id.
     Address { address: u64, start: u64, limit: u64, offset: u64, file: String, build_id: String },
 }
 
 impl Location {
     pub(crate) fn new(function: &str, file: &str, line: i64) -> Arc<Location> {
-        Arc::new(Location::Named(vec![Frame { function: function.into(), file: file.into(), line, start_line: 0 }]))
+        let frames = vec![Frame { function: function.into(), file: file.into(), line, start_line: 0 }];
+        Arc::new(Location::Named { frames, binary: None })
     }
 
     pub(crate) fn named(function: &str) -> Arc<Location> {
@@ -55,7 +45,7 @@ impl Location {
     }
 
     pub(crate) fn is(&self, function: &str) -> bool {
-        matches!(self, Location::Named(frames) if *frames[0].function == *function)
+        matches!(self, Location::Named { frames, .. } if *frames[0].function == *function)
     }
 }
 
@@ -79,7 +69,7 @@ pub struct Stacks {
 
 /// Whether this sample type describes a moment.
 fn is_level(kind: &str) -> bool {
-    matches!(kind, "inuse_objects" | "inuse_space" | "goroutine")
+    QuantityKind::of(&ProfileType { sample_type: kind.to_owned(), ..ProfileType::default() }) == QuantityKind::Level
 }
 
 impl Stacks {
@@ -255,7 +245,7 @@ fn locations(profile: &Profile) -> Vec<Arc<Location>> {
     let location = |location: &flamestore_pprof::Location| {
         let frames: Vec<Frame> = lines(profile, location).iter().filter_map(frame).collect();
         match profile.mappings.get(location.mapping as usize) {
-            _ if !frames.is_empty() => Arc::new(Location::Named(frames)),
+            _ if !frames.is_empty() => Arc::new(Location::Named { frames, binary: None }),
             Some(mapping) => Arc::new(Location::Address {
                 address: location.address,
                 start: mapping.memory_start,
@@ -270,16 +260,26 @@ fn locations(profile: &Profile) -> Vec<Arc<Location>> {
     profile.locations.iter().map(location).collect()
 }
 
+/// Writes the mapping of code that has its names already.
+fn write_binary(path: &str, out: &mut PprofWriter) -> u64 {
+    let none = StrRef::default();
+    let mapping =
+        Mapping { memory_start: 0, memory_limit: 0, file_offset: 0, filename: none, build_id: none, flags: 1 };
+    let path = out.string(path);
+    out.mapping(&mapping, path, 0)
+}
+
 fn write(location: &Location, out: &mut PprofWriter) -> u64 {
     match location {
-        Location::Named(frames) => {
+        Location::Named { frames, binary } => {
             let line = |frame: &Frame| {
                 let name = out.string(&frame.function);
                 let file = out.string(&frame.file);
                 (out.function(name, name, file, frame.start_line), frame.line)
             };
             let lines: Vec<_> = frames.iter().map(line).collect();
-            out.location(0, 0, &lines, false)
+            let mapping = binary.as_ref().map_or(0, |binary| write_binary(binary, out));
+            out.location(mapping, 0, &lines, false)
         }
         Location::Address { address, start, limit, offset, file, build_id } => {
             let none = StrRef::default();

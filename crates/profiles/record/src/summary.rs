@@ -35,7 +35,7 @@ impl CpuSummary {
                 continue;
             }
             let name = match &**leaf {
-                Location::Named(frames) => frames[0].function.chars().take(SHOWN_CHARS).collect(),
+                Location::Named { frames, .. } => frames[0].function.chars().take(SHOWN_CHARS).collect(),
                 Location::Address { address, start, offset, file, .. } => {
                     format!("{}+{:#x}", file_name(file), address.wrapping_sub(*start).wrapping_add(*offset))
                 }

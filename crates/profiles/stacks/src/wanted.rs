@@ -1,6 +1,7 @@
 //! Evaluates stack filters for the nodes of a function tree. Each node represents all stacks with its path from the
 //! root.
 
+use flamestore_model::stacks::follow_call_site;
 use flamestore_model::{FrameFilter, FrameVerdict, StackFilter};
 
 use crate::tables::{ROOT, Strings};
@@ -44,8 +45,7 @@ fn matches_call_site(strings: &Strings, parent: &[u32], name: &[u32], call_site:
         matched[node] = match matched[parent[node] as usize] {
             NO_MATCH => NO_MATCH,
             names if names == complete => complete,
-            names if strings.get(name[node]) == call_site[names as usize] => names + 1,
-            _ => NO_MATCH,
+            names => follow_call_site(call_site, names, strings.get(name[node])).unwrap_or(NO_MATCH),
         };
     }
     matched.into_iter().map(|names| names == complete).collect()

@@ -17,7 +17,7 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::advice::{Advice, AdviceReport};
-use flamestore_report::costs::CostRow;
+use flamestore_report::costs::{CostRow, RowCost};
 use flamestore_report::regressions::CORES;
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -27,7 +27,7 @@ use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::types::TypesRequest;
-use rules::{GARBAGE_COLLECTION, RULES, WITHOUT_CODE};
+use rules::{GARBAGE_COLLECTION, RULES, UNKNOWN_CODE, WITHOUT_CODE};
 pub(crate) use rules::{has_rules, rule_of};
 use stacks::{Slice, Waste, largest_own_code, lasting_waste};
 
@@ -43,6 +43,8 @@ const MAX_SLICE_MS: i64 = 30 * 60_000;
 const HOUR_MS: i64 = 3_600_000;
 /// Shorter data may all be start-up work.
 const MIN_DATA_MS: i64 = 60_000;
+/// With a larger part of its time in code of unknown origin, a service gets no all-clear.
+const MAX_UNKNOWN_SHARE: f64 = 0.2;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct AdviceRequest {
@@ -112,9 +114,19 @@ impl Session {
         }
         report.not_judged.sort_unstable();
         report.not_judged.dedup();
-        let is_judged =
-            |name: &&String| report.not_judged.binary_search(name).is_err() && !report.skipped.contains(name);
-        report.judged = costs.rows.iter().map(|row| &row.name).filter(is_judged).count();
+        let unknown = rows_of(UNKNOWN_CODE, &waste.rows);
+        let without_code = rows_of(WITHOUT_CODE, &waste.rows);
+        for CostRow { name, cost, .. } in &costs.rows {
+            if report.not_judged.binary_search(name).is_ok() || report.skipped.contains(name) {
+                continue;
+            }
+            let with_code = cost.total - without_code.get(&**name).map_or(0.0, |it| it.total);
+            if unknown.get(&**name).is_some_and(|it| it.own > MAX_UNKNOWN_SHARE * with_code) {
+                report.with_unknown_code.push(name.clone());
+            } else {
+                report.judged += 1;
+            }
+        }
         report.advice.sort_by(|a, b| b.cost.total_cmp(&a.cost));
         report.matched = report.advice.len();
         report.advice.truncate(request.limit);
@@ -221,15 +233,19 @@ impl Session {
     }
 }
 
+/// Returns the cost of one rule in each service.
+fn rows_of<'a>(rule: &str, waste: &'a [CostRow]) -> BTreeMap<&'a str, RowCost> {
+    waste.iter().filter(|row| row.library.as_deref() == Some(rule)).map(|row| (&*row.name, row.cost)).collect()
+}
+
 /// Returns the services in which the functions of some rule are large enough, in the order of `waste`.
 fn suspects<'a>(waste: &[CostRow], services: &BTreeMap<&str, &'a CostRow>) -> Vec<&'a CostRow> {
-    let without_code = waste.iter().filter(|row| row.library.as_deref() == Some(WITHOUT_CODE));
-    let without_code: BTreeMap<&str, f64> = without_code.map(|row| (&*row.name, row.cost.total)).collect();
+    let without_code = rows_of(WITHOUT_CODE, waste);
     let mut left = services.clone();
     let take = |row: &CostRow| {
         let rule = RULES.iter().find(|rule| Some(rule.id) == row.library.as_deref())?;
         let total = left.get(&*row.name)?.cost.total;
-        let is_large = row.cost.total >= rule.min_value(total, without_code.get(&*row.name).copied().unwrap_or(0.0));
+        let is_large = row.cost.total >= rule.min_value(total, without_code.get(&*row.name).map_or(0.0, |it| it.total));
         is_large.then(|| left.remove(&*row.name))?
     };
     waste.iter().filter_map(take).collect()

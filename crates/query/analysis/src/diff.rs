@@ -39,6 +39,7 @@ impl Session {
         let right_range = right.range(limits).map_err(|f| f.at("right"))?;
         let (left, right) =
             futures::try_join!(self.tree(&left.wanted, left_range), self.tree(&right.wanted, right_range))?;
+        let [left, right] = blocking(move || [left.into_shown(), right.into_shown()]).await?;
         blocking(move || match form {
             MergeForm::Functions => {
                 let (left, right) = (FunctionTable::of(&left), FunctionTable::of(&right));

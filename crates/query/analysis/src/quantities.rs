@@ -136,6 +136,7 @@ impl Session {
         let merged = merger.answer(&Query::Tree(wanted.over(range)), Answer::whole(()));
         self.note_truncation(merged.is_partial());
         let tree = merged.tree()?.value;
+        let tree = blocking(move || tree.into_shown()).await?;
         Ok(WeightedTree::new(tree, kind, summary, plan.error))
     }
 }

@@ -110,7 +110,7 @@ impl Session {
         match &request.form {
             MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
                 let tree = self.tree(&request.wanted, range).await?;
-                blocking(move || convert(tree, &request.form, max_nodes, table_rows)).await
+                blocking(move || convert(tree.into_shown(), &request.form, max_nodes, table_rows)).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);

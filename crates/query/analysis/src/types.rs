@@ -2,6 +2,8 @@
 //!
 //! [`TypeWanted`] lists the profilers of each service. Only where a service has several, the times of their profiles are read.
 
+mod pods;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_contract::Query;
@@ -10,7 +12,7 @@ use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Gauge;
 use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, UncountedServices};
 use flamestore_model::{
-    Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted,
+    Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted, value_of,
 };
 use serde::{Deserialize, Serialize};
 
@@ -18,6 +20,7 @@ use crate::caller::Caller;
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
 use crate::session::Session;
+use pods::{OwnPods, Pods};
 
 /// Profilers that start or end within this time do so together.
 const SAME_TIME_SECONDS: f64 = 60.0;
@@ -43,8 +46,22 @@ pub(crate) struct Counted {
 
 /// The types that one profiler of a service stores.
 type Profiler = Vec<ProfileType>;
-/// The time with data, by type and service.
-type Times = BTreeMap<ProfileType, BTreeMap<String, CoveredTime>>;
+/// By type and service.
+type Coverage = BTreeMap<ProfileType, BTreeMap<String, Covered>>;
+
+struct Covered {
+    time: CoveredTime,
+    amount: f64,
+}
+
+/// A profiler that ran beside better ones.
+struct Overlap<'a> {
+    service: &'a str,
+    profiler: &'a Profiler,
+    better: Vec<ProfileType>,
+    /// The times in which it ran alone.
+    gaps: Vec<TimeRange>,
+}
 
 impl Caller {
     /// Adds the further types that a word means to `chosen`, as far as they can be added.
@@ -109,7 +126,7 @@ impl Session {
         Ok(StoredTypes::of(&self.labels(LabelQuery { select, wanted: LabelsWanted::Of(StoredTypes::labels()) }).await?))
     }
 
-    /// Counts the first profiler of each service, and each further one for the time in which no better one ran.
+    /// Counts the first profiler of each service, and each further one for the pods and the time in which no better one ran.
     pub(crate) async fn count(
         &self,
         wanted: &TypeWanted,
@@ -130,19 +147,28 @@ impl Session {
                 _ => drop(contested.insert(service, usable)),
             }
         }
-        let times = self.times_of(&contested, selector, range).await?;
+        let coverage = self.coverage(&contested, selector, range).await?;
+        let mut overlaps = Vec::new();
         for (service, profilers) in &contested {
-            choice.decide(service, profilers, &times);
+            overlaps.extend(choice.decide(service, profilers, &coverage));
+        }
+        if !overlaps.is_empty() {
+            let mut selector = selector.clone();
+            selector.matchers.extend(Matcher::any_of(SERVICE_NAME, overlaps.iter().map(|it| it.service)).ok());
+            let pods = self.pods(Select { selector, ..Select::everything(range) }).await?;
+            for overlap in overlaps {
+                choice.divide(overlap, &pods);
+            }
         }
         choice.finish(stored)
     }
 
-    async fn times_of(
+    async fn coverage(
         &self,
         contested: &BTreeMap<&str, Vec<Profiler>>,
         selector: &Selector,
         range: TimeRange,
-    ) -> Result<Times, Fault> {
+    ) -> Result<Coverage, Fault> {
         let types: BTreeSet<&ProfileType> = contested.values().flatten().flatten().collect();
         let mut selector = selector.clone();
         selector.matchers.extend(Matcher::any_of(SERVICE_NAME, contested.keys().copied()).ok());
@@ -154,11 +180,20 @@ impl Session {
             queries.push(Query::Quantities(quantity_query(&wanted, range, Some(range), options.clone())));
         }
         let mut results = self.read_all(&queries);
-        let mut times = Times::new();
+        let mut coverage = Coverage::new();
         for profile_type in types {
-            times.insert(profile_type.clone(), results.next().await?.quantities()?.value.covered_by(SERVICE_NAME));
+            let sum = results.next().await?.quantities()?.value;
+            let mut times = sum.covered_by(SERVICE_NAME);
+            let of_type = coverage.entry(profile_type.clone()).or_default();
+            for group in sum.finish().groups {
+                if let Some((service, time)) =
+                    times.remove_entry(value_of(&group.labels, SERVICE_NAME).unwrap_or_default())
+                {
+                    of_type.insert(service, Covered { time, amount: group.summary.amount });
+                }
+            }
         }
-        Ok(times)
+        Ok(coverage)
     }
 }
 
@@ -183,7 +218,7 @@ fn without_synonyms<'a>(
 struct Choice<'a> {
     /// The services that count for the whole range, by their type and by whether it shares their instances.
     whole: BTreeMap<(ProfileType, bool), BTreeSet<&'a str>>,
-    /// The parts of single services that count only for some time.
+    /// The parts of single services that count only for some pods or some time.
     partial: Vec<TypePart>,
     left_out: Vec<(ProfileType, &'a str)>,
 }
@@ -195,9 +230,9 @@ impl<'a> Choice<'a> {
         }
     }
 
-    fn take_during(&mut self, service: &str, profiler: &Profiler, range: TimeRange) {
+    fn take_part(&mut self, services: &Selector, profiler: &Profiler, range: TimeRange) {
         for part in profiler {
-            let services = Selector::default().and(Matcher::equal(SERVICE_NAME, service));
+            let services = services.clone();
             let shares_instances = shares_instances(part, profiler);
             self.partial.push(TypePart { profile_type: part.clone(), services, range, shares_instances });
         }
@@ -207,16 +242,38 @@ impl<'a> Choice<'a> {
         self.left_out.extend(profiler.iter().map(|part| (part.clone(), service)));
     }
 
-    fn decide(&mut self, service: &'a str, profilers: &[Profiler], times: &Times) {
+    /// Takes the profilers that ran alone, and returns the others.
+    fn decide(&mut self, service: &'a str, profilers: &'a [Profiler], coverage: &Coverage) -> Vec<Overlap<'a>> {
+        let covered = |part: &ProfileType| coverage.get(part)?.get(service);
         let mut taken = CoveredTime::default();
-        for (profiler, time) in in_order(profilers, |part| times.get(part)?.get(service)) {
-            if runs_beside(&time, &taken) {
-                self.leave_out(service, profiler);
-                filled_gaps(&time, &taken).for_each(|gap| self.take_during(service, profiler, gap));
-            } else {
+        let mut better = Vec::new();
+        let mut overlaps = Vec::new();
+        for (profiler, time) in in_order(profilers, |part| Some(&covered(part)?.time)) {
+            if !runs_beside(&time, &taken) {
                 self.take(service, profiler);
+            } else if !better.iter().any(|other| repeats(&profiler[0], other, covered)) {
+                let gaps = filled_gaps(&time, &taken).collect();
+                overlaps.push(Overlap { service, profiler, better: better.clone(), gaps });
             }
             taken = CoveredTime::union([&taken, &time]);
+            better.extend_from_slice(profiler);
+        }
+        overlaps
+    }
+
+    fn divide(&mut self, Overlap { service, profiler, better, gaps }: Overlap<'a>, pods: &Pods) {
+        let mut shared = Selector::default().and(Matcher::equal(SERVICE_NAME, service));
+        match pods.only_of(service, profiler, &better) {
+            Some(OwnPods { are_all: true, .. }) => return self.take(service, profiler),
+            Some(OwnPods { matcher, .. }) => {
+                self.take_part(&shared.clone().and(matcher.clone()), profiler, TimeRange::ALL);
+                shared = shared.and(matcher.negated());
+            }
+            None => {}
+        }
+        self.leave_out(service, profiler);
+        for gap in gaps {
+            self.take_part(&shared, profiler, gap);
         }
     }
 
@@ -254,6 +311,12 @@ fn in_order<'p, 't>(
     let longest = found.iter().map(|(_, time)| time.seconds()).fold(0.0, f64::max);
     found.sort_by_key(|(_, time)| time.seconds() < longest / 2.0);
     found
+}
+
+/// Over OTLP, the counts and the time of one CPU profile become two types. Nothing is missing without the second one.
+fn repeats<'c>(one: &ProfileType, better: &ProfileType, covered: impl Fn(&ProfileType) -> Option<&'c Covered>) -> bool {
+    let (Some(own), Some(other)) = (covered(one), covered(better)) else { return false };
+    one.name == "cpu" && better.name == "process_cpu" && (own.amount - other.amount).abs() <= 1e-9 * own.amount
 }
 
 /// Whether a profiler would count work again that the time `taken` has.

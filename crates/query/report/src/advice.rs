@@ -23,6 +23,9 @@ pub struct AdviceReport {
     pub not_judged: Vec<String>,
     /// The services that may have waste, but are too large or beyond those that one request reads.
     pub skipped: Vec<String>,
+    /// The services in which much code is of unknown origin, so that the rules cannot recognise it.
+    #[serde(default)]
+    pub with_unknown_code: Vec<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -82,8 +85,11 @@ impl AdviceReport {
 
     /// Returns sentences about the services for which the absence of advice means nothing.
     pub fn notes(&self) -> Vec<String> {
-        let kinds =
-            [("Not judged, for too few CPU profiles", &self.not_judged), ("Not read, so select them", &self.skipped)];
+        let kinds = [
+            ("Not judged, for too few CPU profiles", &self.not_judged),
+            ("Not read, so select them", &self.skipped),
+            ("Not judged, for code of unknown origin, such as a bundle without a source map", &self.with_unknown_code),
+        ];
         let note = |(title, services): (&str, &Vec<String>)| {
             let more = if services.len() > MAX_NAMED {
                 format!(" and {} more", services.len() - MAX_NAMED)

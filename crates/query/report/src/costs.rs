@@ -63,8 +63,11 @@ pub struct CostRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
     /// The kind of a function or a library.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", with = "unknown_as_null")]
     pub kind: Option<CodeKind>,
+    /// The frames have no paths, so the sizes and the names of the packages have decided the kind.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_kind_inferred: bool,
     #[serde(flatten)]
     pub cost: RowCost,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -77,7 +80,27 @@ pub struct CostRow {
     pub is_short_run: bool,
 }
 
+/// Programs of version 0.4 accept `null` as a kind, but no new word.
+mod unknown_as_null {
+    use flamestore_model::frame::CodeKind;
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    pub(super) fn serialize<S: Serializer>(kind: &Option<CodeKind>, serializer: S) -> Result<S::Ok, S::Error> {
+        kind.filter(|kind| *kind != CodeKind::Unknown).serialize(serializer)
+    }
+
+    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<CodeKind>, D::Error> {
+        Ok(Option::deserialize(deserializer)?.or(Some(CodeKind::Unknown)))
+    }
+}
+
 impl CostRow {
+    /// The kind in a table.
+    pub fn kind_text(&self) -> String {
+        let words = self.kind.map_or("-", CodeKind::words);
+        if self.is_kind_inferred { format!("{words} (inferred)") } else { words.to_owned() }
+    }
+
     /// The name, with the file if it has one.
     pub fn full_name(&self) -> String {
         self.file.as_ref().map_or_else(|| self.name.clone(), |file| format!("{} ({file})", self.name))

@@ -1,6 +1,7 @@
 //! The words for results, so that the API, MCP and flamectl agree.
 
 use chrono::DateTime;
+use flamestore_model::meaning::table::WALL_TIME;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType, QuantityKind};
 
@@ -126,7 +127,7 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     let resource = match (gauge, profile_type.sample_type.as_str()) {
         (Gauge::Cores(_), _) => "CPU",
         (Gauge::Level(Measure::Bytes(_)), _) => "memory in use",
-        (_, "wall") => "wall time",
+        _ if WALL_TIME.includes(profile_type) => "wall time",
         (_, other) => other,
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));

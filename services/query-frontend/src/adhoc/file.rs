@@ -44,7 +44,7 @@ pub(crate) enum DeclaredUnit {
     },
 }
 
-/// Opens a file that inflates to at most `max_bytes`. `wanted` selects one of its types; the default is the first.
+/// Opens a file that inflates to at most `max_bytes`. `wanted` selects one of its types; the default is the most useful.
 ///
 /// # Errors
 /// `Invalid` or `Unprocessable` if the format is unknown or the file is malformed.
@@ -61,7 +61,8 @@ pub(crate) fn open(name: &str, file: &Bytes, wanted: Option<&str>, max_bytes: us
         .iter()
         .map(|value| if value.name.is_empty() { name.to_owned() } else { value.name.clone() })
         .collect();
-    let chosen = wanted.and_then(|wanted| types.iter().position(|t| t == wanted)).unwrap_or(0);
+    let chosen =
+        wanted.and_then(|wanted| types.iter().position(|t| t == wanted)).unwrap_or_else(|| contents.default_value());
     let value = contents.values.get(chosen).cloned().unwrap_or_default();
     let unit = match (value.name.is_empty(), value.unit) {
         (true, _) => DeclaredUnit::Nothing,
@@ -79,7 +80,7 @@ pub(crate) fn open(name: &str, file: &Bytes, wanted: Option<&str>, max_bytes: us
             add(profile, &columns, &mut merger)?;
         }
     }
-    Ok(Opened { types, chosen, tree: merger.finish(), unit })
+    Ok(Opened { types, chosen, tree: merger.finish().into_shown(), unit })
 }
 
 fn of_rendered(name: &str, text: &str) -> Result<Opened, Fault> {
@@ -127,7 +128,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pprof_shows_the_requested_type_or_the_first_one() {
+    fn a_pprof_shows_the_requested_type_or_the_most_useful_one() {
         let mut w = PprofWriter::new();
         w.sample_type("samples", "count");
         w.sample_type("cpu", "nanoseconds");
@@ -136,7 +137,7 @@ mod tests {
         w.sample(&[main], &[2, 20], &[]);
         let file = w.finish();
         let total = |wanted| open("x", &file, wanted, MAX_INFLATED_BYTES).unwrap().tree.total();
-        assert_eq!((total(None), total(Some("cpu")), total(Some("nope"))), (2, 20, 2));
+        assert_eq!((total(None), total(Some("samples")), total(Some("nope"))), (20, 2, 20));
     }
 
     #[test]

@@ -31,12 +31,14 @@ export interface Advice {
   matched: number;
   /** The number of services with CPU time. */
   services: number;
-  /** The number of those that are in neither list below. */
+  /** The number of those that are in no list below. */
   judged: number;
   /** Services with too little data to tell their start from steady work. */
   notJudged: string[];
   /** Services that were not read, because there were too many. */
   skipped: string[];
+  /** Services with much code of unknown origin, in which waste cannot be recognised. */
+  withUnknownCode: string[];
 }
 
 function readItem(value: unknown): AdviceItem {
@@ -72,5 +74,6 @@ export async function loadAdvice(
     judged: number(answer.judged),
     notJudged: list(answer.notJudged, string),
     skipped: list(answer.skipped, string),
+withUnknownCode: list(answer.withUnknownCode, string),
   };
 }

@@ -14,6 +14,7 @@ export interface Cost {
   file: string;
   /** The kind of code of a function or a library, such as `own`. */
   kind: string;
+  isKindInferred: boolean;
   self: number;
   total: number;
   earlierTotal: number;
@@ -47,7 +48,8 @@ function readCost(value: unknown): Cost {
     name: string(row.name),
     library: string(row.library),
     file: string(row.file),
-    kind: string(row.kind),
+    kind: row.kind === null ? 'unknown' : string(row.kind),
+ isKindInferred: row.isKindInferred === true,
     self: number(row.self),
     total: number(row.total),
     earlierTotal: number(fields(row.earlier).total),

@@ -91,10 +91,11 @@ function Items({ items, withService }: { items: readonly AdviceItem[]; withServi
 }
 
 /** What the advice does not cover. */
-function describeGaps({ items, matched, notJudged, skipped }: Advice): string {
+function describeGaps({ items, matched, notJudged, skipped, withUnknownCode }: Advice): string {
   return [
     matched > items.length && `The ${items.length} most expensive of ${matched} are listed.`,
     notJudged.length > 0 && `Too little data for ${listServices(notJudged)}.`,
+    withUnknownCode.length > 0 && `Not judged, for code of unknown origin, such as a bundle without a source map: ${listServices(withUnknownCode)}.`,
     skipped.length > 0 && `Not read: ${listServices(skipped)}. Open a service for its advice.`,
   ]
     .filter(Boolean)

@@ -1,6 +1,6 @@
 import { type Comparison, type FunctionChange, isCause } from '../api/comparison';
 import type { Selection } from '../api/querier';
-import type { CodeOf } from '../flame/kinds';
+import { type CodeOf, mayBeOwn } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { useLoad, useSettled } from '../state/load';
 import { location, set } from '../state/location';
@@ -43,7 +43,7 @@ export function Changes({ left, right, search: typed, own, comparison, overTime 
   const question = search || more ? `${tenant.value} changes ${JSON.stringify([left, right, options])}` : undefined;
   const narrowed = useLoad(question, (signal) => querier.compare(left, right, options, signal));
   const fits = (row: FunctionChange) =>
-    filter.fits(row) && (isCause(row) || (own?.(row.name)?.kind ?? 'own') === 'own');
+    filter.fits(row) && (isCause(row) || mayBeOwn(own?.(row.name)?.kind));
   const isBreakdown = filter.id === 'all' && !search && !params.has('sort');
   const table = (data: Comparison) => (
     <ChangeTable comparison={data} rows={data.rows.filter(fits)} isBreakdown={isBreakdown} overTime={overTime} />

@@ -1,5 +1,5 @@
 import type { Cost, Costs } from '../api/costs';
-import { isKind, KINDS } from '../flame/kinds';
+import { INFERRED, isKind, KINDS } from '../flame/kinds';
 import { columnUnit, formatDifference, formatMoney, type Unit } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
@@ -76,11 +76,12 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
     by === 'function' && rows.some(({ library }) => library) && text('library', 'Library', (row) => row.library),
     ofCode && {
       ...text('kind', 'Kind', (row) => row.kind),
-      cell: ({ kind }) =>
+      cell: ({ kind, isKindInferred }) =>
         isKind(kind) && (
           <span class="with-kind">
             <KindMark kind={kind} />
             {KINDS[kind]}
+{isKindInferred && <span class="quiet" title={INFERRED}>(inferred)</span>}
           </span>
         ),
     },
@@ -114,7 +115,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       caption={`Costs by ${by}`}
       rows={rows}
       columns={columns.filter((column) => column !== false)}
-      name={(row) => `${row.name} ${row.library} ${row.file}`}
+      name={(row) => `${row.name} ${row.library} ${row.file} ${row.kind}`}
       param="sort"
       defaultSort={defaultSort}
       search=""

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { functionsOf } from '../flame/functions';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
-import { type CodeOf, OUTSIDE, ownCode } from '../flame/kinds';
+import { type CodeOf, INFERRED, mayBeOwn, OUTSIDE, ownCode } from '../flame/kinds';
 import { layOut, treeOf } from '../flame/layout';
 import { columnUnit, type Unit } from '../query/units';
 import { FunctionLink } from './function-name';
@@ -13,7 +13,7 @@ const LEAST_SHARE = 0.05;
 
 /** The most expensive own functions, each with the other code that it calls, and then the stacks without own code. */
 function largestOf(graph: FlameGraph, kinds: CodeOf) {
-  if (!graph.names.some((name) => (kinds(name)?.kind ?? 'own') !== 'own')) return [];
+  if (graph.names.every((name) => mayBeOwn(kinds(name)?.kind))) return [];
   const all = functionsOf(layOut(ownCode(treeOf(graph), kinds), 'name')).sort((a, b) => b.self - a.self);
   const own = all.filter(({ name, self }) => self > 0 && name !== TRUNCATED && kinds(name)?.kind === 'own');
   const isNotable = own.reduce((sum, { self }) => sum + self, 0) > LEAST_SHARE * graph.total;
@@ -32,6 +32,7 @@ export function OwnCode({ graph, kinds, unit }: { graph: FlameGraph; kinds: Code
     <section class="brief" aria-label="Own code">
       <h3>
         Own code <span class="quiet">with the libraries that it calls</span>
+{rows.some(({ name }) => kinds(name)?.isKindInferred) && <span class="quiet" title={INFERRED}>{" (inferred)"}</span>}
       </h3>
       <ul>
         {rows.map(({ name, self }) => (

@@ -4,7 +4,7 @@
  */
 
 import { differenceOf, empty, type FlameGraph, type Fold, linkChildren, nameOf } from './graph';
-import type { CodeOf } from './kinds';
+import { type CodeOf, mayBeOwn } from './kinds';
 
 /** A shorter run hides little of the screen. */
 const LEAST_DEPTH = 3;
@@ -35,7 +35,7 @@ function runsOf(source: FlameGraph, codeOf: CodeOf): Map<number, number[]> {
   const runs = new Map<number, number[]>();
   const firstOf = new Uint32Array(parent.length);
   for (let node = 1; node < parent.length; node += 1) {
-    if (!leadsToOwn(node) || (kinds[name[node] ?? 0] ?? 'own') === 'own') continue;
+    if (!leadsToOwn(node) || mayBeOwn(kinds[name[node] ?? 0])) continue;
     const first = firstOf[parent[node] ?? 0] || node;
     firstOf[node] = first;
     if (first === node) runs.set(first, []);

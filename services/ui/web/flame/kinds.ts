@@ -8,14 +8,18 @@ export const KINDS = {
   dependency: 'dependency',
   'standard-library': 'standard library',
   runtime: 'runtime',
+  unknown: 'unknown origin',
 } as const;
 export type Kind = keyof typeof KINDS;
+
+export const INFERRED = 'The sizes and names of the packages decide which are own code. The setting own_code overrides that.';
 
 /** The origin of a function. Library and file are empty if they are unknown. */
 export interface Code {
   kind: Kind;
   library: string;
   file: string;
+  isKindInferred?: boolean;
 }
 
 /** The origin of a frame, if it is known. */
@@ -24,6 +28,8 @@ export type CodeOf = (frame: string) => Code | undefined;
 /** Stands for the stacks that have no own code. */
 export const OUTSIDE = 'outside own code';
 
+export const mayBeOwn = (kind: Kind | undefined) => kind === undefined || kind === 'own' || kind === 'unknown';
+
 export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text);
 
 /**
@@ -31,13 +37,13 @@ export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text)
  * library and the file of the first function of that kind.
  */
 export function codeByName(
-  functions: readonly { name: string; kind: string; library: string; file: string; total: number }[],
+  functions: readonly (Omit<Code, 'kind'> & { name: string; kind: string; total: number })[],
 ): Map<string, Code> {
   const ofKinds = new Map<string, { code: Code; total: number }>();
   const largest = new Map<string, { code: Code; total: number }>();
-  for (const { name, kind, library, file, total } of functions) {
+  for (const { name, kind, library, file, isKindInferred, total } of functions) {
     if (!isKind(kind)) continue;
-    const sum = ofKinds.get(`${kind} ${name}`) ?? { code: { kind, library, file }, total: 0 };
+    const sum = ofKinds.get(`${kind} ${name}`) ?? { code: { kind, library, file, isKindInferred }, total: 0 };
     sum.total += total;
     ofKinds.set(`${kind} ${name}`, sum);
     if (sum.total > (largest.get(name)?.total ?? -1)) largest.set(name, sum);
@@ -62,7 +68,7 @@ export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): M
  */
 export function ownCode(source: Tree, codeOf: CodeOf): Tree {
   const names = [...source.names, OUTSIDE];
-  const stays = source.names.map((one) => (codeOf(one)?.kind ?? 'own') === 'own');
+  const stays = source.names.map((one) => mayBeOwn(codeOf(one)?.kind));
   const parent = [0];
   const name = [source.name[0] ?? 0];
   const children = new Map<number, number>();

@@ -1,5 +1,6 @@
 /** The canonical form of a query, `type{name="value", …}`, which the controls edit. The server reads all other texts. */
 
+import table from './types.json' with { type: 'json' };
 import { formatDuration } from './time';
 
 export type Operator = '=' | '!=' | '=~' | '!~';
@@ -32,8 +33,7 @@ export function formatMatcher({ name, op, value }: Matcher): string {
 export const isFullType = (type: string) => type.includes(':');
 
 /** The words for profile types that an address keeps. The server says what they mean in a selection. */
-export const SHORT_TYPES =
-  'cpu wall inuse_space inuse_objects alloc_space alloc_objects memory goroutines mutex block'.split(' ');
+export const SHORT_TYPES = table.words.map(({ word }) => word);
 
 /** Without a full type id, these are words of the language, so labels with these names are quoted. */
 const WORDS = ['service', 'type', '__profile_type__', '__name__'];

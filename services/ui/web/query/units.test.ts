@@ -150,13 +150,13 @@ test('a menu offers a sum only before several types of one measure', () => {
   const menu = typesWithSums([CPU.id, ...samples.map((sample) => `memory:${sample}::`)]);
   expect(menu.map(({ title }) => title)).toEqual([
     'CPU time',
-    'Allocations',
     'Allocated bytes (sum)',
     'Allocated bytes (TLAB)',
     'Allocated bytes (outside TLAB)',
+    'Allocations',
     'Allocation samples',
   ]);
-  expect(menu[2]?.id).toBe('alloc_space');
+  expect(menu[1]?.id).toBe('alloc_space');
 });
 
 test.each([

@@ -3,10 +3,18 @@
 use serde::{Deserialize, Serialize};
 
 use super::position::{with_binary, without_position};
+use super::synthetic;
 
 pub(super) const GO_STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug embed \
     encoding errors expvar flag fmt go hash html image index internal io iter log maps math mime net os path plugin \
     reflect regexp slices sort strconv strings sync syscall testing text time unicode unique unsafe vendor weak";
+
+/// The assembly of Go's runtime that has no package.
+pub(super) const GO_ASSEMBLY: &str = "aeshashbody callRet cmpbody countbody gogo gosave_systemstack_switch indexbody \
+    indexbytebody memeqbody setg_gcc";
+
+/// The starts of the names of native and generated code in Node.js.
+pub(super) const V8_STARTS: &str = "Builtin: Builtins_ BytecodeHandler: V8:: js-to-wasm uv__ uv_run v8:: wasm-to-js";
 
 pub(super) const PYTHON_STANDARD: &str = "_collections_abc _compression _markupbase _py_abc _pydatetime _pydecimal _pyio \
     _strptime _threading_local _weakrefset abc argparse ast asyncio base64 bdb bisect bz2 cProfile calendar cgi codecs \
@@ -28,6 +36,12 @@ pub(super) const PYTHON_COMMON: &str = "PIL aiohttp aiosqlite alembic anyio asgi
     pydantic_core pygments pymongo pymysql pyroscope pytz redis requests rest_framework scipy sentry_sdk six sklearn \
     sniffio sqlalchemy starlette structlog tensorflow torch tornado transformers twisted typing_extensions urllib3 \
     uvicorn uvloop websockets werkzeug yaml";
+
+/// The files and folders of Ruby's standard library. Its SDK removes the path before them.
+pub(super) const RUBY_STANDARD_FILES: &str = "base64 benchmark bigdecimal bundled_gems bundler cgi csv date delegate \
+    did_you_mean digest erb fileutils forwardable ipaddr json logger monitor net open-uri open3 openssl optparse ostruct \
+    pathname pp psych random resolv ripper rubygems securerandom set shellwords singleton socket strscan tempfile time \
+    timeout tmpdir tsort unicode_normalize uri weakref yaml";
 
 /// The outermost constants of methods.
 pub(super) const RUBY_STANDARD: &str = "Array BasicObject BigDecimal Class Comparable CSV Date Digest Dir Enumerable \
@@ -69,8 +83,21 @@ pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web axum boo
 pub(super) const STANDARD_BINARIES: &str = "ld ld-linux ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ \
     libc++abi libdl libgcc_s libm libmvec libnss_dns libnss_files libpthread libresolv librt libstdc++ libutil";
 
-pub(super) const RUNTIME_BINARIES: &str = "[vdso] dotnet java libclrjit libcoreclr libjava libjimage libjli libjvm libnio \
-    libnode libphp libpython libruby linux-vdso node opcache php php-fpm python ruby";
+pub(super) const RUNTIME_BINARIES: &str =
+    "[vdso] dotnet java libclrjit libjava libjimage libjli libnio libverify linux-vdso opcache";
+
+/// The binaries that execute the code of another language.
+const INTERPRETERS: &str = "beam bun deno libcoreclr libjvm libluajit libnode libperl libphp libpypy libpython libruby \
+    luajit node nodejs perl php php-cgi php-fpm pypy python ruby";
+
+/// Returns the name of a binary without its version and its extension.
+pub(super) fn plain_binary(file: &str) -> &str {
+    file.split(|c: char| c == '.' || c.is_ascii_digit()).next().unwrap_or_default().trim_end_matches('-')
+}
+
+pub(super) fn is_interpreter(file: &str) -> bool {
+    has(INTERPRETERS, plain_binary(file))
+}
 
 /// The names, and their starts, that tell the C library if a frame has no binary.
 pub(super) const LIBC_STARTS: &str = "_IO_ __GI_ __clone __futex_ __libc_ __lll_ __memchr __memcmp __memcpy __memmove \
@@ -115,6 +142,11 @@ const ENTRIES: [(RuntimeWork, &str); 3] = [
 impl RuntimeWork {
     /// Returns the work that a frame and all its callees do.
     pub fn of(frame: &str) -> Option<RuntimeWork> {
+        match frame {
+            synthetic::GARBAGE_COLLECTION => return Some(RuntimeWork::GarbageCollection),
+            synthetic::COMPILATION => return Some(RuntimeWork::Compilation),
+            _ => {}
+        }
         let (binary, name) = with_binary(frame).unwrap_or_else(|| ("", without_position(frame)));
         // Other programs have such a class too.
         if binary.ends_with("libjvm.so") && name.starts_with("WorkerThread::run") {

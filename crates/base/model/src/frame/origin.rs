@@ -1,11 +1,16 @@
-//! Finds the library of a frame and its kind, from the path of its source file or else from its name.
+//! Finds the library of a frame and its kind, from what its sender has stated, or the path of its source file, or its name.
 
 use serde::{Deserialize, Serialize};
 
 use super::known::{self, RuntimeWork, has, has_start_of};
+use super::languages::{
+    after, dotnet, first, go, is_jvm_package, javascript, jvm, listed, of_binary, php, php_namespace, python,
+    python_package, ruby, ruby_constant,
+};
 use super::own::OwnCode;
-use super::position::{NamedPosition, unnamed_binary, with_binary};
-use super::without_signature;
+use super::position::{NamedPosition, is_interpreter_frame, unnamed_binary, with_binary, without_tier};
+use super::program::ProfiledProgram;
+use super::{synthetic, without_signature};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
@@ -15,9 +20,14 @@ pub enum CodeKind {
     StandardLibrary,
     Dependency,
     Own,
+    /// The frame does not tell, or it is in a bundle, which mixes own code with its dependencies.
+    Unknown,
 }
 
-use CodeKind::{Dependency, Own, Runtime, StandardLibrary};
+use CodeKind::{Dependency, Own, Runtime, StandardLibrary, Unknown};
+
+/// Follows the folder of a bundle in the name of its library.
+const BUNDLE: &str = " (bundle)";
 
 impl CodeKind {
     pub fn words(self) -> &'static str {
@@ -26,8 +36,25 @@ impl CodeKind {
             StandardLibrary => "standard library",
             Dependency => "dependency",
             Own => "own code",
+            Unknown => "unknown",
         }
     }
+
+    /// Summaries have no word for an unknown kind, because version 0.4 could not read it.
+    pub fn stored_words(self) -> &'static str {
+        if self == Unknown { Own.words() } else { self.words() }
+    }
+
+    /// The inverse of [`CodeKind::stored_words`].
+    pub fn of_stored(words: &str, library: &str) -> Option<CodeKind> {
+        let kind = [Runtime, StandardLibrary, Dependency, Own].into_iter().find(|kind| kind.words() == words)?;
+        Some(if is_of_unknown_origin(library) { Unknown } else { kind })
+    }
+}
+
+/// Returns whether the frames of a library have the kind [`CodeKind::Unknown`].
+pub fn is_of_unknown_origin(library: &str) -> bool {
+    library.is_empty() || library.ends_with(BUNDLE)
 }
 
 /// The name, source file and binary of a frame. The paths are empty if they are unknown.
@@ -35,39 +62,25 @@ impl CodeKind {
 pub struct Frame<'a> {
     pub name: &'a str,
     pub file: &'a str,
+    /// For an interpreted frame from OTLP, its frame type in brackets.
     pub binary: &'a str,
-    /// Whether its profile has [frames of a JVM](Frame::reveals_jvm).
-    pub is_in_jvm: bool,
+    /// `None` if the other frames of its profile are not at hand.
+    pub program: Option<&'a ProfiledProgram>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CodeOrigin {
-    /// A package, module, crate or binary. Empty if the frame does not tell; it then counts as own code.
+    /// A package, module, crate or binary. Empty if the frame does not tell.
     pub library: String,
     pub kind: CodeKind,
 }
 
-fn origin(library: impl Into<String>, kind: CodeKind) -> CodeOrigin {
-    CodeOrigin { library: library.into(), kind }
+pub(super) fn origin(library: impl Into<String>, kind: CodeKind) -> CodeOrigin {
+    let library = library.into();
+    CodeOrigin { kind: if is_of_unknown_origin(&library) { Unknown } else { kind }, library }
 }
-
-/// Returns the kind of a library that only its name shows.
-fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
-    [(standard, StandardLibrary), (common, Dependency)]
-        .into_iter()
-        .find(|(list, _)| has(list, name))
-        .map_or(Own, |it| it.1)
-}
-
-/// The hosts whose Go modules have an owner and a name.
-const CODE_HOSTS: &str = "bitbucket.org codeberg.org github.com gitlab.com";
 
 impl Frame<'_> {
-    /// Returns whether a name is in the package that every Java program uses.
-    pub fn reveals_jvm(name: &str) -> bool {
-        name.starts_with("java/lang/") || name.starts_with("java.lang.") || name.contains(" java.lang.")
-    }
-
     /// Returns the name of the file if only that tells the function from its namesakes, and otherwise the empty string.
     pub fn file_beside_name(&self) -> &str {
         let file = self.file.rsplit(['/', '\\']).next().unwrap_or_default();
@@ -77,37 +90,60 @@ impl Frame<'_> {
 
     /// Returns what the frame alone tells. [`OwnCode::foreign`] can find that its library is not own code after all.
     pub fn origin(&self, own: OwnCode<'_>) -> CodeOrigin {
-        let found = self.by_language();
-        let CodeOrigin { library, kind } = match found.kind {
-            _ if self.is_in_jvm && found.library.is_empty() => without_package(self.name),
+        // The eBPF profiler writes this for generated code.
+        let file = if self.file == "<unknown>" { "" } else { self.file };
+        let frame = Frame { name: without_tier(self.name), file, ..*self };
+        let found = frame.as_stated().unwrap_or_else(|| frame.by_language());
+        let is_in_jvm = self.binary == "[jvm]" || self.program.is_some_and(|program| program.is_jvm);
+        let CodeOrigin { library, mut kind } = match found.kind {
+            _ if is_in_jvm && found.library.is_empty() => without_package(frame.name),
             // The standard library of C is not that of Java.
-            StandardLibrary if self.is_in_jvm && found.library.ends_with(".so") => origin(found.library, Runtime),
+            StandardLibrary if is_in_jvm && found.library.ends_with(".so") => origin(found.library, Runtime),
             _ => found,
         };
-        // The main module of a Go program looks like a dependency if it has no files, or was built by `go install`.
-        let mut parts = library.split('/').skip(1);
-        let is_service = match self.file {
-            "" => parts.any(|part| part == own.service),
-            // Well-known libraries with a domain of their own have names such as `k8s.io/api`.
-            file => file.ends_with(".go") && has(CODE_HOSTS, leading(&library, 1)) && parts.last() == Some(own.service),
-        };
-        let kind = own.configured(&library, if is_service && kind == Dependency { Own } else { kind });
-        CodeOrigin { library, kind }
+        if library.split_once('/').is_some_and(|(host, _)| host.contains('.')) {
+            kind = frame.kind_of_go_module(&library, kind, own.service);
+        }
+        CodeOrigin { kind: own.configured(&library, kind), library }
+    }
+
+    /// Returns the origin if the sender has stated the binary or the type of the frame, and that decides.
+    fn as_stated(&self) -> Option<CodeOrigin> {
+        let Frame { name, file, binary, .. } = *self;
+        let is_kernel = binary.starts_with("[kernel")
+            || binary.ends_with("vmlinux")
+            || binary.ends_with(".ko")
+            || binary.contains("/lib/modules/");
+        if name.ends_with("_[k]") || is_kernel {
+            return Some(origin("kernel", Runtime));
+        }
+        if let Some(library) = synthetic::runtime_of(name) {
+            return Some(origin(library, Runtime));
+        }
+        if let Some(in_name) = unnamed_binary(name) {
+            return Some(of_binary(if binary.is_empty() && in_name != "unknown" { in_name } else { binary }));
+        }
+        match binary {
+            "[jvm]" => Some(jvm(&package_of(qualified_name(name)))),
+            "[v8js]" if file.is_empty() => Some(origin("v8", Runtime)),
+            "[v8js]" => Some(self.script(file)),
+            "[cpython]" if !file.starts_with('<') && !name.starts_with("<module>") => Some(python(file)),
+            "[ruby]" if file.contains('/') => Some(ruby(file)),
+            "[php]" if file.contains('/') => Some(php(file)),
+            "[dotnet]" if file.ends_with(".dll") => Some(dotnet(file.trim_end_matches(".dll"))),
+            // The rules for names would take these languages for others.
+            "[perl]" | "[beam]" | "[luajit]" => Some(origin("", Unknown)),
+            _ => binary_in_name(name).map(of_binary),
+        }
+    }
+
+    fn script(&self, file: &str) -> CodeOrigin {
+        let found = javascript(file);
+        let is_bundle = self.program.is_some_and(|program| program.is_bundle(file));
+        if is_bundle { origin(found.library + BUNDLE, Unknown) } else { found }
     }
 
     fn by_language(&self) -> CodeOrigin {
-        let is_kernel = self.binary.starts_with("[kernel")
-            || self.binary.ends_with("vmlinux")
-            || self.binary.contains("/lib/modules/");
-        if self.name.ends_with("_[k]") || is_kernel {
-            return origin("kernel", Runtime);
-        }
-        if let Some(binary) = unnamed_binary(self.name) {
-            return of_binary(if self.binary.is_empty() { binary } else { self.binary });
-        }
-        if let Some(binary) = binary_in_name(self.name) {
-            return of_binary(binary);
-        }
         let position = NamedPosition::parse(self.name);
         let name = position.map_or(self.name, |position| position.function);
         let file = match position {
@@ -117,7 +153,7 @@ impl Frame<'_> {
         };
         let file = &file.replace('\\', "/");
         match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
-            _ if file.starts_with("node:") => origin("node", StandardLibrary),
+            _ if file.starts_with("node:") => javascript(file),
             _ if file.starts_with("<frozen ") => python(file.trim_start_matches("<frozen ").trim_end_matches('>')),
             _ if position.is_some() && self.name.starts_with(':') => origin("v8", Runtime),
             _ if self.name.trim_start_matches(':').starts_with("RegExp: ") => origin("v8", Runtime),
@@ -128,7 +164,7 @@ impl Frame<'_> {
             "py" | "pyx" | "pxd" | "pxi" => python(file),
             "rb" | "erb" | "rake" | "ru" | "haml" | "slim" | "jbuilder" => ruby(file),
             "php" | "phtml" => php(file),
-            "js" | "mjs" | "cjs" | "jsx" | "ts" | "tsx" => javascript(file),
+            "js" | "mjs" | "cjs" | "jsx" | "ts" | "tsx" | "mts" | "cts" => self.script(file),
             "java" | "kt" | "scala" | "groovy" => jvm(&package_of(qualified_name(name))),
             "c" | "h" if ["/Python-3.", "/cpython", "/include/python3"].iter().any(|folder| file.contains(folder)) => {
                 origin("python", Runtime)
@@ -151,6 +187,12 @@ impl Frame<'_> {
     }
 
     fn by_name(&self, name: &str, file: &str) -> CodeOrigin {
+        if has(known::GO_ASSEMBLY, name) {
+            return origin("runtime", Runtime);
+        }
+        if has_start_of(known::V8_STARTS, name) {
+            return origin("v8", Runtime);
+        }
         if let Some((module, _)) = name.split_once('!').filter(|(module, _)| !module.contains([':', ' '])) {
             return dotnet(module);
         }
@@ -166,7 +208,7 @@ impl Frame<'_> {
             None => parts.len() > package.len() + 1 && !package.is_empty(),
         };
         // Compilers give the parts of a C function such names.
-        let is_split = parts.get(1).is_some_and(|part| has("cold constprop isra part lto_priv", part));
+        let is_split = parts.get(1).is_some_and(|part| has("cold constprop isra llvm localalias lto_priv part", part));
         let is_native = name.contains("::") && !is_of_java_perf_map(name);
         if is_native || parts.len() < 2 || is_split || name.contains(".<locals>") {
             self.native(name, file)
@@ -177,7 +219,7 @@ impl Frame<'_> {
         } else if parts.len() > 2 && !path.contains('$') {
             dotnet(&parts[..parts.len() - 2].join("."))
         } else {
-            origin("", Own)
+            origin("", Unknown)
         }
     }
 
@@ -189,7 +231,7 @@ impl Frame<'_> {
         }
         let before = name.split_once("::").map_or("", |(before, _)| before);
         let top = before.rsplit(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap_or_default();
-        if binary.kind != Own || top.is_empty() {
+        if !matches!(binary.kind, Own | Unknown) || top.is_empty() {
             return binary;
         }
         match listed(top, known::NATIVE_STANDARD, known::NATIVE_COMMON) {
@@ -203,14 +245,6 @@ impl Frame<'_> {
             kind => origin(top, kind),
         }
     }
-}
-
-fn first<'a>(text: &'a str, separators: &[char]) -> &'a str {
-    text.split(separators).next().unwrap_or_default()
-}
-
-fn after<'a>(path: &'a str, folder: &str) -> Option<&'a str> {
-    path.rsplit_once(folder).map(|(_, rest)| rest)
 }
 
 fn is_type(part: &str) -> bool {
@@ -245,6 +279,9 @@ fn is_shared_library(path: &str) -> bool {
 
 /// Returns the binary of a frame such as `libc.so.6.read`, `[libc.so.6]` or `/lib/libz.so`.
 fn binary_in_name(name: &str) -> Option<&str> {
+    if is_interpreter_frame(name) {
+        return Some(name.trim_matches(['[', ']']));
+    }
     // Flight recordings have a dot before code without a class.
     let plain = name.strip_prefix('.').filter(|rest| rest.starts_with(['/', '['])).unwrap_or(name);
     let plain = plain.strip_prefix('[').map_or(plain, |rest| first(rest, &[']']));
@@ -276,155 +313,12 @@ fn is_of_libc(name: &str) -> bool {
 fn without_package(name: &str) -> CodeOrigin {
     let path = qualified_name(name);
     if name.starts_with('[') || name.is_empty() {
-        origin("", Own)
+        origin("", Unknown)
     } else if is_type(path) && path.contains('.') {
         // No package can have this name, because it is a keyword.
         origin("default", Own)
     } else {
         origin("libjvm.so", Runtime)
-    }
-}
-
-/// The library of own code is the first part of a relative path, or the folder of an absolute one.
-fn own_folder(file: &str) -> &str {
-    match file.rsplit_once('/').filter(|_| file.starts_with('/') || file.contains(":/")) {
-        Some((folder, _)) if !folder.is_empty() => after(folder, "/").unwrap_or(folder),
-        _ => first(file.trim_start_matches(['.', '/']), &['/', '.']),
-    }
-}
-
-fn python(file: &str) -> CodeOrigin {
-    let top = |path| first(path, &['/', '.']);
-    if let Some(path) = after(file, "-packages/") {
-        origin(top(path), Dependency)
-    } else if let Some(path) = in_python_library(file) {
-        origin(top(path), StandardLibrary)
-    } else if file.starts_with('/') || file.contains(":/") {
-        origin(own_folder(file), Own)
-    } else {
-        origin(own_folder(file), listed(own_folder(file), known::PYTHON_STANDARD, known::PYTHON_COMMON))
-    }
-}
-
-/// Returns the path of a file within the standard library of Python.
-fn in_python_library(file: &str) -> Option<&str> {
-    let folders = ["/lib/python", "/lib64/python", "/lib/pypy"].iter().filter_map(|folder| after(file, folder));
-    let mut versions = folders.filter(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
-    let on_windows = || after(file, "/Lib/").filter(|_| file.contains(":/"));
-    versions.find_map(|rest| Some(rest.split_once('/')?.1)).or_else(on_windows)
-}
-
-fn python_package(name: &str) -> CodeOrigin {
-    if has(known::PYTHON_COMMON, name) { origin(name, Dependency) } else { origin("", Own) }
-}
-
-fn php(file: &str) -> CodeOrigin {
-    match after(file, "/vendor/").or_else(|| file.strip_prefix("vendor/")) {
-        Some(path) => origin(leading(path.rsplit_once('/').map_or("composer", |(folder, _)| folder), 2), Dependency),
-        None => origin(own_folder(file), Own),
-    }
-}
-
-/// Reads a name such as `App\Shop\Cart::total`.
-fn php_namespace(name: &str) -> Option<CodeOrigin> {
-    let name = name.strip_prefix("{closure:").unwrap_or(name).trim_start_matches('\\');
-    let (namespace, _) = first(name, &[':', '-', '{', '@', '(']).rsplit_once('\\')?;
-    let parts: Vec<&str> = namespace.split('\\').take(2).collect();
-    if !namespace.chars().all(|c| c.is_alphanumeric() || matches!(c, '_' | '\\')) {
-        None
-    } else if has(known::PHP_COMMON, parts[0]) {
-        Some(origin(parts[0], Dependency))
-    } else {
-        Some(origin(parts.join("\\"), Own))
-    }
-}
-
-/// Reads a name such as `Rack::Runtime#call`, if its outermost constant is a known one.
-fn ruby_constant(name: &str) -> Option<CodeOrigin> {
-    let name = name.rsplit_once(" in ").map_or(name, |(_, method)| method);
-    let top = first(name, &[':', '#', '.']);
-    // `Array.map` can be of any language.
-    let is_method = name.contains('#') || (name.contains("::") && name.contains('.'));
-    match is_method.then(|| listed(top, known::RUBY_STANDARD, known::RUBY_COMMON))? {
-        _ if name.contains(['(', '{']) => None,
-        StandardLibrary => Some(origin("ruby", StandardLibrary)),
-        Dependency => Some(origin(top, Dependency)),
-        _ => None,
-    }
-}
-
-fn ruby(file: &str) -> CodeOrigin {
-    if let Some(path) = after(file, "/gems/").or_else(|| file.strip_prefix("gems/")) {
-        let folder = first(path, &['/']);
-        let version =
-            folder.match_indices('-').find(|(at, _)| folder[at + 1..].starts_with(|c: char| c.is_ascii_digit()));
-        origin(&folder[..version.map_or(folder.len(), |(at, _)| at)], Dependency)
-    } else if let Some(path) = after(file, "lib/ruby/").and_then(|rest| Some(rest.split_once('/')?.1)) {
-        origin(first(path, &['/', '.']), if file.contains("/vendor_ruby/") { Dependency } else { StandardLibrary })
-    } else {
-        origin(own_folder(file), Own)
-    }
-}
-
-fn javascript(file: &str) -> CodeOrigin {
-    match after(file, "node_modules/") {
-        Some(path) => origin(leading(path, if path.starts_with('@') { 2 } else { 1 }), Dependency),
-        None => origin(own_folder(file.trim_start_matches("file://")), Own),
-    }
-}
-
-/// Returns the first parts of a path.
-fn leading(path: &str, count: usize) -> &str {
-    path.match_indices('/').nth(count - 1).map_or(path, |(end, _)| &path[..end])
-}
-
-fn go(name: &str, file: &str) -> CodeOrigin {
-    let path = first(name, &['(', '[']);
-    let last = path.rfind('/').map_or(0, |slash| slash + 1);
-    let package = path[..last + first(&path[last..], &['.']).len()].replace("%2e", ".");
-    let top = leading(&package, 1);
-    if top == "runtime" || package.starts_with("internal/runtime") {
-        origin("runtime", Runtime)
-    } else if has(known::GO_STANDARD, top) {
-        origin(&package, StandardLibrary)
-    } else if top.contains('.') {
-        let count = if has(CODE_HOSTS, top) || top == "golang.org" { 3 } else { 2 };
-        let is_installed = file.is_empty() || file.contains("@v") || file.contains("vendor/");
-        origin(leading(&package, count), if is_installed { Dependency } else { Own })
-    } else {
-        origin(top, Own)
-    }
-}
-
-fn is_jvm_package(top: &str) -> bool {
-    listed(top, known::JVM_STANDARD, known::JVM_COMMON) != Own
-}
-
-pub(super) fn jvm(package: &[&str]) -> CodeOrigin {
-    let leading = |count: usize| package[..count.min(package.len())].join(".");
-    let kind = |count| listed(&leading(count), known::JVM_STANDARD, known::JVM_COMMON);
-    match kind(1).min(kind(2)) {
-        Dependency if kind(1) == Dependency => origin(leading(1), Dependency),
-        kind if kind == Own || has(known::JVM_GROUPS, &leading(2)) => origin(leading(3), kind),
-        kind => origin(leading(2), kind),
-    }
-}
-
-fn dotnet(namespace: &str) -> CodeOrigin {
-    let parts: Vec<&str> = namespace.split('.').take(2).collect();
-    origin(parts.join("."), listed(parts[0], "Interop System", known::DOTNET_COMMON))
-}
-
-fn of_binary(path: &str) -> CodeOrigin {
-    let file = path.rsplit(['/', '\\']).next().unwrap_or_default();
-    let plain = file.split(|c: char| c == '.' || c.is_ascii_digit()).next().unwrap_or_default().trim_end_matches('-');
-    let library = file.find(".so").map_or(file, |at| &file[..at + 3]);
-    let is_installed = path == file || ["/lib", "/usr/lib"].iter().any(|folder| path.starts_with(folder));
-    match listed(plain, known::STANDARD_BINARIES, known::RUNTIME_BINARIES) {
-        Dependency => origin(library, Runtime),
-        Own if path.contains("/lib-dynload/") => origin(library, StandardLibrary),
-        Own if library.ends_with(".so") && (is_installed || path.contains("-packages/")) => origin(library, Dependency),
-        kind => origin(library, kind),
     }
 }
 
@@ -471,8 +365,8 @@ mod tests {
         order (shop/views.py:4)|||shop|own code
         order|/app/shop/views.py||shop|own code
         main (service.py:94)|||service|own code
-        create.<locals>.Validator.validate||||own code
-        Template.render||||own code
+        create.<locals>.Validator.validate||||unknown
+        Template.render||||unknown
         ./node_modules/luxon/build/luxon.js:fromFormat:6031|||luxon|dependency
         f|/app/node_modules/a/node_modules/@nestjs/core/b.js||@nestjs/core|dependency
         node:internal/timers:ref:643|||node|standard library
@@ -502,14 +396,14 @@ mod tests {
         java.lang.String com.fasterxml.jackson.core.Parser.text(int)|||com.fasterxml.jackson|dependency
         java.util.List com.acme.cart.Cart.items(int, long)|Cart.java||com.acme.cart|own code
         void shop.Cart.add(int)|Cart.java||shop|own code
-        java.lang.String Cart.name()|Cart.java|||own code
+        java.lang.String Cart.name()|Cart.java|||unknown
         void com.acme.cart.Cart$$Lambda$7/0x0800.run()|||com.acme.cart|own code
         void okhttp3.Call.execute()|||okhttp3|dependency
         java.base@17/java.lang.Thread.run|||java.lang|standard library
         java.util.regex.Pattern$$Lambda$19/0x800000029.is|||java.util|standard library
         Ljava/util/HashMap;::get|||java.util|standard library
         Lio/netty/channel/Pipeline:::read|||io.netty|dependency
-        Cart$$Lambda$14.0x00007f.run||||own code
+        Cart$$Lambda$14.0x00007f.run||||unknown
         :RegExp: [a-z]:[0-9]:0|||v8|runtime
         sock_send|/tmp/build/Python-3.11.7/Modules/socketmodule.c||python|runtime
         <module> (uvicorn:8)|||uvicorn|dependency
@@ -525,12 +419,12 @@ mod tests {
         0x7f2a (numpy/core/_umath.cpython-311-x86_64-linux-gnu.so)|||numpy|dependency
         scan||/usr/lib/python3.11/lib-dynload/_json.cpython-311.so|_json.cpython-311.so|standard library
         loads|C:\Python312\Lib\json\decoder.py||json|standard library
-        send|C:\shop\email\send.py||email|own code
+        send|C:\shop\email\send.py||shop/email|own code
         clean|/app/lib/python_tools/text.py||python_tools|own code
         <module>|/venv/bin/uvicorn||uvicorn|dependency
         __init__|<attrs generated init shop.Cart>||attrs|dependency
-        __init__|<string>|||own code
-        _Loader._load||||own code
+        __init__|<string>|||unknown
+        _Loader._load||||unknown
         require - /usr/lib/ruby/3.1.0/rubygems/core_ext/kernel_require.rb:85|||rubygems|standard library
         call|/usr/lib/ruby/vendor_ruby/rack/builder.rb||rack|dependency
         sleep [c function] - /app/jobs/mail.rb:3|||ruby|standard library
@@ -539,7 +433,7 @@ mod tests {
         Array#each|||ruby|standard library
         block in ActiveRecord::Relation#load|||ActiveRecord|dependency
         ActiveRecord::Base.find|||ActiveRecord|dependency
-        Shop::Cart#total||||own code
+        Shop::Cart#total||||unknown
         (sweeping)|||runtime|runtime
         Twig\Template::render|||Twig|dependency
         Symfony\Component\HttpKernel\Kernel->handle|||Symfony|dependency
@@ -552,6 +446,21 @@ mod tests {
         /srv/shop/index.php|||shop|own code
         Rare\Pipe::run|/app/vendor/rare/pipe/src/Pipe.php||rare/pipe|dependency
         vendor/twig/twig/src/Template.php:12 - Twig\Template::render|||twig/twig|dependency
+        generate|json/common.rb||json|standard library
+        memeqbody|||runtime|runtime
+        type:.eq.main.Item|<autogenerated>||runtime|runtime
+        [kernel]|||kernel|runtime
+        [garbage collection]|||libjvm.so|runtime
+        [not sampled]||||unknown
+        unknown+0x7f||||unknown
+        [python3.11]|||python3.11|runtime
+        ovl_read_iter||overlay.ko|kernel|runtime
+        V8::BuiltinExitFrame|||v8|runtime
+        stringify||[v8js]|v8|runtime
+        serve|/app/bin/www|[v8js]|bin|own code
+        SSL_read||/usr/bin/node|node runtime|runtime
+        void com.acme.Cart$$Lambda_.run()|<unknown>||com.acme|own code
+        StubRoutines (1) [call_stub_return_address]||[jvm]|libjvm.so|runtime
         strlen|<internal>||php|standard library";
 
     #[test]
@@ -560,10 +469,14 @@ mod tests {
         let mut wrong = Vec::new();
         for line in FRAMES.lines().skip(1) {
             let [name, file, binary, library, kind] = line.trim().split('|').collect::<Vec<_>>()[..] else { panic!() };
-            let found = Frame { name, file, binary, is_in_jvm: false }.origin(own);
+            let found = Frame { name, file, binary, program: None }.origin(own);
             wrong.extend(((&*found.library, found.kind.words()) != (library, kind)).then_some((name, found)));
         }
         assert_eq!(wrong, []);
+    }
+
+    fn jvm_program() -> ProfiledProgram {
+        ProfiledProgram::of([(Frame { name: "java/lang/Thread.run", ..Frame::default() }, 0)])
     }
 
     #[test]
@@ -574,9 +487,12 @@ mod tests {
             ("jbyte_disjoint_arraycopy", origin("libjvm.so", Runtime)),
             ("PhaseChaitin::Split", origin("libjvm.so", Runtime)),
             ("start_thread", origin("libc.so", Runtime)),
-            ("[truncated]", origin("", Own)),
+            ("[truncated]", origin("", Unknown)),
         ] {
-            assert_eq!(Frame { name, is_in_jvm: true, ..Frame::default() }.origin(OwnCode::default()), expected);
+            assert_eq!(
+                Frame { name, program: Some(&jvm_program()), ..Frame::default() }.origin(OwnCode::default()),
+                expected
+            );
         }
     }
 
@@ -609,7 +525,8 @@ mod tests {
         ];
         for n in 0..pieces.len().pow(3) {
             let text: String = (0..3).map(|place| pieces[n / pieces.len().pow(place) % pieces.len()]).collect();
-            let found = Frame { name: &text, file: &text, binary: &text, is_in_jvm: true }.origin(OwnCode::default());
+            let found = Frame { name: &text, file: &text, binary: &text, program: Some(&jvm_program()) }
+                .origin(OwnCode::default());
             assert!(found.library.len() <= text.len().max("libjvm.so".len()), "{text}");
             Frame { name: &text, ..Frame::default() }.origin(OwnCode::default());
             assert_eq!(crate::frame::names_of(&text)[0], text);

@@ -4,7 +4,8 @@
 //! only the totals of libraries, because summaries have no stacks.
 
 use super::known::has;
-use super::origin::{CodeKind, jvm};
+use super::languages::jvm;
+use super::origin::CodeKind;
 
 /// Many libraries have a package with such a name, so it does not identify a service.
 const USUAL_PARTS: &str = "admin auth base cache client common config core data engine event events http model query \
@@ -30,6 +31,11 @@ impl OwnCode<'_> {
             Some(false) if kind == CodeKind::Own => CodeKind::Dependency,
             _ => kind,
         }
+    }
+
+    /// Returns whether [`OwnCode::foreign`] decides the kind of a library that looks like own code.
+    pub fn infers(&self, library: &str) -> bool {
+        may_be_foreign(library) && self.includes(library) != Some(true)
     }
 
     /// Returns the verdict of the longest prefix of a library, if there is one.
@@ -58,9 +64,7 @@ impl OwnCode<'_> {
                 self.is_named_like(a.0).cmp(&self.is_named_like(b.0)).then(a.1.total_cmp(&b.1)).then(b.0.cmp(a.0))
             });
             let own = main.map(|(library, _)| organisation(library));
-            let is_foreign = |library: &&str| {
-                may_be_foreign(library) && Some(organisation(library)) != own && self.includes(library) != Some(true)
-            };
+            let is_foreign = |library: &&str| self.infers(library) && Some(organisation(library)) != own;
             foreign.extend(candidates.map(|(library, _)| *library).filter(is_foreign));
         }
         foreign

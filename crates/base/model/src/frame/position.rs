@@ -2,6 +2,8 @@
 
 use std::borrow::Cow;
 
+use super::known::is_interpreter;
+
 /// The extensions that mark a file in a name without a line.
 const SOURCES: [&str; 12] = ["py", "pyx", "rb", "erb", "rake", "php", "js", "mjs", "cjs", "jsx", "ts", "tsx"];
 /// Newer SDKs for Node.js write the line and the column after this.
@@ -68,7 +70,27 @@ impl<'a> NamedPosition<'a> {
     }
 }
 
-/// Returns the function of a frame: its name without the line. The file stays, because it tells functions apart.
+/// Returns the name of a frame in a graph. It lacks what would split one call into several boxes: the tier of a compiler,
+/// and the address of unnamed code in an interpreter.
+pub fn shown_name(name: &str) -> Cow<'_, str> {
+    match unnamed_binary(name) {
+        Some(binary) if is_interpreter(binary) => format!("[{binary}]").into(),
+        _ => without_tier(name).into(),
+    }
+}
+
+/// Returns whether a [shown name](shown_name) stands for unnamed code in an interpreter. A run of these is one frame.
+pub fn is_interpreter_frame(shown: &str) -> bool {
+    shown.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')).is_some_and(is_interpreter)
+}
+
+/// async-profiler marks a method as compiled, inlined, interpreted, or compiled by C1.
+pub(super) fn without_tier(name: &str) -> &str {
+    ["_[j]", "_[i]", "_[0]", "_[1]"].iter().find_map(|tier| name.strip_suffix(tier)).unwrap_or(name)
+}
+
+/// Returns the function of a frame: its [shown name](shown_name) without the line. The file stays, because it tells
+/// functions apart.
 pub fn function_of(name: &str) -> Cow<'_, str> {
     if let Some((file, _)) = name.split_once(ANONYMOUS) {
         return format!("{file}:(anonymous)").into();
@@ -79,13 +101,13 @@ pub fn function_of(name: &str) -> Cow<'_, str> {
             let start = line_text.as_ptr().addr() - name.as_ptr().addr();
             [&name[..start], &name[start + line_text.len()..]].concat().into()
         }
-        None => name.into(),
+        None => shown_name(name),
     }
 }
 
-/// Returns the name of a frame without its file and its line.
+/// Returns the name of a frame without its file, its line and its tier.
 pub fn without_position(name: &str) -> &str {
-    NamedPosition::parse(name).map_or(name, |position| position.function)
+    NamedPosition::parse(name).map_or(without_tier(name), |position| position.function)
 }
 
 /// A column after the line is dropped.
@@ -139,8 +161,8 @@ pub(super) fn with_binary(name: &str) -> Option<(&str, &str)> {
 
 /// Returns the binary of a frame that is named `binary+0xaddress`.
 pub fn unnamed_binary(name: &str) -> Option<&str> {
-    let (binary, address) = name.rsplit_once("+0x")?;
-    (!address.is_empty() && address.bytes().all(|c| c.is_ascii_hexdigit())).then_some(binary)
+    let rest = name.trim_end_matches(|c: char| c.is_ascii_hexdigit());
+    if rest.len() == name.len() { None } else { rest.strip_suffix("+0x") }
 }
 
 #[cfg(test)]
@@ -182,6 +204,7 @@ mod tests {
             ("./app.js:(anonymous):9", "./app.js:(anonymous)"),
             ("./app.js:(anonymous:L#9:C#16):9", "./app.js:(anonymous)"),
             ("node:internal/timers:ref:643", "node:internal/timers:ref"),
+            ("com/shop/Cart.add_[i]", "com/shop/Cart.add"),
             (":Zlib:0", ":Zlib"),
             ("price (/app/shop.js:12:20)", "price (/app/shop.js)"),
             ("JS:*price /app/shop.js:12:20", "JS:*price /app/shop.js"),

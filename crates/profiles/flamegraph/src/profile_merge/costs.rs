@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::frame::{CodeKind, Frame, OwnCode};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, ProfiledProgram};
 use hashbrown::HashMap;
 
 use crate::profile_merge::ProfileMerge;
@@ -50,6 +50,20 @@ impl ProfileMerge {
         sums
     }
 
+    fn program(&self) -> ProfiledProgram {
+        let tables = &self.tables;
+        let mut lines = Vec::from_iter(tables.functions.iter().map(|function| function.start_line));
+        for line in tables.lines.iter().filter(|line| line.line > 0) {
+            lines[line.function as usize] = line.line;
+        }
+        let frames = tables.functions.iter().map(|function| Frame {
+            name: tables.strings.get(function.name),
+            file: tables.strings.get(function.filename),
+            ..Frame::default()
+        });
+        ProfiledProgram::of(frames.zip(lines))
+    }
+
     /// Returns the marks of all frames that have a group, and the key of each group.
     fn marks_of_groups<G: Ord>(
         &self,
@@ -57,7 +71,8 @@ impl ProfileMerge {
     ) -> (Vec<Mark>, BTreeMap<G, usize>) {
         let tables = &self.tables;
         let mut groups = BTreeMap::new();
-        let is_in_jvm = tables.functions.iter().any(|function| Frame::reveals_jvm(tables.strings.get(function.name)));
+        let program = self.program();
+        let program = Some(&program);
         let mut key_of = |frame: Frame<'_>| {
             let new_key = groups.len();
             group_of(frame).map(|group| *groups.entry(group).or_insert(new_key))
@@ -67,7 +82,7 @@ impl ProfileMerge {
         for (location, row) in (0..).zip(&tables.locations) {
             let binary = tables.binary_path(row.mapping);
             if tables.lines_of(location).is_empty() {
-                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary, is_in_jvm });
+                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary, program });
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: true }));
             }
             for (depth, line) in tables.lines_of(location).iter().enumerate() {
@@ -75,7 +90,7 @@ impl ProfileMerge {
                 let [name, file] = [function.name, function.filename].map(|id| tables.strings.get(id));
                 let key = keys
                     .entry((line.function, row.mapping))
-                    .or_insert_with(|| key_of(Frame { name, file, binary, is_in_jvm }));
+                    .or_insert_with(|| key_of(Frame { name, file, binary, program }));
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: depth == 0 }));
             }
         }

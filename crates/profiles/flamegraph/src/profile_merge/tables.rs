@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use flamestore_model::stacks::follow_call_site;
 use flamestore_model::{BuildId, FrameFilter, FrameVerdict, StackFilter};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT, push};
 use flamestore_stacks::{Function, Line, Location, Mapping, Strings, Symbols};
@@ -200,11 +201,7 @@ impl View<'_> {
     fn descend(&self, mut matched: u32, location: u32, call_site: &[String]) -> u32 {
         let row = &self.locations[location as usize];
         let lines = &self.lines[row.first_line as usize..row.end_line as usize];
-        let goes_on = |matched: u32, name: &str| match call_site.get(matched as usize) {
-            Some(wanted) if wanted == name => matched + 1,
-            Some(_) => NONE,
-            None => matched,
-        };
+        let goes_on = |matched: u32, name: &str| follow_call_site(call_site, matched, name).unwrap_or(NONE);
         let open = |matched: u32| (matched as usize) < call_site.len();
         if lines.is_empty() && open(matched) {
             return goes_on(matched, &self.unsymbolized_name(location));

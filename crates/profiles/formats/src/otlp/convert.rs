@@ -23,8 +23,8 @@ const CPU_CLOCKS: [&str; 4] = ["cpu", "itimer", "ctimer", "perf_events"];
 const BUILD_ID: &[u8] = b"process.executable.build_id.gnu";
 /// The attribute with the frame type of a location.
 const FRAME_TYPE: &[u8] = b"profile.frame.type";
-/// Types of GPU frames, which have no mapping.
-const GPU_FRAMES: [&str; 2] = ["cuda", "rocm"];
+const KERNEL_FRAME: &str = "kernel";
+const MAX_FRAME_TYPE_BYTES: usize = 32;
 /// The eBPF profiler writes this before the names of Go's pprof labels.
 const CONTEXT_LABEL_PREFIX: &str = "process.context.label.";
 const SPAN_LABELS: [&str; 4] = [names::SPAN_ID, names::TRACE_ID, names::PROFILE_ID, names::SPAN_NAME];
@@ -354,9 +354,10 @@ impl<'d, 'a> Builder<'d, 'a> {
 
     fn location(&mut self, index: u64) -> Result<u64, Fault> {
         let location = self.dictionary.location(index)?;
-        let mut mapping = self.mapping(location.mapping)?;
-        if mapping == 0 {
-            mapping = self.gpu_mapping(&location.attributes)?;
+        let frame_type = self.frame_type(&location.attributes)?;
+        let mut mapping = self.mapping(location.mapping, frame_type == KERNEL_FRAME)?;
+        if mapping == 0 && !frame_type.is_empty() {
+            mapping = self.mapping_of_type(&frame_type);
         }
         let mut lines = Vec::with_capacity(location.lines.len());
         for (function, line) in &location.lines {
@@ -366,26 +367,30 @@ impl<'d, 'a> Builder<'d, 'a> {
         Ok(self.writer.location(mapping, location.address, &lines, location.is_folded))
     }
 
-    /// Returns the mapping of a GPU frame, or 0 for other frames. Its name is in brackets, like `[vdso]` for kernel
-    /// code.
-    fn gpu_mapping(&mut self, attributes: &[u64]) -> Result<u64, Fault> {
+    /// Returns the type of a frame, unless it is ordinary native code.
+    fn frame_type(&self, attributes: &[u64]) -> Result<Cow<'a, str>, Fault> {
         for index in attributes {
             let attribute = self.dictionary.attribute(*index)?;
-            let kind = attribute.value.text().filter(|_| attribute.key == FRAME_TYPE).unwrap_or_default();
-            if GPU_FRAMES.contains(&&*kind) {
-                let filename = self.writer.string(&format!("[{kind}]"));
-                let mapping = flamestore_pprof::Mapping {
-                    memory_start: 0,
-                    memory_limit: 0,
-                    file_offset: 0,
-                    filename: Default::default(),
-                    build_id: Default::default(),
-                    flags: 1,
-                };
-                return Ok(self.writer.mapping(&mapping, filename, 0));
+            if attribute.key == FRAME_TYPE {
+                let is_kept = |text: &Cow<'_, str>| text != "native" && text.len() <= MAX_FRAME_TYPE_BYTES;
+                return Ok(attribute.value.text().filter(is_kept).unwrap_or_default());
             }
         }
-        Ok(0)
+        Ok(Cow::default())
+    }
+
+    /// pprof has no frame types. A frame without a binary gets a mapping with its type in brackets, such as `[jvm]`.
+    fn mapping_of_type(&mut self, frame_type: &str) -> u64 {
+        let filename = self.writer.string(&format!("[{frame_type}]"));
+        let mapping = flamestore_pprof::Mapping {
+            memory_start: 0,
+            memory_limit: 0,
+            file_offset: 0,
+            filename: Default::default(),
+            build_id: Default::default(),
+            flags: 1,
+        };
+        self.writer.mapping(&mapping, filename, 0)
     }
 
     fn function(&mut self, index: u64) -> Result<u64, Fault> {
@@ -407,7 +412,7 @@ impl<'d, 'a> Builder<'d, 'a> {
     }
 
     /// Returns the id of the mapping, or 0 if it is missing or empty.
-    fn mapping(&mut self, index: u64) -> Result<u64, Fault> {
+    fn mapping(&mut self, index: u64, is_of_kernel: bool) -> Result<u64, Fault> {
         let entry = match at(&self.dictionary.mappings, index, "mapping_table") {
             Ok(entry) if !entry.is_empty() => entry,
             Ok(_) => return Ok(0),
@@ -437,7 +442,12 @@ impl<'d, 'a> Builder<'d, 'a> {
                 build_id = attribute.value.text().unwrap_or_default();
             }
         }
-        let filename = self.string(filename)?;
+        let name = self.dictionary.text(filename)?;
+        let mut filename = self.string(filename)?;
+        // The bare name of a kernel module would look like that of a program.
+        if is_of_kernel && name != "vmlinux" && !name.contains(['[', '.']) {
+            filename = self.writer.string(&format!("{name}.ko"));
+        }
         let build_id = self.writer.string(&build_id);
         let mapping = flamestore_pprof::Mapping {
             memory_start,

@@ -9,13 +9,16 @@ use crate::account::Sight;
 use crate::jvm::Jvm;
 use crate::perf::{Leaf, map_entry};
 use crate::process::{inner_pid, open_regular};
-use crate::stacks::Location;
+use crate::stacks::{Location, frames};
 
 /// The frames of the JVM's own threads, and the starts of their names.
 const OWN_THREADS: [(&str, &[&str]); 3] = [
-    ("[garbage collection]", &["GC Thread", "G1 ", "ZWorker", "ZDirector", "ZDriver", "XWorker", "Shenandoah"]),
-    ("[compilation]", &["C1 Compiler", "C2 Compiler", "JVMCI", "Sweeper thread"]),
-    ("[runtime]", &["VM Thread", "VM Periodic", "JFR ", "Attach Listener", "Service Thread", "Monitor Deflati"]),
+    (frames::GARBAGE_COLLECTION, &["GC Thread", "G1 ", "ZWorker", "ZDirector", "ZDriver", "XWorker", "Shenandoah"]),
+    (frames::COMPILATION, &["C1 Compiler", "C2 Compiler", "JVMCI", "Sweeper thread"]),
+    (
+        frames::JVM_THREADS,
+        &["VM Thread", "VM Periodic", "JFR ", "Attach Listener", "Service Thread", "Monitor Deflati"],
+    ),
 ];
 /// From this version on, the time in a stub counts for the method that has called it.
 const FIRST_THAT_SEES_STUBS: u32 = 25;
@@ -60,6 +63,6 @@ impl Sight for JavaCode {
 
     fn stack_of_thread(&self, name: &str) -> Option<Vec<Arc<Location>>> {
         let (frame, _) = OWN_THREADS.iter().find(|(_, names)| names.iter().any(|start| name.starts_with(start)))?;
-        Some(vec![Location::named(frame), Location::named("[JVM]")])
+        Some(vec![Location::named(frame), Location::named(frames::JVM)])
     }
 }

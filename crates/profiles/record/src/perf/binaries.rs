@@ -143,7 +143,10 @@ impl Binaries {
             start_line: start_line.into(),
         };
         Arc::new(match frames {
-            Some(frames) => Location::Named(frames.into_iter().map(frame).collect()),
+            Some(frames) => Location::Named {
+                frames: frames.into_iter().map(frame).collect(),
+                binary: Some(mapping.path.as_str().into()),
+            },
             None => Location::Address {
                 address: start_of_function(mapping, address).unwrap_or(address),
                 start: mapping.start,

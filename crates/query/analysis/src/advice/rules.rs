@@ -1,6 +1,6 @@
 //! The table of well-known waste. docs/using/advice.md lists it, and tests/advice has a recording for each rule.
 
-use flamestore_model::frame::{NamedPosition, RuntimeWork, names_of};
+use flamestore_model::frame::{NamedPosition, RuntimeWork, is_of_unknown_origin, names_of};
 
 pub(super) struct Rule {
     pub(super) id: &'static str,
@@ -26,9 +26,13 @@ const fn sign(library: &'static str, functions: &'static str) -> Sign {
 pub(super) const GARBAGE_COLLECTION: &str = "garbage-collection";
 pub(super) const STACK_TRACE: &str = "stack-trace";
 pub(super) const WITHOUT_CODE: &str = "(without code)";
+pub(super) const UNKNOWN_CODE: &str = "(unknown code)";
 const MIN_SHARE: f64 = 0.03;
-/// The libraries that have a garbage collector, or frames without code.
-const RUNTIMES: [&str; 4] = ["v8", "libjvm.so", "runtime", "python"];
+
+/// Returns whether a library has a garbage collector, or frames without code.
+fn is_runtime(library: &str) -> bool {
+    matches!(library, "v8" | "libjvm.so" | "runtime") || library.trim_start_matches("lib").starts_with("python")
+}
 
 /// A stack counts for the first rule that it matches, so a rule comes before those that are a part of its work.
 pub(super) const RULES: [Rule; 10] = [
@@ -170,8 +174,7 @@ impl Sign {
             return false;
         }
         let file = NamedPosition::parse(function).map_or(file, |position| position.file);
-        // async-profiler can mark how a method was compiled.
-        let [.., name] = names_of(function.rsplit_once("_[").map_or(function, |(name, _)| name));
+        let [.., name] = names_of(function);
         self.functions.split(' ').any(|wanted| {
             let (wanted_file, wanted_name) = wanted.rsplit_once(':').unwrap_or(("", wanted));
             has_last_parts(&name, wanted_name) && (wanted_file.is_empty() || has_last_parts(file, wanted_file))
@@ -187,7 +190,7 @@ fn has_last_parts(text: &str, end: &str) -> bool {
 pub(super) fn number_of_rule(function: &str, library: &str, file: &str) -> Option<usize> {
     let is_collector = || {
         // Go's collector has many nested entries, which summaries would count several times.
-        RUNTIMES.contains(&library)
+        is_runtime(library)
             && !function.starts_with("runtime.")
             && RuntimeWork::of(function) == Some(RuntimeWork::GarbageCollection)
     };
@@ -199,13 +202,18 @@ pub(super) fn number_of_rule(function: &str, library: &str, file: &str) -> Optio
 
 /// Returns whether [`rule_of`] can find a rule for any function of a library.
 pub(crate) fn has_rules(library: &str) -> bool {
-    RUNTIMES.contains(&library) || RULES.iter().flat_map(|rule| rule.signs).any(|sign| sign.has_library(library))
+    is_runtime(library)
+        || is_of_unknown_origin(library)
+        || RULES.iter().flat_map(|rule| rule.signs).any(|sign| sign.has_library(library))
 }
 
-/// Returns the id of the rule whose work a function does, or [`WITHOUT_CODE`].
+/// Returns the id of the rule whose work a function does, or [`WITHOUT_CODE`], or [`UNKNOWN_CODE`].
 pub(crate) fn rule_of(function: &str, library: &str, file: &str) -> Option<&'static str> {
-    let rule = number_of_rule(function, library, file).map(|number| RULES[number].id);
-    rule.or_else(|| is_without_code(function, library).then_some(WITHOUT_CODE))
+    match number_of_rule(function, library, file) {
+        Some(number) => Some(RULES[number].id),
+        None if is_without_code(function, library) => Some(WITHOUT_CODE),
+        None => is_of_unknown_origin(library).then_some(UNKNOWN_CODE),
+    }
 }
 
 /// The SDK for Node.js has such frames for the CPU time whose code it has not seen. That is most of it in a quiet service.

@@ -116,8 +116,8 @@ impl Roles<'_> {
             _ if is_start_up(&function, &origin.library, file) => return Some(Role::StartUp),
             _ if is_without_code(&function, &origin.library) => return Some(Role::WithoutCode),
             Some(rule) => Role::Waste { rule, name },
-            // Generated code has no library, and nobody can edit it.
-            None if origin.kind != CodeKind::Own
+            // Generated code has no library, and nobody can edit it. A bundle has own code too.
+            None if !matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
                 || origin.library.is_empty()
                 || self.foreign.contains(&origin.library) =>
             {

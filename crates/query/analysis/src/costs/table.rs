@@ -182,15 +182,26 @@ impl Table {
         Ok(())
     }
 
-    /// Adds the total of the functions of a rule. Advice needs no self cost.
-    pub(super) fn add_waste(&mut self, rule: &str, total: f64, part: &Part, scales: Scales) -> Result<(), Fault> {
+    /// Adds the functions of a rule.
+    pub(super) fn add_waste(
+        &mut self,
+        rule: &str,
+        amount: CodeAmount,
+        part: &Part,
+        scales: Scales,
+    ) -> Result<(), Fault> {
         let name = RowName { name: &part.value, library: rule, file: "" };
-        self.add_named(part, &[NamedAmount { name, kind: None, amount: CodeAmount { own: 0.0, total } }], scales)
+        self.add_named(part, &[NamedAmount { name, kind: None, amount }], scales)
     }
 
     fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scales: Scales) -> Result<(), Fault> {
         for row in rows {
-            self.rows.add_named(part, row.name.with_amount(row.amount), scales, || Names::of(row.name, row.kind))?;
+            let mut identity = row.name;
+            // Libraries of different languages can share a name, such as `os`.
+            if self.choice.by == "library" {
+                identity.library = row.kind.map_or("", CodeKind::words);
+            }
+            self.rows.add_named(part, identity.with_amount(row.amount), scales, || Names::of(row.name, row.kind))?;
         }
         Ok(())
     }
@@ -261,16 +272,18 @@ impl Table {
     pub(super) fn into_rows(self, quantity: QuantityKind) -> Vec<ChosenRow> {
         let by = &*self.choice.by;
         let foreign = self.foreign_libraries();
+        let own = OwnCode { prefixes: &self.own_code, service: "" };
         let row = |(row, Names { name, library, file, kind }): (&Row, &Names)| {
-            let is_foreign =
-                *kind == Some(CodeKind::Own) && foreign.contains(if by == "library" { name } else { library });
-            let kind = if is_foreign { Some(CodeKind::Dependency) } else { *kind };
+            let of_kind = if by == "library" { name } else { library };
+            let is_kind_inferred = self.choice.has_kinds() && *kind == Some(CodeKind::Own) && own.infers(of_kind);
+            let kind = if is_kind_inferred && foreign.contains(of_kind) { Some(CodeKind::Dependency) } else { *kind };
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());
             let reported = CostRow {
                 name: name.clone(),
                 library: (by == "function" || by == BY_WASTE).then(|| library.clone()),
                 file: (!file.is_empty()).then(|| file.clone()),
-                kind: kind.filter(|_| self.choice.has_kinds()),
+                kind: if self.choice.has_kinds() { kind } else { None },
+                is_kind_inferred,
                 cost: row.cost,
                 earlier: self.request.compare_ms.map(|_| row.earlier),
                 is_estimate: row.is_estimate,

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flamestore_contract::{CodeDecoder, TotalDecoder};
-use flamestore_flamegraph::summary::FunctionTotal;
+use flamestore_flamegraph::summary::{CodeAmount, FunctionTotal};
 use flamestore_model::Fault;
 use foldhash::{HashMap, HashSet};
 use futures::future::join_all;
@@ -73,16 +73,20 @@ impl WasteSum {
     fn add(&mut self, batch: &Batch, functions: Vec<FunctionTotal>) -> Result<(), Fault> {
         let mut functions = functions.into_iter().peekable();
         for stored in &batch.sections {
-            let mut totals = BTreeMap::<&str, f64>::new();
+            let mut amounts = BTreeMap::<&str, CodeAmount>::new();
             while let Some(function) = functions.next_if(|it| it.row < stored.section.functions.end) {
                 match self.rules.get(&function.id) {
-                    Some(Some(rule)) => *totals.entry(rule).or_default() += function.total,
+                    Some(Some(rule)) => {
+                        let sum = amounts.entry(rule).or_default();
+                        sum.own += function.amount.own;
+                        sum.total += function.amount.total;
+                    }
                     Some(None) => {}
                     None => self.unknown.push(function),
                 }
             }
-            for (rule, total) in totals {
-                self.table.add_waste(rule, total, stored.part(), stored.scales)?;
+            for (rule, amount) in amounts {
+                self.table.add_waste(rule, amount, stored.part(), stored.scales)?;
             }
         }
         Ok(())

@@ -181,7 +181,7 @@ impl StoredHistory<'_> {
             let functions = profile.cost_by(|frame| {
                 let origin = frame.origin(own);
                 let is_foreign = foreign.contains(&*origin.library);
-                let tells_more = is_foreign || (!frame.file.is_empty() && !origin.library.is_empty());
+                let tells_more = is_foreign || (!frame.file.is_empty() && origin.kind != CodeKind::Unknown);
                 tells_more.then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own && !is_foreign))
             });
             let mut owners = BTreeMap::new();

@@ -4,10 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS};
 use flamestore_model::labels::names;
+use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::senders::USUAL_DURATION_MS;
-use flamestore_model::short_types::{StoredTypes, cpu_rank};
-use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, value_of};
+use flamestore_model::short_types::StoredTypes;
+use flamestore_model::{
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, TypeWanted, value_of,
+};
 use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 use serde::{Deserialize, Serialize};
 
@@ -167,14 +170,10 @@ pub(super) fn is_about_type(matcher: &Matcher) -> bool {
 
 /// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.
 fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
-    let memory_rank = |one: &ProfileType| {
-        matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))
-            .then_some(u8::from(one.sample_type != "inuse_space"))
-    };
-    let best = |rank: &dyn Fn(&ProfileType) -> Option<u8>| {
-        stored.iter().filter_map(|one| Some((rank(one)?, one))).min().map(|(_, one)| one.clone())
-    };
-    best(&cpu_rank).into_iter().chain(best(&memory_rank)).collect()
+    let cpu = TypeWanted::Unsaid.by_profiler(stored).into_iter().flatten().next();
+    let memory =
+        most_useful(stored.iter().filter(|one| matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))));
+    cpu.into_iter().chain(memory.cloned()).collect()
 }
 
 #[cfg(test)]

@@ -226,7 +226,7 @@ fn next_code_row<'a>(
 ) -> Result<&'a mut Group, Fault> {
     let row = next_row(table, key)?;
     row.text(2, &code.library.into());
-    row.text(3, &code.kind.words().into());
+    row.text(3, &code.kind.stored_words().into());
     row.i64(4, code.cost.self_value);
     row.i64(5, code.cost.total);
     Ok(row)

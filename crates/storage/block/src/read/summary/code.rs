@@ -16,7 +16,6 @@ use crate::refusal::corrupt;
 
 /// Maximum number of rows that are decoded at once. They fit into the first cache of a core.
 const DECODED_ROWS: u64 = 256;
-const KINDS: [CodeKind; 4] = [CodeKind::Runtime, CodeKind::StandardLibrary, CodeKind::Dependency, CodeKind::Own];
 
 /// Fetched rows of functions or libraries.
 pub struct EncodedCode {
@@ -109,7 +108,7 @@ impl Names<'_> {
                 function: self.function.as_ref().map_or("", |column| column.get(row)),
                 file: self.file.as_ref().map_or("", |column| column.get(row)),
                 library: self.library.get(row),
-                kind: KINDS.into_iter().find(|known| known.words() == kind)?,
+                kind: CodeKind::of_stored(kind, self.library.get(row))?,
                 cost: CodeCost::default(),
                 amount: CodeAmount::default(),
             });

@@ -2,7 +2,7 @@
 
 use std::slice;
 
-use flamestore_flamegraph::summary::{CodeTable, CodeValues, FunctionTotal, LibraryFilter, Section};
+use flamestore_flamegraph::summary::{CodeAmount, CodeTable, CodeValues, FunctionTotal, LibraryFilter, Section};
 use flamestore_model::Fault;
 
 use super::{EncodedCode, SummaryReader};
@@ -26,7 +26,9 @@ impl SummaryReader {
     /// Fetches the functions of some sections, which must have the same scope and be in their stored order.
     pub async fn function_totals(&self, sections: Vec<Section>) -> Result<EncodedTotals, Fault> {
         let source = if self.has_function_ids(&sections) {
-            Source::Ids(self.function_columns(&["library", "function_id", "total_amount"], &sections).await?)
+            Source::Ids(
+                self.function_columns(&["library", "function_id", "self_amount", "total_amount"], &sections).await?,
+            )
         } else {
             Source::Names(Box::pin(self.code(CodeTable::Functions, sections.clone(), CodeValues::Amounts)).await?)
         };
@@ -53,10 +55,15 @@ fn decode_ids(columns: &Checked, sections: &[Section], is_wanted: LibraryFilter)
             let Some((first, last)) = wanted.first().zip(wanted.last()) else { continue };
             let rows = *first..*last + 1;
             let ids = columns.i64s("function_id", slice::from_ref(&rows))?;
+            let own = columns.f64s("self_amount", slice::from_ref(&rows))?;
             let totals = columns.f64s("total_amount", slice::from_ref(&rows))?;
             for row in wanted {
                 let at = (row - rows.start) as usize;
-                found.push(FunctionTotal { row, id: ids[at] as u64, total: totals[at] });
+                found.push(FunctionTotal {
+                    row,
+                    id: ids[at] as u64,
+                    amount: CodeAmount { own: own[at], total: totals[at] },
+                });
             }
         }
     }
@@ -73,7 +80,7 @@ fn decode_names(
     code.decode(&mut |_, functions| {
         for (function, row) in functions.iter().zip(&mut rows) {
             if is_wanted(function.library) {
-                found.push(FunctionTotal { row, id: function.id(), total: function.amount.total });
+                found.push(FunctionTotal { row, id: function.id(), amount: function.amount });
             }
         }
         Ok(())

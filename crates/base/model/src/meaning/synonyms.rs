@@ -2,72 +2,46 @@
 //!
 //! The names are not settled there: senders of different versions call one type differently (`events` and `off_cpu`,
 //! `allocated_space` and `alloc_space`), and the first part of an id follows from a period that some leave out. Series are stored
-//! under the name that was sent, and found by each of them. CPU time is not among these types: one sender may export it as
-//! counts and as nanoseconds, which must not add up.
+//! under the name that was sent, and found by each of them.
 
+use super::Entry;
 use crate::labels::{LabelLookup, names};
 use crate::profile_type::ProfileType;
 
-/// A type whose senders have had several names for it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Measure {
-    OffCpuTime,
-    AllocatedBytes,
-    AllocatedObjects,
-}
-
-impl Measure {
-    /// Reads the id of a type.
-    fn of(id: &str) -> Option<Measure> {
-        let mut parts = id.split(':');
-        let (name, sample_type, sample_unit, period_type) =
-            (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
-        let measure = match (sample_type, sample_unit) {
-            ("off_cpu" | "events", "nanoseconds") => Measure::OffCpuTime,
-            // async-profiler names the type after its engine.
-            ("alloc_space" | "allocated_space" | "object_sampler", "bytes") => Measure::AllocatedBytes,
-            ("alloc_objects" | "allocated_objects" | "allocations", "count") => Measure::AllocatedObjects,
-            _ => return None,
-        };
-        let is_usual = matches!(name, "off_cpu" | "events" | "memory");
-        (is_usual || name == period_type).then_some(measure)
+/// Returns what an id has in common with its synonyms, if it can have any.
+pub(crate) fn group_of(id: &str) -> Option<Entry> {
+    let mut parts = id.split(':');
+    let name = parts.next()?;
+    let has_usual_unit = matches!(parts.nth(1)?, "nanoseconds" | "bytes" | "count");
+    let has_usual_name = matches!(name, "off_cpu" | "events" | "memory") || name == parts.next()?;
+    if !has_usual_unit || !has_usual_name {
+        return None;
     }
+    Entry::of(id).filter(|entry| entry.spelling().has_synonyms)
 }
 
 impl ProfileType {
     /// Whether the two are different names of one type.
     pub fn is_synonym_of(&self, other: &ProfileType) -> bool {
-        self != other && are_one_measure(&self.to_string(), &other.to_string())
+        self != other && are_synonyms(&self.to_string(), &other.to_string())
     }
 }
 
-/// Returns the `name:sample_type` that Go has for the allocations of this type, unless it is Go's type itself.
-pub(crate) fn go_spelling(one: &ProfileType) -> Option<&'static str> {
-    let id = one.to_string();
-    let spelling = match Measure::of(&id)? {
-        Measure::AllocatedBytes => "memory:alloc_space",
-        Measure::AllocatedObjects => "memory:alloc_objects",
-        Measure::OffCpuTime => return None,
-    };
-    let is_of_go = id.starts_with(spelling) && id.ends_with(":space:bytes");
-    (!is_of_go).then_some(spelling)
-}
-
-fn are_one_measure(id: &str, other_id: &str) -> bool {
-    Measure::of(id).is_some_and(|measure| Measure::of(other_id) == Some(measure))
+fn are_synonyms(id: &str, other_id: &str) -> bool {
+    group_of(id).is_some_and(|group| group_of(other_id) == Some(group))
 }
 
 /// The id of a type that is asked for.
 #[derive(Debug, Clone)]
 pub struct AskedType {
     id: String,
-    measure: Option<Measure>,
+    group: Option<Entry>,
 }
 
 impl AskedType {
     pub fn new(profile_type: &ProfileType) -> Self {
         let id = profile_type.to_string();
-        AskedType { measure: Measure::of(&id), id }
+        AskedType { group: group_of(&id), id }
     }
 
     /// Whether series of one of these types may be meant. Which ones depends on their labels.
@@ -76,19 +50,19 @@ impl AskedType {
     }
 
     fn may_be(&self, stored: &str) -> bool {
-        self.id == stored || self.measure.is_some_and(|measure| Measure::of(stored) == Some(measure))
+        self.id == stored || self.group.is_some_and(|group| group_of(stored) == Some(group))
     }
 
     /// Whether a series of the type `stored` is meant.
     pub(crate) fn is(&self, stored: &str, labels: &impl LabelLookup) -> bool {
-        self.id == stored || (self.measure.is_some() && is_of_otel(labels) && self.may_be(stored))
+        self.id == stored || (self.group.is_some() && is_of_otel(labels) && self.may_be(stored))
     }
 }
 
 /// Whether a series has the type `id`, under this name or another.
 pub(crate) fn has_type(labels: &impl LabelLookup, id: &str) -> bool {
     let stored = labels.get(names::PROFILE_TYPE).unwrap_or_default();
-    stored == id || (is_of_otel(labels) && are_one_measure(id, stored))
+    stored == id || (is_of_otel(labels) && are_synonyms(id, stored))
 }
 
 fn is_of_otel(labels: &impl LabelLookup) -> bool {

@@ -1,0 +1,160 @@
+//! What all frames of a profile together say about the program: its runtime, its main module and its bundles.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::known::has;
+use super::languages::{CODE_HOSTS, go, is_installed_go, leading};
+use super::origin::{CodeKind, Frame};
+use super::position::NamedPosition;
+
+/// People rarely write a script of this length, and a bundle with one web framework is longer.
+const MIN_BUNDLE_LINES: i64 = 5_000;
+/// Only a minified file has so many functions in one line.
+const MIN_MINIFIED_FUNCTIONS: usize = 12;
+/// Parts of the paths that bundlers write.
+const BUNDLE_PATHS: [&str; 5] = ["bundle.", ".min.", ".next/", ".output/", "/chunks/"];
+/// Each frame of Go may be compared with all modules.
+const MAX_GO_MODULES: usize = 256;
+
+#[derive(Debug, Default)]
+pub struct ProfiledProgram {
+    pub(super) is_jvm: bool,
+    bundles: BTreeSet<String>,
+    /// A file of Go's package `main`.
+    go_main_file: String,
+    /// The modules whose paths have no version.
+    go_modules: BTreeSet<String>,
+    /// Some path of a module has a version. Builds of Linux distributions have none.
+    has_go_versions: bool,
+}
+
+impl ProfiledProgram {
+    /// Takes each function with one of its lines, or with 0.
+    pub fn of<'a>(functions: impl IntoIterator<Item = (Frame<'a>, i64)>) -> Self {
+        let mut program = ProfiledProgram::default();
+        let mut in_line = BTreeMap::<(&str, i64), usize>::new();
+        for (Frame { name, file, .. }, line) in functions {
+            if file.ends_with(".go") {
+                program.add_go(name, file);
+                continue;
+            }
+            program.is_jvm |= reveals_jvm(name);
+            let Some((script, line)) = place_in_script(name, file, line) else { continue };
+            let count = in_line.entry((script, line)).or_default();
+            *count += 1;
+            let is_minified = line > 0 && *count >= MIN_MINIFIED_FUNCTIONS;
+            if is_minified || line >= MIN_BUNDLE_LINES || BUNDLE_PATHS.iter().any(|part| script.contains(part)) {
+                program.bundles.insert(script.replace('\\', "/"));
+            }
+        }
+        program
+    }
+
+    fn add_go(&mut self, name: &str, file: &str) {
+        if name.starts_with("main.") {
+            file.clone_into(&mut self.go_main_file);
+        }
+        // The standard library has a folder `vendor` too.
+        if self.has_go_versions || !name.split_once('/').is_some_and(|(top, _)| top.contains('.')) {
+            return;
+        }
+        if is_installed_go(file) {
+            self.has_go_versions = true;
+        } else if self.go_modules.len() < MAX_GO_MODULES {
+            self.go_modules.insert(go(name, file).library);
+        }
+    }
+
+    pub(super) fn is_bundle(&self, file: &str) -> bool {
+        self.bundles.contains(file)
+    }
+}
+
+/// Returns whether a name is in the package that every Java program uses.
+fn reveals_jvm(name: &str) -> bool {
+    name.starts_with("java/lang/") || name.starts_with("java.lang.") || name.contains(" java.lang.")
+}
+
+/// Returns the file and the line of a JavaScript function that is in no installed package.
+fn place_in_script<'a>(name: &'a str, file: &'a str, line: i64) -> Option<(&'a str, i64)> {
+    let position = if name.contains("js:") { NamedPosition::parse(name) } else { None };
+    let file = if file.is_empty() { position?.file } else { file };
+    let is_script = [".js", ".mjs", ".cjs"].iter().any(|extension| file.ends_with(extension));
+    (is_script && !file.contains("node_modules")).then(|| (file, position.map_or(line, |position| position.line)))
+}
+
+impl Frame<'_> {
+    /// Corrects the kind that the path of a Go module suggests. The main module looks like a dependency if it has no
+    /// files or was built by `go install`, and without versions all modules look like the main one.
+    pub(super) fn kind_of_go_module(&self, module: &str, by_path: CodeKind, service: &str) -> CodeKind {
+        if self.is_main_module(module, service) {
+            return CodeKind::Own;
+        }
+        if let Some(program) = self.program
+            && !program.has_go_versions
+            && let Some(main) = program.go_modules.iter().find(|other| self.is_main_module(other, service))
+            && self.file.contains(module)
+            && main != module
+        {
+            return CodeKind::Dependency;
+        }
+        by_path
+    }
+
+    fn is_main_module(&self, module: &str, service: &str) -> bool {
+        let main_file = self.program.map_or("", |program| &program.go_main_file);
+        if main_file.split_once(module).is_some_and(|(_, rest)| rest.starts_with(['/', '@'])) {
+            return true;
+        }
+        if self.file.is_empty() && module.split('/').skip(1).any(|part| part == service) {
+            return true;
+        }
+        // Well-known libraries with a domain of their own have names such as `k8s.io/api`.
+        if !has(CODE_HOSTS, leading(module, 1)) {
+            return false;
+        }
+        let name = module.rsplit('/').next();
+        let is_word_of_service = || service.split(['-', '_', '.', '/']).any(|word| Some(word) == name);
+        [service, self.binary].iter().any(|path| path.rsplit('/').next() == name)
+            || (self.file.is_empty() && is_word_of_service())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::frame::OwnCode;
+    use CodeKind::{Dependency, Own, Unknown};
+
+    fn kinds(service: &str, functions: &[(&str, &str)]) -> Vec<CodeKind> {
+        let frames = functions.iter().map(|&(name, file)| Frame { name, file, ..Frame::default() });
+        let program = ProfiledProgram::of(frames.clone().map(|frame| (frame, 0)));
+        let own = OwnCode { prefixes: &[], service };
+        frames.map(|frame| Frame { program: Some(&program), ..frame }.origin(own).kind).collect()
+    }
+
+    #[test]
+    fn all_functions_of_a_long_or_minified_script_are_of_unknown_origin() {
+        let long = ["./dist/main.js:route:12", "./dist/main.js:compile:17233", "./dist/start.js:listen:7"];
+        assert_eq!(kinds("web", &long.map(|name| (name, ""))), [Unknown, Unknown, Own]);
+        let minified = Vec::from_iter(('a'..='z').map(|letter| format!("./out.js:{letter}:3")));
+        assert_eq!(kinds("web", &Vec::from_iter(minified.iter().map(|name| (&**name, "")))), [Unknown; 26]);
+    }
+
+    #[test]
+    fn the_module_of_package_main_is_own_code_with_and_without_versions() {
+        for version in ["@v1.2.0", ""] {
+            let [main, own, other] = [("acme/shop", "main"), ("acme/shop", "db/db"), ("rare/pdf", "pdf")]
+                .map(|(module, file)| format!("github.com/{module}{version}/{file}.go"));
+            let functions =
+                [("main.run", &*main), ("github.com/acme/shop/db.Get", &own), ("github.com/rare/pdf.New", &other)];
+            assert_eq!(kinds("api", &functions), [Own, Own, Dependency], "{version}");
+        }
+    }
+
+    #[test]
+    fn without_files_a_word_of_the_service_names_the_main_module() {
+        let functions = ["github.com/prometheus/prometheus/tsdb.Open", "github.com/prometheus/common/route.New"];
+        assert_eq!(kinds("demo-prometheus", &functions.map(|name| (name, ""))), [Own, Dependency]);
+    }
+}
