@@ -122,13 +122,17 @@ paths:
       operationId: parseQuery
       tags: [query]
       summary: Resolve a query text to profile types, selectors and offsets
+      description: |
+        It returns one or two `sides`. Each has its `profileType`, `selector` and
+        `offsetMs`, and `namesType`, which is false if the type is only the default. If the side adds up stored types, it also has their ids as
+        `profileTypes`. If it has those or `leftOut`, it has the word as `shortType`. Send that word as `profileTypeID` to get the same selection from other calls.
       parameters:
         - { $ref: "#/components/parameters/query" }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
       responses:
         "200":
-          description: One side, or two for a text with `vs`. A side that adds up stored types also has `profileTypes`. A side with those or with `leftOut` has `shortType`.
+          description: One side, or two for a text with `vs`.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/advice:
@@ -136,9 +140,24 @@ paths:
       operationId: advice
       tags: [query]
       summary: List well-known waste of CPU time, for one service or for all
-      description: "[analysis-api.md](analysis-api.md#advice) describes the parameters and the fields."
+      description: |
+        | field | meaning |
+        |---|---|
+        | `advice[].service`, `rule`, `title`, `remedy` | the service, and the rule with its words |
+        | `advice[].function`, `caller`, `otherCallers` | the function that does the work, its nearest own caller or `null`, and the number of further callers in the item |
+        | `advice[].cost`, `share` | the cores of all instances as a mean over the range, as in [costs](../using/costs.md), and their part of the service |
+        | `advice[].costWhileRunning` | the mean over the time in which the service ran. Explore shows this one, like its flame graph |
+        | `advice[].isEstimate` | the profiles are [estimates](quantities.md#estimates), or only a part of the range was read |
+        | `advice[].query`, `stacksWith`, `link` | the profiles of the service, the functions that the stacks contain, and their page in the UI |
+        | `fromMs`, `untilMs` | the range that was read |
+        | `services`, `judged`, `matched` | the number of services with CPU time, that of those which are in neither list below, and that of the items before `limit` |
+        | `notJudged` | the services with too few profiles, and those that send no CPU time |
+        | `skipped` | the services that have such functions, beyond the 30 with the most or too large to read. Select them to get their advice |
+
+        For a large fleet, the ends of the range are [estimated as for costs](compaction.md#estimates-for-large-fleets). Of a long range, the server reads the stacks of only
+        some slices, which [`advice.rs`](../../crates/query/analysis/src/advice.rs) chooses.
       parameters:
-        - { name: query, in: query, schema: { type: string }, example: "{}" }
+        - { name: query, in: query, schema: { type: string }, example: "{}", description: "By default, all services." }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
@@ -151,8 +170,20 @@ paths:
     get:
       operationId: growth
       tags: [query]
-      summary: Measure the growth of a level within processes, by function
-      description: "[analysis-api.md](analysis-api.md#growth) describes the parameters and the fields."
+      summary: Measure the growth of a gauge within processes, by function
+      description: |
+        The type is `inuse_space`, or any other gauge that `query` names.
+
+        | field | meaning |
+        |---|---|
+        | `processes`, `seconds` | the number of processes that were read, and their time together. 0 means too little data |
+        | `assumedRestarts` | the number of those that start with [an assumed restart](../using/compare.md#limits-of-growth) |
+        | `unreadInstances` | the number of instances of which no process was read. To check one, select it by its label |
+        | `perHour` | the growth of the mean instance, in `unit` |
+        | `rows[].name`, `caller` | the function that allocated, and its nearest caller in your own code. The largest growth is first, and `limit` is 100 by default |
+        | `rows[].perHour`, `level` | its growth, and its value at the end of the latest process |
+        | `rows[].processes` | the number of processes that its growth is of: all, or only those in which it grows steadily |
+        | `rows[].isSteady` | it grows throughout, beyond its scatter, and by at least 0.5 % of the value of a process |
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: checkout }
         - { $ref: "#/components/parameters/from" }
@@ -168,12 +199,18 @@ paths:
       operationId: endpoints
       tags: [query]
       summary: List each span name with its cost, its change and its most expensive spans
-      description: "[analysis-api.md](analysis-api.md#endpoints) describes the parameters and the fields."
+      description: |
+        | field | meaning |
+        |---|---|
+        | `rows[].cost`, `earlier` | its [cost](../using/costs.md) in `unit`, now and in the earlier range. `earlier` is absent if the service ran then for less than 90 % of the time that it runs now. `isEstimate` marks an estimate |
+        | `rows[].spans`, `usual`, `isUsualBelowSample` | the number of spans that have samples, and their mean in the unit of `profileType` |
+        | `rows[].slowest` | its three most expensive spans, as the rows of `/api/v1/spans` |
+        | `matched`, `omittedServices` | the number of rows before `limit`, and that of the services beyond the 50 most expensive ones, which are not read |
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
-        - { name: compare, in: query, schema: { type: string }, example: 7d }
+        - { name: compare, in: query, schema: { type: string }, example: 7d, description: "The distance to the earlier range. By default, that range is the one just before." }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:
         "200":
@@ -185,12 +222,19 @@ paths:
       operationId: spans
       tags: [query]
       summary: List the most expensive spans, or find a trace, span or profile
-      description: "[analysis-api.md](analysis-api.md#spans) describes the parameters and the fields."
+      description: |
+        | field | meaning |
+        |---|---|
+        | `kind` | `span`, `trace` or `profile`, if the id was found |
+        | `rows[]` | each row is one span, one profile, or those samples of a trace that belong to no span, in one `profileType`. It has its ids, its `value` as a plain sum, and the `labels` that all its samples share |
+        | `rows[].startMs`, `lastMs` | the start times of the first and the last profile of the row. Samples have no times of their own |
+        | `matched` | the number of rows before `limit` was applied |
+        | `names[]` | without `id`, one entry for each `service` and value of the label `span_name`: the number of `spans` that have samples, their `total`, and `isUsualBelowSample` |
       parameters:
-        - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
+        - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, all services. The default type is CPU time, or every type if `id` is given." }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
-        - { name: id, in: query, schema: { type: string } }
+        - { name: id, in: query, schema: { type: string }, description: "16 hex digits for a span, 32 for a trace, or the UUID of a profile. A trace id may lack its leading zeros." }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:
         "200":
@@ -202,7 +246,70 @@ paths:
       operationId: compare
       tags: [query]
       summary: Compare two selections, and name the functions that explain their difference
-      description: "[comparison.md](comparison.md) describes the fields and the method."
+      description: |
+        ### Request
+
+        | field | meaning |
+        |---|---|
+        | `left`, `right` | the baseline and the other side, as the sides of `Diff`, with the same profile type or [short type](api-extensions.md#short-profile-types). `end` is excluded |
+        | `baseline` | `left` (the default), or `earlier`: if the sides differ only in time, the earlier one is the baseline. The response then has it as `left`, and `swapped` is `true` |
+        | `limit` | the number of rows, in the order below; 100 by default, at most 10,000 |
+        | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
+        | `functions` | only functions with these exact names, at most 1,000 |
+
+        `search` and `functions` apply before `limit`, and also find folded functions. An unknown field gets 400.
+
+        ### Response
+
+        Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of
+        pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero.
+
+        | field | meaning |
+        |---|---|
+        | `profileType`, `unit`, `quantity` | `quantity` is `rate` (the unit per second) or `level` (a gauge) |
+        | `left`, `right` | the plain `sum`, the `value` of all instances together, `cost`, `instances` and `coverage`. `estimated` is `true` if the side includes an [estimate](quantities.md#estimates), and otherwise absent |
+        | `change`, `noise` | the relative change of the cost (`null` if a side is empty), and the size up to which it is noise |
+        | `common` | the change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together |
+        | `breakdown` | the amounts that add up, as below; absent if a side is empty |
+        | `concurrent` | the sides share at least half of the shorter one's time, as a canary does |
+        | `verdict` | `changed` if a function is slower or faster; otherwise `grew-alike`, `shrank-alike`, `unchanged` or `no-data` |
+        | `warnings` | `left-incomplete`, `right-incomplete`: coverage below 90 %. `unequal-sides`: the profiled times differ by more than 5 %, so sums mislead. `truncated`: see [limits](comparison.md#limits) |
+        | `functions`, `matched` | the number of functions, and that of the rows before `limit` |
+
+        Each of the `rows` is a function:
+
+        | field | meaning |
+        |---|---|
+        | `name`, `kind`, `related` | the [function](frames.md) with all its lines; see the next table |
+        | `before`, `after`, `difference` | the measured costs with callees, and their difference. A cause has only the stacks that it explains |
+        | `change` | the change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it |
+        | `noise` | the size up to which `change` is noise |
+        | `total`, `self` | `sum`, `cost` and `share` for `left` and `right`; recursion counts once |
+        | `growthPerHour` | its `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a later time |
+        | `folded`, `foldedCount` | callers and callees that changed by the same amount and have no row; up to 20 names |
+        | `callers`, `callees` | the five with the largest changes, each with `name`, `change`, `left` and `right` |
+
+        | `kind`, in the order of the rows | meaning | `related` | sorted by |
+        |---|---|---|---|
+        | `slower`, `faster` | a cause: it changed beyond noise, and no other function explains that. `faster` also needs a lower measured cost | its old name, if it was renamed | size of `change` |
+        | `moved` | it was renamed or inlined, or another caller does its work | the other name or place | size of `change` |
+        | `follows` | it changed because of a cause | the cause | functions that could also be the cause, then the change that it brings |
+        | `noise` | it changed within noise, or not at all | | near misses, then size of `change` |
+
+        ### Amounts
+
+        `breakdown` divides all stacks among the causes and the rest. Each part has `before`, `after` and `difference` as measured costs, and the parts add up to
+        `whole` in all three.
+
+        | field | meaning |
+        |---|---|
+        | `whole` | all stacks |
+        | `causes` | the first `limit` causes, each with `name` and `kind`. `search` and `functions` do not apply. `before` includes the work that a cause has replaced |
+        | `otherCauses` | the further causes together, if there are any |
+        | `rest` | all other stacks |
+        | `isLoad` | `common` is not 0, so the difference of `rest` is one of load, or of the speed of the machine |
+
+        The difference of a cause includes its part of a change of load. With less load, a `slower` function can therefore have a negative difference.
       requestBody:
         required: true
         content:
@@ -213,7 +320,7 @@ paths:
               limit: 20
       responses:
         "200":
-          description: Both sides, the change of the cost of an instance, its `breakdown` into causes and load, and the ranked functions. A side has `estimated` if its cost includes an estimate.
+          description: Both sides, and the ranked functions.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:
@@ -221,26 +328,46 @@ paths:
       operationId: costs
       tags: [query]
       summary: List the most expensive functions, libraries, services or label values
-      description: >-
-        [analysis-api.md](analysis-api.md#costs) describes the parameters and the fields. Without `from` and `until`, the range is the last hour,
-        and the costs of a short run are means over its own time.
+      description: |
+        Without `from` and `until`, the range is the last hour, and the costs of a short run are means over its own time.
+
+        | field | meaning |
+        |---|---|
+        | `unit`, `total`, `earlierTotal` | the cost of the whole selection, in the range and in the earlier range |
+        | `seconds` | the length of time over which the costs are means. A cost times `seconds` is its amount |
+        | `measuredTotal` | the measured part of `total`; absent if nothing is estimated |
+        | `isShortRun`, `rows[].isShortRun` | the selection or the row is a [short run](quantities.md), so show its amount. Never set for gauges |
+        | `rows[].isEstimate` | the cost includes an estimate |
+        | `rows[].self`, `rows[].total` | the cost of the stacks that end in the code of the row, and of those that contain it. A stack counts once for each row |
+        | `rows[].name`, `library`, `kind` | `name` is empty for frames without a known library, and for series without the label |
+        | `rows[].file` | the name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows |
+        | `rows[].earlier` | `self` and `total` in the earlier range |
+        | `profilesFromMs` | before this time, only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain |
+        | `estimatedShare`, `earlierEstimatedShare` | the share of the cost whose division among the rows is estimated from the time around it; absent if none is. A part of an hour whose profiles have expired is always estimated |
+        | `price` | `perMonth` and `currency` of one core or one byte, if a [price](../using/costs.md#prices) is set |
+        | `matched` | the number of rows before `limit` was applied. Those of only the earlier range count if the others are fewer than `limit` |
+        | `profileTypes` | the types that were added up |
+        | `leftOut` | the [types](api-extensions.md#short-profile-types) that were not added, or only for a part of the range, each with its services |
+
+        If summaries answer all of a question, its result is cached until its profiles change. That needs the summary of the hour after the range too,
+        and a range within the retention.
+        If the retention cuts the earlier range of a comparison and leaves a week or more, that range starts at the next midnight in UTC that is over an hour later.
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, the CPU time of all services." }
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
         - { name: by, in: query, schema: { type: string, default: function }, example: library, description: "`function`, `library`, `service` or a label." }
-        - { name: function, in: query, schema: { type: string } }
-        - { name: library, in: query, schema: { type: string } }
+        - { name: function, in: query, schema: { type: string }, description: "Counts only the frames of this function." }
+        - { name: library, in: query, schema: { type: string }, description: "Counts only the frames of this library." }
         - { name: file, in: query, schema: { type: string }, description: "With `function`, the file that tells it from its namesakes." }
-        - { name: compare, in: query, schema: { type: string }, example: 7d }
-        - { name: round, in: query, schema: { type: boolean, default: false } }
+        - { name: compare, in: query, schema: { type: string }, example: 7d, description: "Also reads the range that is this much earlier." }
+        - { name: round, in: query, schema: { type: boolean, default: false }, description: "Allows [an estimate for the ends of the range](compaction.md#estimates-for-large-fleets)." }
         - { name: sort, in: query, schema: { type: string, enum: [self, total], default: self } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:
         "200":
           description: >-
-            The rows, the most expensive first. Costs are means over `seconds`. `measuredTotal` and `rows[].isEstimate` mark estimates,
-            `isShortRun` and `rows[].isShortRun` mark data that should be shown as an amount, and `rows[].file` tells namesakes apart.
+            The rows, the most expensive first.
           content: { application/json: {} }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/lines:
@@ -248,7 +375,19 @@ paths:
       operationId: lines
       tags: [query]
       summary: List the cost of each source line of a function
-      description: "[api-extensions.md](api-extensions.md#cost-by-line) describes the fields."
+      description: |
+        | field | meaning |
+        |---|---|
+        | `function`, `unit`, `total` | the name from the request; the unit of all values, which are sums; the value of the whole selection |
+        | `hasLines` | whether a listed build has line numbers |
+        | `functionsOnly` | a merge [was too large](api-extensions.md#memory-limit-of-a-query) and lost its lines |
+        | `versionLabel` | the label whose values are in `builds[].version` |
+        | `builds[]` | by total, and empty if the function does not occur: `service`, `version`, `gitRef`, `rootPath`, `repository` (as `host/owner/name`), `buildIds` (none or one), `self`, `total`, `omittedLines` |
+        | `omittedBuilds` | the number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids count as one |
+        | `builds[].files[]` | by total: `file` (as in the profile), `path` (in the repository), `external` (known to be from a library), `startLine`, `url`, `self`, `total` |
+        | `builds[].files[].lines[]` | by number: `line` (0 if it is unknown), `self`, `total`, `url` |
+
+        Unknown texts and links are omitted. A stack counts once in each `total`, so with recursion the lines add up to more than their function.
       parameters:
         - { $ref: "#/components/parameters/query" }
         - { $ref: "#/components/parameters/from" }
@@ -263,6 +402,8 @@ paths:
       operationId: linesOfSelection
       tags: [query]
       summary: List the cost of each source line of a function, with filters for stacks, profiles and spans
+      description: |
+        The selection is a side of `/api/v1/compare`, so its range excludes the end.
       requestBody:
         required: true
         content:
@@ -280,15 +421,16 @@ paths:
       operationId: source
       tags: [query]
       summary: Get the text of a profiled file at the profiled revision
-      description: "[api-extensions.md](api-extensions.md#source-text) describes the fields."
+      description: |
+        The parameters are fields of a response of `/api/v1/lines`. [The guide](../using/source.md#if-there-is-no-text) explains each `reason`.
       parameters:
         - { name: file, in: query, required: true, schema: { type: string }, example: /app/cart/cart.go, description: "As the profile names it." }
         - { name: repository, in: query, schema: { type: string }, example: git.example.org/acme/shop }
         - { name: gitRef, in: query, schema: { type: string }, example: v1.5.0, description: "A commit or a tag." }
         - { name: rootPath, in: query, schema: { type: string } }
         - { name: buildId, in: query, schema: { type: string }, description: "For debuginfod." }
-        - { name: function, in: query, schema: { type: string }, example: cart.Add }
-        - { name: line, in: query, schema: { type: integer }, example: 22, description: "The last line with a cost." }
+        - { name: function, in: query, schema: { type: string }, example: cart.Add, description: "Selects a mapping, and confirms a doubtful file." }
+        - { name: line, in: query, schema: { type: integer }, example: 22, description: "The last line with a cost. A shorter file is refused, unless it is Kotlin." }
       responses:
         "200":
           description: The text, or the reason why there is none.
@@ -319,7 +461,8 @@ paths:
       operationId: commits
       tags: [query]
       summary: Get the link to the commits between two selections
-      description: "[api-extensions.md](api-extensions.md#source-text) describes the fields."
+      description: |
+        The revision of a side is its value of `service_git_ref`, and both must be in the same repository. The host is not asked.
       parameters:
         - { name: leftQuery, in: query, schema: { type: string }, example: '{service_name="checkout", version="1.4"}' }
         - { name: leftFrom, in: query, schema: { type: string } }
@@ -351,7 +494,15 @@ paths:
       operationId: missingNames
       tags: [query]
       summary: List the binaries whose frames have no names
-      description: "[api-extensions.md](api-extensions.md#missing-names) describes the fields."
+      description: |
+        | field | meaning |
+        |---|---|
+        | `unit`, `total` | the unit of all values, and the value of the whole selection |
+        | `unnamedSelf`, `unnamedTotal` | the value of the stacks that end in a frame without a name, and of those that have one |
+        | `uploadsEnabled` | whether the server accepts debug information |
+        | `functionsOnly` | a merge was too large, so binaries are missing from the list |
+        | `binaries[]` | at most 100, by `self` and then by `total` of their frames without names: `name`, `buildId` if it is a GNU build id, and `stored`, the [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses |
+        | `omittedBinaries` | the number of the others |
       parameters:
         - { $ref: "#/components/parameters/query" }
         - { $ref: "#/components/parameters/from" }
@@ -400,7 +551,16 @@ paths:
       operationId: regressions
       tags: [query]
       summary: List the functions that got slower in a time range
-      description: "[analysis-api.md](analysis-api.md#regressions) describes the fields."
+      description: |
+        A condition on the
+        version selects only the findings of that version; the other versions are still read as its baseline.
+
+        The server computes the response from the stored profiles, so it also covers profiles that were just pushed with an old time. It reads the 26 hours
+        before `from` as the baseline. A regression that began in those hours and lasts into the range is listed too. Each regression has the state that it had
+        at `until`.
+
+        When a request has used 80 % of `querier.timeout`, its remaining services are `skipped`. Select fewer services then, or read the findings of the
+        [continuous evaluation](../using/regressions.md#continuous-evaluation).
       parameters:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }
@@ -415,6 +575,9 @@ paths:
       operationId: currentRegressions
       tags: [query]
       summary: List the findings of the continuous evaluation
+      description: |
+        It reads no profiles. `evaluatedAtMs` is `null` before the first evaluation, and for a tenant
+        without recent profiles or findings. `services` counts the services in `judged` and `notJudged`, and has up to 20 `notJudgedNames`.
       responses:
         "200":
           description: Open, accepted and resolved findings, each by cost.
@@ -462,6 +625,8 @@ paths:
       operationId: deploys
       tags: [query]
       summary: List the starts of versions in a time range
+      description: |
+        It reads no stacks.
       parameters:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }
@@ -563,6 +728,8 @@ paths:
       operationId: releaseBlock
       tags: [blocks]
       summary: Release a repaired block from quarantine
+      description: |
+        A block that is not quarantined gets 404.
       parameters:
         - { $ref: "#/components/parameters/id" }
       responses:
@@ -595,6 +762,8 @@ paths:
       operationId: deleteProfiles
       tags: [blocks]
       summary: Delete profiles
+      description: |
+        Other parameters get 400. [deletion.md](deletion.md) states what a deletion covers.
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: obsolete, description: "A service, or a selector with at least one matcher." }
         - { name: from, in: query, required: true, schema: { type: string }, example: now-1h, description: "Start, inclusive." }
@@ -636,6 +805,8 @@ paths:
       operationId: removeTenant
       tags: [blocks]
       summary: Remove a tenant with all its data
+      description: |
+        Another name than the tenant of the request, or any parameter, gets 400. A tenant that never had data gets 404.
       parameters:
         - { name: tenant, in: path, required: true, schema: { type: string }, example: anonymous, description: "The tenant of the request, again." }
       responses:
@@ -1020,6 +1191,11 @@ paths:
       operationId: QuerierService_LabelValues
       tags: [query]
       summary: List the values of a label
+      description: |
+        `LabelValues` returns only the values that start with `prefix`, and of these only the first `limit` in byte order. If there are more, the
+        response has `truncated`.
+
+        This shortens the response. To also read less, select a service in `matchers`.
       requestBody:
         required: true
         content:
@@ -1068,6 +1244,10 @@ paths:
       operationId: QuerierService_SelectMergeStacktraces
       tags: [query]
       summary: Merge profiles into a flame graph, a tree or a function table
+      description: |
+        With `"weighted": true`, `SelectMergeStacktraces` weights each profile by its amount in the range. The response then has `quantity`, with `kind`
+        and `summary`. A value times `scale` is its mean, and times `scalePerInstance` its cost for each instance. The total is exact. `weightError` is
+        the largest part of it that may be in wrong stacks. That is normally below 0.01, and more if the range is only a few profiles long.
       requestBody:
         required: true
         content:
@@ -1114,6 +1294,13 @@ paths:
       operationId: QuerierService_SelectSeries
       tags: [query]
       summary: Get totals as time series
+      description: |
+        | annotation | meaning | value |
+        |---|---|---|
+        | `pyroscope.ingest.sampled` | sampling kept a part of the profiles of a usage group | `{"body": {"source": {"usageGroup", "probability"}}}` |
+        | `pyroscope.ingest.throttled` | some profiles were accepted although a quota was reached | `{"body": {"periodType", "periodLimitMb", "limitResetTime", "samplingPeriodSec", "samplingRequests", "usageGroup"}}` |
+
+        `usageGroup` is empty if the quota applies to the whole tenant. A point has each distinct annotation once, and at most 32.
       requestBody:
         required: true
         content:
@@ -1129,7 +1316,14 @@ paths:
     post:
       operationId: QuerierService_SelectQuantities
       tags: [query]
-      summary: Get rates or levels, as described in quantities.md
+      summary: Get rates or gauges, as described in quantities.md
+      description: |
+        `step` allows at most 10,000 points. A point has the start of its step as `timestamp`, and the means `value` and `instances`. A step in which no
+        instance ran has no point, and neither have the newest steps for which some instances have yet to send. With `exemplars`, each point names the
+        profile that contributes most to it.
+
+        `QUANTITY_KIND_LEVEL` is a gauge. The field `summary` has the statistics of the whole range, in which `coveredSeconds` is the divisor of `mean`,
+        and `profiledSeconds` that of `perInstance`.
       requestBody:
         required: true
         content:
@@ -1188,6 +1382,26 @@ paths:
       operationId: QuerierService_AnalyzeQuery
       tags: [query]
       summary: Estimate what a query reads
+      description: |
+        `AnalyzeQuery` estimates what a query reads, without running it. `query` is `type{selector}`, or `{selector}` for all profile types.
+
+        | field of `queryScopes[]` | meaning |
+        |---|---|
+        | `componentType` | `Short term`: data in memory; `Long term`: data in blocks |
+        | `componentCount` | number of processes |
+        | `blockCount` | number of heads (one for each service) or blocks |
+        | `seriesCount`, `profileCount`, `sampleCount` | matching rows; each sample type of a profile counts |
+        | `indexBytes`, `profileBytes`, `symbolBytes` | bytes to read: in memory their size there, in blocks the compressed size in proportion to the rows |
+
+        | field of `queryImpact` | meaning |
+        |---|---|
+        | `totalBytesInTimeRange` | sum of all bytes |
+        | `totalQueriedSeries` | number of distinct series, with `limits.query_analysis_series_enabled` |
+        | `deduplicationNeeded` | never set, because each profile is stored once |
+
+        The values of blocks are estimated from their metadata: all data of each matching service counts. With
+        `limits.query_analysis_series_enabled` they are exact. The response is `{}` for an invalid query, and with
+        `limits.query_analysis_enabled: false`.
       requestBody:
         required: true
         content:
@@ -1202,6 +1416,17 @@ paths:
       operationId: AdHocProfileService_Upload
       tags: [settings]
       summary: Upload an ad hoc profile
+      description: |
+        It accepts a file of up to 32 MiB in base64:
+
+        - any of the [upload formats](formats.md), determined by the content or the file name;
+        - a rendered flame graph: the JSON of `/pyroscope/render`, or the `flamebearerProfile` of a response.
+
+        `profileTypes` lists the profile types of the file. An unreadable file gets 400 with an explanation and is not stored. So does a comparison
+        (`format: double`): upload both sides and compare them with `Diff`.
+
+        The number and total size of a tenant's files
+        are [limited](../operations/limits.md#stored-files-settings-and-requests).
       requestBody:
         required: true
         content:
@@ -1526,7 +1751,7 @@ components:
     from: { name: from, in: query, schema: { type: string }, example: now-1h, description: "Unix time, RFC 3339 or a relative time. The default is an hour before until." }
     until: { name: until, in: query, schema: { type: string, default: now }, example: now, description: "Unix time, RFC 3339 or a relative time." }
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
-    format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html, arrow], default: json }, example: json, description: "Format of the response." }
+    format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html, arrow], default: json }, example: json, description: "Format of the response. A comparison has only `json`." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
     idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see durability.md." }
   headers:
@@ -1584,7 +1809,7 @@ components:
       properties:
         fromMs: { type: integer }
         untilMs: { type: integer }
-        regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
+        regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
         services:
           type: array
           items:
@@ -1593,40 +1818,40 @@ components:
               service: { type: string }
               container: { type: string }
               profileType: { type: string }
-              status: { type: string, enum: [examined, insufficient, partial, skipped] }
+              status: { type: string, enum: [examined, insufficient, partial, skipped], description: "`examined`, `insufficient` (too little data), `partial` (some profiles could not be read) or `skipped` (an error occurred, or the time ran out)." }
               reason: { type: string }
-        deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" } }
-        partial: { type: boolean }
+        deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
+        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`." }
     Regression:
       type: object
       properties:
-        id: { type: string }
-        group: { type: string }
+        id: { type: string, description: "A hash of `service`, `container`, `profileType`, `function` and `version`." }
+        group: { type: string, description: "A hash of `service`, `container` and `version`: the same for all causes of one deploy." }
         kind: { type: string, enum: [deploy, change, growth] }
         service: { type: string }
         container: { type: string, description: Only if the service has several containers. }
         profileType: { type: string }
         function: { type: string }
-        caller: { type: string }
-        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation] }
+        caller: { type: string, description: "The nearest caller in your own code. Absent if the function is own code itself." }
+        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation], description: "`runtimeWork` is set if only the runtime takes more time. If the allocation profiles of the service explain that, `function` is the function that allocates more, and `allocations` is the part that it adds to the allocated bytes." }
         allocations: { type: number }
-        effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } } }
+        effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } }, description: "Work of the runtime, such as garbage collection, that grew together with the function. Each entry has `work` and `cost`." }
         version: { type: string, description: Only if a deploy brought the regression. }
         previousVersion: { type: string }
         versionLabel: { type: string }
         sinceMs: { type: integer }
         endedMs: { type: integer }
         state: { type: string, enum: [open, resolved, accepted] }
-        before: { $ref: "#/components/schemas/Share" }
+        before: { $ref: "#/components/schemas/Share", description: "The `share` of the function with its callees, from 0 to 1, and its `error`, which is half of the 95 % confidence interval. `before` includes the work that the function has replaced." }
         after: { $ref: "#/components/schemas/Share" }
-        cost: { type: number }
+        cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
-        growthPerHour: { type: number }
+        growthPerHour: { type: number, description: "The memory growth per hour, for one instance." }
         instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }
         summary: { type: string }
-        baseline: { $ref: "#/components/schemas/QueryWindow" }
+        baseline: { $ref: "#/components/schemas/QueryWindow", description: "With `comparison`, the two sides for `/api/v1/compare`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
-        link: { type: string }
+        link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
         openedAtMs: { type: integer, description: This and the following fields are only in findings of the continuous evaluation. }
         confirmedAtMs: { type: integer }
         resolvedAtMs: { type: integer }
@@ -1647,62 +1872,6 @@ components:
         versionLabel: { type: string }
         timeMs: { type: integer }
         lastMs: { type: integer }
-    LineReport:
-      type: object
-      properties:
-        function: { type: string }
-        unit: { type: string }
-        total: { type: integer, description: Of the whole selection. }
-        versionLabel: { type: string }
-        builds: { type: array, items: { $ref: "#/components/schemas/BuildLines" } }
-        omittedBuilds: { type: integer }
-        hasLines: { type: boolean }
-        functionsOnly: { type: boolean, description: The selection was too large to keep its lines. }
-    BuildLines:
-      type: object
-      properties:
-        service: { type: string }
-        version: { type: string }
-        buildIds: { type: array, items: { type: string } }
-        repository: { type: string }
-        gitRef: { type: string }
-        self: { type: integer }
-        total: { type: integer }
-        files: { type: array, items: { $ref: "#/components/schemas/FileLines" } }
-        omittedLines: { type: integer }
-    FileLines:
-      type: object
-      properties:
-        file: { type: string }
-        path: { type: string, description: The path in the repository. }
-        external: { type: boolean, description: The file belongs to a standard library or a dependency. }
-        startLine: { type: integer }
-        url: { type: string }
-        self: { type: integer }
-        total: { type: integer }
-        lines:
-          type: array
-          items: { type: object, properties: { line: { type: integer }, self: { type: integer }, total: { type: integer }, url: { type: string } } }
-    MissingNames:
-      type: object
-      properties:
-        unit: { type: string }
-        total: { type: integer }
-        unnamedSelf: { type: integer, description: Samples whose leaf has no name. }
-        unnamedTotal: { type: integer, description: Samples with any frame without a name. }
-        uploadsEnabled: { type: boolean }
-        functionsOnly: { type: boolean, description: The selection was too large to keep its binaries. }
-        binaries:
-          type: array
-          items:
-            type: object
-            properties:
-              buildId: { type: string }
-              name: { type: string }
-              self: { type: integer }
-              total: { type: integer }
-              stored: { enum: [dynamic-symbols, symbols, partial-dwarf, go-table, dwarf], description: The quality of the stored file. }
-        omittedBinaries: { type: integer }
     Rendered:
       type: object
       properties:
@@ -1752,12 +1921,12 @@ components:
       type: object
       properties:
         blocks: { type: array, items: { $ref: "#/components/schemas/Block" } }
-        lost: { type: array, items: { $ref: "#/components/schemas/LostBlock" } }
+        lost: { type: array, items: { $ref: "#/components/schemas/LostBlock" }, description: "Blocks whose objects are missing." }
     Block:
       type: object
       properties:
         block: { type: string }
-        level: { type: integer, format: int64 }
+        level: { type: integer, format: int64, description: "The compaction level." }
         minTimeMs: { type: integer, format: int64 }
         maxTimeMs: { type: integer, format: int64 }
         services: { type: array, items: { type: string } }
@@ -1766,7 +1935,7 @@ components:
         samples: { type: integer, format: int64 }
         bytes: { type: integer, format: int64 }
         sources: { type: array, items: { type: string } }
-        quarantined: { type: string }
+        quarantined: { type: string, description: "Why compaction excludes the block." }
     LostBlock:
       type: object
       properties:
@@ -1788,14 +1957,14 @@ components:
         deletionDelaySeconds: { type: integer, format: int64 }
         cleanupIntervalSeconds: { type: integer, format: int64 }
         totalBytes: { type: integer, format: int64 }
-        due: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
-        marked: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
-        next: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" } }
+        due: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" }, description: "The next cleanup marks them, unless they [wait for their summaries](../operations/retention.md#keep-summaries-longer-than-profiles)." }
+        marked: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" }, description: "Queries skip them; their objects are not deleted yet." }
+        next: { type: array, items: { $ref: "#/components/schemas/ExpiringBlock" }, description: "Those that follow, the oldest first, at most 100." }
     ExpiringBlock:
       type: object
       properties:
         block: { type: string }
-        why: { enum: [compaction, retention, size, disk, deletion] }
+        why: { enum: [compaction, retention, size, disk, deletion], description: "`compaction` means that a larger block has the profiles, and `retention` that they are too old." }
         bytes: { type: integer, format: int64 }
         maxTimeMs: { type: integer, format: int64 }
         hiddenAtMs: { type: integer, format: int64 }
@@ -1805,18 +1974,18 @@ components:
       properties:
         id: { type: string }
         selector: { type: string }
-        removesTenant: { type: boolean }
+        removesTenant: { type: boolean, description: "`true` for the removal of the tenant, otherwise absent." }
         fromMs: { type: integer, format: int64 }
         untilMs: { type: integer, format: int64 }
         askedAtMs: { type: integer, format: int64 }
-        profiles: { type: integer, format: int64 }
+        profiles: { type: integer, format: int64, description: "Number of matching profiles." }
         summaries: { $ref: "#/components/schemas/DeletedHistory" }
-        state: { enum: [hidden, rewritten, done] }
+        state: { enum: [hidden, rewritten, done], description: "[`hidden`, `rewritten` or `done`](../operations/retention.md#delete-profiles-on-request)." }
         blocksToRewrite: { type: integer, format: int64 }
         blocksToDelete: { type: integer, format: int64 }
-        bucketKeepsDeleted: { type: boolean }
-        promise: { type: string }
-        remains: { type: array, items: { type: object, properties: { place: { type: string }, until: { type: string } } } }
+        bucketKeepsDeleted: { type: boolean, description: "Whether the bucket keeps [old versions or deleted objects](../operations/storage.md#versioning-and-soft-delete); absent if unknown." }
+        promise: { type: string, description: "A sentence that says what happens to the bytes of the profiles." }
+        remains: { type: array, items: { type: object, properties: { place: { type: string }, until: { type: string } } }, description: "The [places](../operations/retention.md#delete-profiles-on-request) that may have a part of the profiles after `done`: `place` and `until`, both as text." }
     DeletionPlan:
       type: object
       properties:

@@ -1,4 +1,4 @@
-//! The response of `/api/v1/advice`. `docs/reference/analysis-api.md` describes its fields.
+//! The response of `/api/v1/advice`. `docs/reference/openapi.yaml` describes its fields.
 
 use flamestore_model::measure::{Column, Gauge};
 use serde::{Deserialize, Serialize};

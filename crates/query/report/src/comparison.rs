@@ -1,4 +1,4 @@
-//! The response of `/api/v1/compare`. `docs/reference/comparison.md` describes its fields.
+//! The response of `/api/v1/compare`. `docs/reference/openapi.yaml` describes its fields.
 //!
 //! Shares and changes are fractions: 0.2 means 20 %.
 

@@ -1,4 +1,4 @@
-//! The response of `/api/v1/costs`. `docs/reference/analysis-api.md` describes its fields.
+//! The response of `/api/v1/costs`. `docs/reference/openapi.yaml` describes its fields.
 
 use flamestore_model::frame::CodeKind;
 use flamestore_model::measure::{Measure, number};

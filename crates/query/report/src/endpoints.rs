@@ -1,4 +1,4 @@
-//! The response of `/api/v1/endpoints`. `docs/reference/analysis-api.md` describes its fields.
+//! The response of `/api/v1/endpoints`. `docs/reference/openapi.yaml` describes its fields.
 
 use flamestore_model::ProfileType;
 use flamestore_model::measure::{Column, Gauge, Measure};

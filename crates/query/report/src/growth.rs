@@ -1,4 +1,4 @@
-//! The response of `/api/v1/growth`. `docs/reference/analysis-api.md` describes its fields.
+//! The response of `/api/v1/growth`. `docs/reference/openapi.yaml` describes its fields.
 
 use serde::{Deserialize, Serialize};
 
