@@ -422,7 +422,7 @@ paths:
       tags: [query]
       summary: Get the text of a profiled file at the profiled revision
       description: |
-        The parameters are fields of a response of `/api/v1/lines`. [The guide](../using/source.md#if-there-is-no-text) explains each `reason`.
+        The parameters are fields of a response of `/api/v1/lines`. [The guide](../using/lines.md#if-there-is-no-text) explains each `reason`.
       parameters:
         - { name: file, in: query, required: true, schema: { type: string }, example: /app/cart/cart.go, description: "As the profile names it." }
         - { name: repository, in: query, schema: { type: string }, example: git.example.org/acme/shop }

@@ -1,7 +1,7 @@
 //! Finds regressions in the history of a service: the function, the version and the time.
 //!
 //! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/regressions.md`
-//! describes the method. Its parts are:
+//! has the accuracy and the limits of the method. Its parts are:
 //!
 //! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.

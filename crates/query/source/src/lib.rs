@@ -1,4 +1,4 @@
-//! Finds the source text of profiled code, and builds links to it. See docs/using/source.md.
+//! Finds the source text of profiled code, and builds links to it. See docs/using/lines.md.
 //!
 //! [`Sources`] checks what a tenant may read, and asks a repository and then debuginfod. In a repository, `revision`
 //! resolves the revision, and chooses the file by `mappings` or by `matching` in the `tree`. `host` has the APIs of
