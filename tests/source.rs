@@ -3,8 +3,8 @@
 mod debuginfod;
 mod deploys;
 mod languages;
+mod mocks;
 mod refusals;
-mod stand_ins;
 
 use flamestore_tests::Client;
 use flamestore_tests::gitea::Gitea;

@@ -1,4 +1,4 @@
-//! Tests the parts of the chart that read the installed release. A stand-in for the Kubernetes API serves its objects.
+//! Tests the parts of the chart that read the installed release. A mock of the Kubernetes API serves its objects.
 
 use std::collections::HashMap;
 use std::fs;

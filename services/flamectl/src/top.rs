@@ -22,7 +22,7 @@ use crate::times::{self, RangeArgs};
 
 /// List what costs most in all services: functions, libraries, services, or the values of a label.
 ///
-/// Costs are rates or levels, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
+/// Costs are rates or gauges, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
 #[derive(Debug, Args)]
 pub(crate) struct Top {
     #[arg(help = selector::HELP)]

@@ -58,23 +58,23 @@ metrics! {
         fsync_duration_seconds: Histogram = "flamestore_wal_fsync_duration_seconds", quick_seconds;
         /// Pushes that shared one fdatasync.
         commit_records: Histogram = "flamestore_wal_commit_records", numbers;
-        /// Bytes written to the log.
+        /// Bytes written to the write-ahead log.
         written_bytes_total: Counter = "flamestore_wal_written_bytes_total";
-        /// Records written to the log.
+        /// Records written to the write-ahead log.
         records_total: Counter = "flamestore_wal_records_total";
         /// Failed log writes, plus one per second while the log stays unwritable and pushes are rejected.
         failures_total: Counter = "flamestore_wal_failures_total";
-        /// Size of the log on disk.
+        /// Size of the write-ahead log on disk.
         size_bytes: Gauge = "flamestore_wal_size_bytes";
         /// Log segments on disk.
         segments: Gauge = "flamestore_wal_segments";
         /// Records replayed at startup.
         replayed_records_total: Counter = "flamestore_wal_replayed_records_total";
-        /// Unacknowledged bytes truncated from the end of the log at startup.
+        /// Unacknowledged bytes truncated from the end of the write-ahead log at startup.
         torn_bytes_total: Counter = "flamestore_wal_torn_bytes_total";
         /// Duration of the last replay.
         replay_duration_seconds: GaugeF64 = "flamestore_wal_replay_duration_seconds";
-        /// Age of the oldest record that is not in the copy of the log in the bucket.
+        /// Age of the oldest record that is not in the copy of the write-ahead log in the bucket.
         copy_lag_seconds: GaugeF64 = "flamestore_wal_copy_lag_seconds";
         /// Logs of other ingesters that were restored from their copy.
         takeovers_total: Counter = "flamestore_wal_takeovers_total";

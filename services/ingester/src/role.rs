@@ -251,8 +251,9 @@ impl IngesterRole {
     }
 
     fn serving(&self) -> Result<(), Fault> {
-        let starting =
-            || Fault::of(FaultId::Starting, "the store is starting: it replays its log; try again in a moment");
+        let starting = || {
+            Fault::of(FaultId::Starting, "the store is starting: it replays its write-ahead log; try again in a moment")
+        };
         self.is_serving.load(Ordering::Acquire).then_some(()).ok_or_else(starting)
     }
 

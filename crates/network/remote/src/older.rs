@@ -43,7 +43,7 @@ impl Reader for OlderPeer<'_> {
             let part = match query {
                 Query::Points(points) if points.timed && self.peer.member.protocol < DURATIONS_SINCE => {
                     let id = &self.peer.member.id;
-                    let message = format!("{id} runs an older version without rates and levels: finish the upgrade");
+                    let message = format!("{id} runs an older version without rates and gauges: finish the upgrade");
                     return Err(Fault::of(FaultId::PartUnreachable, message));
                 }
                 Query::Points(_) | Query::Spans(_) => self.list(tenant, query, out).await?,

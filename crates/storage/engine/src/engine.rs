@@ -261,7 +261,7 @@ impl Engine {
 
     pub(crate) fn started(&self) -> Result<Arc<Store>, Fault> {
         self.store().ok_or_else(|| {
-            Fault::of(FaultId::Starting, "the store is starting: it replays its log; try again in a moment")
+            Fault::of(FaultId::Starting, "the store is starting: it replays its write-ahead log; try again in a moment")
         })
     }
 }

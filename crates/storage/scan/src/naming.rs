@@ -123,7 +123,7 @@ impl QueryTables {
     async fn extend<S: StoredSymbols>(&self, named: NamedSymbols, stored: Arc<S>) -> Option<NamedSymbols> {
         let extended = self.try_extend(named, stored).await;
         let log = |fault: &Fault| {
-            tracing::warn!(tenant = %self.tenant, %fault, "names of native code cannot be added: the answer has addresses");
+            tracing::warn!(tenant = %self.tenant, %fault, "symbolization has failed: the answer has addresses");
         };
         extended.inspect_err(log).ok()
     }

@@ -162,7 +162,7 @@ table! {
 
     // Overload and absence.
     Starting = "starting", Unavailable, None, [],
-        "The server is starting and replays its log.", "retry the request after a moment";
+        "The server is starting and replays its write-ahead log.", "retry the request after a moment";
     Stopping = "stopping", Unavailable, None, ["server.graceful_shutdown_timeout"],
         "The server is stopping.", "retry the request after a moment";
     MemoryFull = "memory-full", Unavailable, None,
@@ -172,12 +172,12 @@ table! {
     TooManyQueries = "too-many-queries", Unavailable, None, ["querier.max_queued", "frontend_worker.max_concurrent"],
         "The query queue is full.", "retry the query after a moment";
     LogFull = "log-full", Unavailable, None, [],
-        "The log has no more room, because its disk is nearly full, or the bucket is down or too slow for flushing.",
+        "The write-ahead log has no more room, because its disk is nearly full, or the bucket is down or too slow for flushing.",
         "retry the request after a moment";
     LogBusy = "log-busy", Unavailable, None, ["ingester.wal_queue_bytes", "distributor.pushtimeout"],
-        "The disk of the log cannot keep up with the pushes.", "retry the request after a moment";
+        "The disk of the write-ahead log cannot keep up with the pushes.", "retry the request after a moment";
     LogFailing = "log-failing", Unavailable, None, [],
-        "The log cannot be written: the disk is full or broken.", "free or repair the disk, then retry";
+        "The write-ahead log cannot be written: the disk is full or broken.", "free or repair the disk, then retry";
     BucketFailing = "bucket-failing", Unavailable, None, [],
         "The object store returns errors or does not respond.", "retry the request after a moment";
     BucketDenied = "bucket-denied", Internal, None, [],

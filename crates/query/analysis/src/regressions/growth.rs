@@ -24,7 +24,7 @@ impl Session {
         let profile_type = &selection.wanted.profile_type;
         if QuantityKind::of(profile_type) != QuantityKind::Level {
             return Err(Fault::invalid(format!(
-                "{profile_type} is a rate, and only levels grow: use a type such as inuse_space"
+                "{profile_type} is a rate, and only gauges grow: use a type such as inuse_space"
             )));
         }
         let mut report = GrowthReport::default();

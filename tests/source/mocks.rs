@@ -1,4 +1,4 @@
-//! Tests GitHub and GitLab with stand-ins, which answer the routes as the manuals of both describe them.
+//! Tests GitHub and GitLab with mocks, which answer the routes as the manuals of both describe them.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
@@ -23,14 +23,14 @@ struct Request {
     authorization: String,
 }
 
-struct StandIn {
+struct Mock {
     address: SocketAddr,
     requests: Arc<Mutex<Vec<Request>>>,
     _runtime: tokio::runtime::Runtime,
 }
 
-impl StandIn {
-    fn start(answer: impl Fn(&Request) -> Response + Clone + Send + Sync + 'static) -> StandIn {
+impl Mock {
+    fn start(answer: impl Fn(&Request) -> Response + Clone + Send + Sync + 'static) -> Mock {
         let runtime = tokio::runtime::Runtime::new().unwrap();
         let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
         let address = listener.local_addr().unwrap();
@@ -45,14 +45,14 @@ impl StandIn {
             response
         };
         runtime.spawn(async move { axum::serve(listener, axum::Router::new().fallback(handle)).await });
-        StandIn { address, requests, _runtime: runtime }
+        Mock { address, requests, _runtime: runtime }
     }
 
     fn count(&self) -> usize {
         self.requests.lock().unwrap().len()
     }
 
-    /// Starts a server that takes this stand-in for the API of a host, and may read all of `acme` there.
+    /// Starts a server that takes this mock for the API of a host, and may read all of `acme` there.
     fn server(&self, host: &str, api: &str, token: &NamedTempFile, cache_bytes: u64) -> Server {
         std::fs::write(token, TOKEN).unwrap();
         start(&[
@@ -101,9 +101,9 @@ fn github(request: &Request, storage: SocketAddr) -> Response {
 
 #[test]
 fn github_has_truncated_trees_redirects_and_a_rate_limit() {
-    let storage = StandIn::start(|_| "moved\n".into_response());
+    let storage = Mock::start(|_| "moved\n".into_response());
     let storage_address = storage.address;
-    let host = StandIn::start(move |request| github(request, storage_address));
+    let host = Mock::start(move |request| github(request, storage_address));
     let token = NamedTempFile::new().unwrap();
     let server = host.server("github.com", "", &token, 1 << 20);
     let ask = |name: &str, git_ref: &str, file: &str| {
@@ -162,7 +162,7 @@ fn gitlab(request: &Request) -> Response {
 
 #[test]
 fn gitlab_has_groups_paged_trees_and_a_rate_limit() {
-    let host = StandIn::start(gitlab);
+    let host = Mock::start(gitlab);
     let token = NamedTempFile::new().unwrap();
     let server = host.server("gitlab.com", "/api/v4", &token, 1);
     let ask = |name: &str, changes: &[(&str, &str)]| {
@@ -200,7 +200,7 @@ fn a_silent_host_ends_at_the_time_limit() {
 
 #[test]
 fn flamectl_asks_a_failing_host_once_and_then_reads_the_current_folder() {
-    let host = StandIn::start(|_| StatusCode::BAD_GATEWAY.into_response());
+    let host = Mock::start(|_| StatusCode::BAD_GATEWAY.into_response());
     let token = NamedTempFile::new().unwrap();
     let server = host.server("github.com", "", &token, 1);
     // Tests run in the folder of their package, which has these files.
