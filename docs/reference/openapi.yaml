@@ -552,8 +552,7 @@ paths:
       tags: [query]
       summary: List the functions that got slower in a time range
       description: |
-        A condition on the
-        version selects only the findings of that version; the other versions are still read as its baseline.
+        A condition on the version selects only the findings of that version; the other versions are still read as its baseline.
 
         The server computes the response from the stored profiles, so it also covers profiles that were just pushed with an old time. It reads the 26 hours
         before `from` as the baseline. A regression that began in those hours and lasts into the range is listed too. Each regression has the state that it had
@@ -1425,8 +1424,7 @@ paths:
         `profileTypes` lists the profile types of the file. An unreadable file gets 400 with an explanation and is not stored. So does a comparison
         (`format: double`): upload both sides and compare them with `Diff`.
 
-        The number and total size of a tenant's files
-        are [limited](../operations/limits.md#stored-files-settings-and-requests).
+        The number and total size of a tenant's files are [limited](../operations/limits.md#stored-files-settings-and-requests).
       requestBody:
         required: true
         content:

@@ -42,9 +42,9 @@ section! {
         max_head_bytes: usize = "auto", ours("ingester.max_head_bytes", "ingester.max-head-bytes");
         /// Head age that triggers a flush; `pyroscopedb.max_block_duration` also applies.
         max_head_age: Duration = "15m", ours("ingester.max_head_age", "ingester.max-head-age"), positive;
-        /// Copies the write-ahead log to the bucket after (`async`) or before (`sync`) a push is acknowledged, so that it survives
-        /// a lost disk. `auto` is `sync` with a replication factor above 1, else `none` with a local bucket, else
-        /// `async`.
+        /// Copies the write-ahead log to the bucket after (`async`) or before (`sync`) a push is acknowledged, so that
+        /// it survives a lost disk. `auto` is `sync` with a replication factor above 1, else `none` with a local
+        /// bucket, else `async`.
         log_copy: String = "auto", ours("ingester.log_copy", "ingester.log-copy")
             .one_of(&["auto", "none", "async", "sync"]);
         /// Minimum time between two uploads of the write-ahead log; 0 = 1s with `async` and 100ms with `sync`.
