@@ -42,3 +42,17 @@ fn ten_pods_with_100_mib_have_1000_mib() {
     assert_eq!((mib(&json["quantity"]["mean"]), mib(&json["functions"][0]["selfMean"])), (1000.0, 750.0));
     assert_eq!((json["quantity"]["kind"].as_str(), mib(&json["quantity"]["perInstance"])), (Some("level"), 100.0));
 }
+
+#[test]
+fn inexact_figures_are_marked() {
+    let fleet = Fleet::start();
+    fleet.push("app.inuse_space{otel.scope.name=com.grafana.pyroscope/python}", 0..5, "main;cache 1024\n");
+    fleet.push("other.inuse_space", 0..10, "main;cache 1024\n");
+    for (command, clause) in [("query", "[Sampled heap]"), ("top", "[Sampled heap, Data for a part of the range]")] {
+        let marked = fleet.run(0..10, &[command, "app", "--type", "inuse_space"]);
+        assert_eq!(marked.code, Some(0), "{marked:?}");
+        assert!(words(&marked).contains(clause) && marked.err.contains("uses more memory"), "{marked:?}");
+        let exact = fleet.run(0..10, &[command, "other", "--type", "inuse_space"]);
+        assert!(words(&exact).contains("cache") && !words(&exact).contains('['), "{exact:?}");
+    }
+}

@@ -151,10 +151,11 @@ impl Kind {
     }
 }
 
-/// Version 0.2 leaves the differences between new instances out of the noise of a comparison, and 0.3 has no amounts.
+/// Version 0.2 leaves the differences between new instances out of the noise of a comparison, 0.3 has no amounts, and
+/// 0.4 has no marks.
 fn remove_newer_fields(value: &mut Value) {
-    const NEWER: [&str; 7] =
-        ["noise", "amount", "measuredAmount", "rangeMean", "rangeSeconds", "isShortRun", "estimated"];
+    const NEWER: [&str; 8] =
+        ["noise", "amount", "measuredAmount", "rangeMean", "rangeSeconds", "isShortRun", "estimated", "marks"];
     match value {
         Value::Array(values) => values.iter_mut().for_each(remove_newer_fields),
         Value::Object(fields) => {

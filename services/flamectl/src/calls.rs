@@ -28,7 +28,7 @@ pub(crate) struct Calls {
     #[command(flatten)]
     samples: SampleFilter,
 
-    /// Show the sums of the profiles instead of rates and levels.
+    /// Show the sums of the profiles instead of rates and gauges.
     #[arg(long)]
     sums: bool,
 }

@@ -319,6 +319,7 @@ pub(crate) mod tests {
             instances: 1.0,
             coverage: 1.0,
             estimated: false,
+            marks: Default::default(),
         };
         let (rows, matched) = comparison.rows(None, 100);
         Report {

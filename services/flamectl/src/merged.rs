@@ -94,7 +94,7 @@ impl Selection {
                 Err(failure) if failure.exit == Exit::Refused => break,
                 Err(failure) => return Err(failure),
             };
-            quantity = answer.quantity.map(Quantity::of);
+            quantity = answer.quantity.as_ref().map(Quantity::of);
             let Some(table) = answer.functions.map(table_of) else { break };
             if table.rows.len() >= table.functions {
                 return Ok(Functions { selection: self.clone(), table, quantity });
@@ -119,7 +119,7 @@ impl Selection {
     pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>, wanted: Weights) -> Result<Stacks, Failure> {
         let answer = self.weighted(client, max_nodes, ProfileFormat::Tree, wanted)?;
         let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
-        Ok(Stacks { selection: self.clone(), tree, quantity: answer.quantity.map(Quantity::of) })
+        Ok(Stacks { selection: self.clone(), tree, quantity: answer.quantity.as_ref().map(Quantity::of) })
     }
 
     /// Returns the call graph of the server in DOT.
@@ -210,7 +210,7 @@ impl Selection {
         if wanted == Weights::Time {
             match self.stacktraces(client, max_nodes, format, true) {
                 // A weighted range excludes its end, which may have the only profile.
-                Ok(answer) if answer.quantity.is_some_and(|quantity| Quantity::of(quantity).mean == 0.0) => {}
+                Ok(answer) if answer.quantity.as_ref().is_some_and(|quantity| Quantity::of(quantity).mean == 0.0) => {}
                 Err(failure) if failure.is_answer() => {}
                 answer => return answer,
             }

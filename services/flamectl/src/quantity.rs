@@ -3,6 +3,7 @@
 use std::fmt::Write;
 
 use flamestore_model::ProfileType;
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::measure::{Column, Gauge, Measure, estimate, gaps, instances, percent};
 use flamestore_proto::querier::v1::{QuantityKind, TreeQuantity};
 
@@ -24,11 +25,12 @@ pub(crate) struct Quantity {
     pub(crate) range_mean: f64,
     pub(crate) is_short_run: bool,
     pub(crate) weight_error: f64,
+    pub(crate) marks: Marks,
 }
 
 impl Quantity {
-    pub(crate) fn of(wire: TreeQuantity) -> Quantity {
-        let summary = wire.summary.unwrap_or_default();
+    pub(crate) fn of(wire: &TreeQuantity) -> Quantity {
+        let summary = wire.summary.clone().unwrap_or_default();
         // Servers up to version 0.3 send no amounts.
         let has_amounts = summary.range_seconds > 0.0;
         Quantity {
@@ -42,6 +44,7 @@ impl Quantity {
             range_mean: if has_amounts { summary.range_mean } else { summary.mean },
             is_short_run: summary.is_short_run,
             weight_error: wire.weight_error,
+            marks: summary.marks.iter().filter_map(|mark| Mark::with_id(&mark.id)).collect(),
         }
     }
 
@@ -107,6 +110,6 @@ impl Values<'_> {
         } else {
             text += &estimate(measured_share, || gauge.show(measured_share * quantity.mean));
         }
-        text
+        text + &quantity.marks.clause()
     }
 }

@@ -35,7 +35,7 @@ const EMPTY_PPROF_BYTES: usize = 5;
 /// Show which functions use the most time or memory.
 ///
 /// Merges all selected profiles of the time range. Tables, trees and flame graphs show means over the time with data: a
-/// rate such as cores, or a level such as memory in use.
+/// rate such as cores, or a gauge such as memory in use.
 #[derive(Debug, Args)]
 pub(crate) struct Query {
     #[arg(help = selector::HELP)]
@@ -65,7 +65,7 @@ pub(crate) struct Query {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(i64).range(1..))]
     max_nodes: Option<i64>,
 
-    /// Show the sums of the profiles instead of rates and levels. collapsed, pprof and dot always have sums.
+    /// Show the sums of the profiles instead of rates and gauges. collapsed, pprof and dot always have sums.
     #[arg(long)]
     sums: bool,
 
@@ -121,6 +121,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     let cut = |max_nodes: Option<i64>| {
         let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
         note_sums(weights, stacks.quantity);
+        note_marks(stacks.quantity);
         Ok::<Stacks, Failure>(stacks)
     };
     match args.output {
@@ -138,6 +139,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Table => {
             let functions = functions(client, &selection, weights)?;
             note_sums(weights, functions.quantity);
+            note_marks(functions.quantity);
             table::write(&mut out, &functions, args.limit, paint)?;
         }
         Form::Json => {
@@ -170,12 +172,19 @@ fn stacks(client: &Client, found: Stacks) -> Result<Stacks, Failure> {
     if found.tree.is_empty() { Err(found.selection.nothing(client)) } else { Ok(found) }
 }
 
-/// Says so if the values are sums although rates or levels were wanted.
+/// Says so if the values are sums although rates or gauges were wanted.
 pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
     if wanted == Weights::Time && quantity.is_none() {
         eprintln!(
-            "flamectl: the server returns no rates and levels for this query, so the values are sums of all profiles"
+            "flamectl: the server returns no rates and gauges for this query, so the values are sums of all profiles"
         );
+    }
+}
+
+fn note_marks(quantity: Option<Quantity>) {
+    let Some(quantity) = quantity else { return };
+    for note in quantity.marks.notes() {
+        eprintln!("flamectl: {note}");
     }
 }
 

@@ -22,7 +22,7 @@ use crate::times::{self, RangeArgs};
 
 /// List what costs most in all services: functions, libraries, services, or the values of a label.
 ///
-/// Costs are rates or levels, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
+/// Costs are rates or gauges, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
 #[derive(Debug, Args)]
 pub(crate) struct Top {
     #[arg(help = selector::HELP)]
@@ -97,7 +97,10 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
-            writeln!(out, "{} from {range}", report.show_total())?;
+            writeln!(out, "{} from {range}{}", report.show_total(), report.marks.clause())?;
+            for note in report.marks.notes() {
+                eprintln!("flamectl: {note}");
+            }
             if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
                 eprintln!("flamectl: {note}");
             }

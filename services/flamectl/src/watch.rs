@@ -51,7 +51,7 @@ pub(crate) struct Watch {
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     count: Option<u64>,
 
-    /// Show the sums of the profiles instead of rates and levels.
+    /// Show the sums of the profiles instead of rates and gauges.
     #[arg(long)]
     sums: bool,
 }

@@ -12,6 +12,7 @@ pub mod hole;
 pub mod ids;
 pub mod kubernetes;
 pub mod labels;
+pub mod marks;
 pub mod measure;
 pub mod native;
 mod otel_type;

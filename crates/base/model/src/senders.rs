@@ -1,10 +1,13 @@
-//! The table of senders: how the profiles of each SDK and agent relate to time. It generates docs/reference/senders.md.
+//! The table of senders: how the profiles of each SDK and agent relate to time, and which of their figures are inexact.
+//! It generates docs/reference/senders.md.
 //!
 //! A sender is recognised by the stored labels of a series, so the table also applies to profiles that are already stored.
 
 use std::fmt::Write;
 
 use crate::labels::{LabelLookup, names};
+use crate::marks::{Mark, Marks};
+use crate::profile_type::{ProfileType, QuantityKind};
 use crate::time_text::parse_duration;
 
 /// The label with which a sender says for how long each of its profiles stands.
@@ -12,6 +15,15 @@ pub const INTERVAL_LABEL: &str = "profile_interval";
 /// The server gives this label the value [`START`] if an upload shows that its time is not the end, as the table expects.
 pub const TIME_LABEL: &str = "__profile_time__";
 pub const START: &str = "start";
+/// The server sets this label if it has guessed the duration of an upload, its sample rate, or both.
+pub const ASSUMED_LABEL: &str = "__assumed__";
+pub const ASSUMED_DURATION: &str = "duration";
+pub const ASSUMED_RATE: &str = "rate";
+pub const ASSUMED_BOTH: &str = "duration,rate";
+
+/// The labels that [`marks_of`] depends on.
+pub const MARK_LABELS: [&str; 7] =
+    [ASSUMED_LABEL, SCOPE, SANITISED_SCOPE, names::SPY, names::OTEL, names::PERIOD_TYPE, names::PROFILE_TYPE];
 
 /// The longest usual duration of a profile, in milliseconds. A short range can lie within a profile whose time is this much
 /// before or after it.
@@ -67,6 +79,8 @@ const ANY: &str = "*";
 pub struct Timing {
     /// The profiler rests between two profiles with a duration.
     pub pauses: bool,
+    /// It does so only with a setting, which no label shows.
+    pub may_pause: bool,
     /// The time for which each profile stands, if the sender says so.
     pub interval_nanos: Option<i64>,
     /// An idle process sends nothing, so a gap is no sign of missing data.
@@ -88,13 +102,19 @@ struct Sender {
     /// Each inner list has conditions that must all hold. An empty value means that the label is absent.
     labels: &'static [&'static [(&'static str, &'static str)]],
     timing: Timing,
+    /// Each mark applies to the profile types whose id starts with its text.
+    marks: &'static [(&'static str, Mark)],
     /// The meaning of its types, for the manual.
     types: &'static str,
 }
 
 const CONTINUOUS: Timing =
-    Timing { pauses: false, interval_nanos: None, is_silent_when_idle: false, time: Time::Start };
+    Timing { pauses: false, may_pause: false, interval_nanos: None, is_silent_when_idle: false, time: Time::Start };
 const SILENT_WHEN_IDLE: Timing = Timing { is_silent_when_idle: true, ..CONTINUOUS };
+
+const PYTHON_MARKS: &[(&str, Mark)] = &[("process_cpu:", Mark::PYTHON_CPU), ("memory:inuse_", Mark::SAMPLED_HEAP)];
+const JAVA_MARKS: &[(&str, Mark)] =
+    &[("memory:live:", Mark::NEW_LIVE_OBJECTS), ("memory:inuse_", Mark::NEW_LIVE_OBJECTS)];
 
 /// The first sender that matches applies.
 const SENDERS: &[Sender] = &[
@@ -102,25 +122,40 @@ const SENDERS: &[Sender] = &[
         name: "Go SDK: CPU, goroutines",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/go")]],
         timing: CONTINUOUS,
+        marks: &[],
         types: "`cpu` is CPU time. `samples` counts the same.",
     },
     Sender {
         name: "Go SDK: memory, mutex, block",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/godeltaprof")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
+        marks: &[],
         types: "Go scales sampled allocations up. Memory in use is that of the last garbage collection.",
     },
     Sender {
         name: "Node.js SDK: wall",
         labels: &[&[(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
+        marks: &[("wall:cpu:", Mark::MAIN_THREAD)],
         types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`, and much of it is on the frame \
                 `(idle)`. `wall:wall` includes idle time.",
+    },
+    Sender {
+        name: "Node.js SDK: heap",
+        labels: &[&[(names::SPY, "nodespy")]],
+        timing: CONTINUOUS,
+        marks: &[
+            ("memory:inuse_", Mark::SAMPLED_HEAP),
+            ("memory:space:", Mark::SAMPLED_HEAP),
+            ("memory:objects:", Mark::SAMPLED_HEAP),
+        ],
+        types: "The heap lacks buffers and other native memory.",
     },
     Sender {
         name: "Python SDK",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/python")]],
         timing: SILENT_WHEN_IDLE,
+        marks: PYTHON_MARKS,
         types: "`cpu` is the time of threads that hold the GIL, also while they wait for a core. With `oncpu=False` it is \
                 wall time under the same name, so sleeping threads cost cores.",
     },
@@ -128,19 +163,29 @@ const SENDERS: &[Sender] = &[
         name: "Rust and Ruby SDKs",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/rust")], &[(SCOPE, "com.grafana.pyroscope/ruby")]],
         timing: SILENT_WHEN_IDLE,
+        marks: &[],
         types: "`cpu` is CPU time.",
     },
     Sender {
         name: "py-spy",
         labels: &[&[(names::SPY, "pyspy")]],
         timing: SILENT_WHEN_IDLE,
+        marks: PYTHON_MARKS,
         types: "`cpu` is the time of threads that look active, also while they wait for a core. Without `--nonblocking`, \
                 py-spy stops the program for each sample. With `--idle` it is wall time under the same name.",
     },
     Sender {
         name: "Java agent",
+        labels: &[&[(SCOPE, "com.grafana.pyroscope/java")]],
+        timing: Timing { may_pause: true, ..CONTINUOUS },
+        marks: JAVA_MARKS,
+        types: "Those of the next row. It pauses with `PYROSCOPE_SAMPLING_DURATION`.",
+    },
+    Sender {
+        name: "Other Java profilers",
         labels: &[&[(names::SPY, "javaspy")], &[(SCOPE, "com.grafana.alloy/pyroscope.java")]],
         timing: CONTINUOUS,
+        marks: JAVA_MARKS,
         types: "`cpu` is CPU time. Allocations inside and outside of thread-local buffers add up. \
                 `alloc_sample_objects` counts samples, not objects.",
     },
@@ -148,6 +193,11 @@ const SENDERS: &[Sender] = &[
         name: "OpenTelemetry, eBPF profilers",
         labels: &[&[(names::OTEL, ANY)], &[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]],
         timing: SILENT_WHEN_IDLE,
+        marks: &[
+            ("off_cpu:", Mark::SAMPLED_WAITS),
+            ("offcpu:", Mark::SAMPLED_WAITS),
+            ("events:events:nanoseconds:", Mark::SAMPLED_WAITS),
+        ],
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
     },
     Sender {
@@ -159,6 +209,7 @@ const SENDERS: &[Sender] = &[
             &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, ""), (names::PERIOD_TYPE, "contentions")],
         ],
         timing: Timing { time: Time::EndOfDifferences, ..CONTINUOUS },
+        marks: &[],
         types: "The types of the Go SDK. Differences of counters miss nothing. Allocations appear at the next garbage \
                 collection, so the scrapes before it have none.",
     },
@@ -166,27 +217,52 @@ const SENDERS: &[Sender] = &[
         name: "Scrapes of Alloy or Grafana Agent",
         labels: &[&[(SCOPE, ALLOY_SCRAPE)], &[("job", ANY), ("instance", ANY), (names::SPY, ""), (SCOPE, "")]],
         timing: Timing { pauses: true, time: Time::EndOfDifferences, ..CONTINUOUS },
+        marks: &[],
         types: "`cpu` is the CPU time in a part of each interval, 14 s by default.",
     },
 ];
 
-const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, types: "" };
+const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, marks: &[], types: "" };
+
+fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
+    let value = |name: &str| match labels.get(name) {
+        None if name == SCOPE => labels.get(SANITISED_SCOPE).unwrap_or_default(),
+        value => value.unwrap_or_default(),
+    };
+    let holds = |(name, wanted): &(&str, &str)| match *wanted {
+        ANY => !value(name).is_empty(),
+        wanted => value(name) == wanted,
+    };
+    let matches = |sender: &&Sender| sender.labels.iter().any(|conditions| conditions.iter().all(holds));
+    SENDERS.iter().find(matches).unwrap_or(&OTHERS)
+}
+
+/// Returns the marks of all profiles of a series.
+pub fn marks_of(labels: &impl LabelLookup) -> Marks {
+    let type_id = labels.get(names::PROFILE_TYPE).unwrap_or_default();
+    let of_type = sender_of(labels).marks.iter().filter(|(start, _)| type_id.starts_with(*start));
+    let mut marks: Marks = of_type.map(|(_, mark)| *mark).collect();
+    let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
+    // The value of a gauge depends on neither guess.
+    if ProfileType::parse(type_id).is_ok_and(|it| QuantityKind::of(&it) == QuantityKind::Level) {
+        return marks;
+    }
+    if matches!(assumed, ASSUMED_DURATION | ASSUMED_BOTH) {
+        marks.insert(Mark::GUESSED_DURATION);
+    }
+    if matches!(assumed, ASSUMED_RATE | ASSUMED_BOTH) {
+        marks.insert(Mark::ASSUMED_RATE);
+    }
+    marks
+}
 
 impl Timing {
     /// Returns the timing of a series.
     pub fn of(labels: &impl LabelLookup) -> Timing {
-        let value = |name: &str| match labels.get(name) {
-            None if name == SCOPE => labels.get(SANITISED_SCOPE).unwrap_or_default(),
-            value => value.unwrap_or_default(),
-        };
-        let holds = |(name, wanted): &(&str, &str)| match *wanted {
-            ANY => !value(name).is_empty(),
-            wanted => value(name) == wanted,
-        };
-        let matches = |sender: &&Sender| sender.labels.iter().any(|conditions| conditions.iter().all(holds));
-        let mut timing = SENDERS.iter().find(matches).unwrap_or(&OTHERS).timing;
+        let mut timing = sender_of(labels).timing;
         if let Some(nanos) = labels.get(INTERVAL_LABEL).and_then(parse_interval) {
             timing.pauses = false;
+            timing.may_pause = false;
             timing.interval_nanos = (nanos > 0).then_some(nanos);
         }
         if labels.get(TIME_LABEL) == Some(START) {
@@ -214,21 +290,29 @@ pub fn reference() -> String {
     let mut page = String::from(
         "# Senders\n\n\
          <!-- Generated by `cargo xtask references` from crates/base/model/src/senders.rs. -->\n\n\
-         [Rates and levels](quantities.md) depend on how a sender's profiles relate to time. The labels of a series tell its\n\
+         [Rates and gauges](quantities.md) depend on how a sender's profiles relate to time. The labels of a series tell its\n\
          sender, and the first row that matches applies.\n\n\
-         | sender | labels | pauses | a gap is | its time is | types |\n|---|---|---|---|---|---|\n",
+         | sender | labels | pauses | a gap is | its time is | types | [marks](#marks) |\n|---|---|---|---|---|---|---|\n",
     );
     for sender in SENDERS.iter().chain([&OTHERS]) {
-        let Sender { name, labels, timing, types } = sender;
+        let Sender { name, labels, timing, marks, types } = sender;
+        let marks: Vec<String> = marks.iter().map(|(start, mark)| format!("`{start}*`: {}", mark.title)).collect();
+        let marks = marks.join(", ");
         let labels: Vec<String> = labels.iter().map(|conditions| selector_text(conditions)).collect();
-        let pauses = if timing.pauses { "yes" } else { "no" };
+        let pauses = if timing.pauses {
+            "yes"
+        } else if timing.may_pause {
+            "if its times show it"
+        } else {
+            "no"
+        };
         let gap = if timing.is_silent_when_idle { "idle time" } else { "idle time or missing data" };
         let time = match timing.time {
             Time::Start => "the start",
             Time::End => "the end",
             Time::EndOfDifferences => "the start if it has a duration, otherwise the end",
         };
-        let _ = writeln!(page, "| {name} | {} | {pauses} | {gap} | {time} | {types} |", labels.join(" or "));
+        let _ = writeln!(page, "| {name} | {} | {pauses} | {gap} | {time} | {types} | {marks} |", labels.join(" or "));
     }
     let list = |labels: &[&str]| labels.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     let _ = write!(
@@ -246,6 +330,14 @@ pub fn reference() -> String {
         list(&THREAD_LABELS),
         list(&PROCESS_LABELS),
     );
+    page.push_str(
+        "\n## Marks\n\n\
+         An answer has a mark if it applies to any of its profiles. A mark changes no value, and fails no query or gate.\n\n\
+         | id | title | meaning |\n|---|---|---|\n",
+    );
+    for Mark { id, title, text, .. } in Mark::ALL {
+        let _ = writeln!(page, "| `{id}` | {title} | {text} |");
+    }
     page
 }
 
@@ -273,6 +365,34 @@ mod tests {
         assert!(timing(&[(SANITISED_SCOPE, "com.grafana.alloy/pyroscope.scrape")]).pauses);
         for other in [(names::SPY, "unknown"), (SCOPE, "com.grafana.pyroscope/dotnet"), (names::OTEL, "true")] {
             assert!(!timing(&[target[0], target[1], other]).pauses, "{other:?}");
+        }
+    }
+
+    #[test]
+    fn marks_depend_on_the_sender_and_the_type() {
+        const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
+        const HEAP: &str = "memory:inuse_space:bytes:space:bytes";
+        for (label, type_id, clause) in [
+            ((names::SPY, "pyspy"), CPU, " [Approximate CPU time]"),
+            ((names::SPY, "nodespy"), HEAP, " [Sampled heap]"),
+            ((names::SPY, "javaspy"), HEAP, " [New live objects]"),
+            ((names::SPY, "javaspy"), CPU, ""),
+            ((names::SPY, "gospy"), HEAP, ""),
+            ((names::OTEL, "true"), "off_cpu:off_cpu:nanoseconds::", " [Sampled off-CPU time]"),
+            ((ASSUMED_LABEL, ASSUMED_BOTH), CPU, " [Guessed duration, Assumed sample rate]"),
+            ((ASSUMED_LABEL, ASSUMED_BOTH), HEAP, ""),
+        ] {
+            let labels = Labels::from_pairs([label, (names::PROFILE_TYPE, type_id)]);
+            assert_eq!(marks_of(&labels).clause(), clause, "{label:?} {type_id}");
+        }
+    }
+
+    #[test]
+    fn summaries_read_all_labels_that_decide_a_mark() {
+        for sender in SENDERS.iter().filter(|sender| !sender.marks.is_empty()) {
+            for (name, _) in sender.labels.concat() {
+                assert!(MARK_LABELS.contains(&name), "{name}");
+            }
         }
     }
 

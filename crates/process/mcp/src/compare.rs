@@ -83,6 +83,7 @@ impl Toolbox {
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }
+        notes.extend((report.left.marks | report.right.marks).notes());
         let mut parameters = right.link_parameters();
         let MillisRange { from_ms, until_ms } = left.period;
         parameters.extend([pair("leftQuery", left.query()), pair("leftFrom", from_ms), pair("leftUntil", until_ms)]);

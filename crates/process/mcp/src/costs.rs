@@ -59,6 +59,7 @@ impl Toolbox {
         notes.extend(report.short_data_note((period.until_ms - period.from_ms) as f64 / 1e3));
         notes.extend(report.estimate_note());
         notes.extend(report.left_out.iter().map(UncountedServices::note));
+        notes.extend(report.marks.notes());
         let same = arguments.only(&["service", "labels", "profile_type"]).with_period(period);
         let costs = arguments
             .only(&["service", "labels", "profile_type", "rounding"])

@@ -91,6 +91,7 @@ impl Scope {
         let mut notes =
             vec![format!("Profiles: {} from {}", self.query(), self.period), format!("Total{stacks}: {total}.")];
         notes.extend(self.left_out.iter().map(UncountedServices::note));
+        notes.extend(summary.marks.notes());
         notes
     }
 

@@ -7,6 +7,8 @@ use std::fmt;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_model::labels::LabelLookup;
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
+use flamestore_model::marks::Marks;
+use flamestore_model::senders::{MARK_LABELS, marks_of};
 use flamestore_model::{Fault, Labels, Matcher, Selector};
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -136,6 +138,19 @@ impl SharedLabels {
         if let Values::Several(values) = self.0.get(name)? { Some(values) } else { None }
     }
 
+    /// The marks that any of the series may have.
+    pub fn marks(&self) -> Marks {
+        let mut marks = marks_of(self);
+        for name in MARK_LABELS {
+            for value in self.list(name).into_iter().flatten() {
+                let mut narrowed = self.clone();
+                narrowed.0.insert(name.to_owned(), Values::One(value.clone()));
+                marks |= marks_of(&narrowed);
+            }
+        }
+        marks
+    }
+
     /// Returns whether all series match or none. `None` if that is unknown.
     pub fn matches(&self, selector: &Selector) -> Option<bool> {
         let mut is_known = true;
@@ -219,6 +234,12 @@ mod tests {
 
     fn verdict(labels: &SharedLabels, selector: &str) -> Option<bool> {
         labels.matches(&Selector::parse(selector).unwrap())
+    }
+
+    #[test]
+    fn a_section_has_the_marks_of_any_of_its_series() {
+        let guessed = SharedLabels::of(&Labels::from_pairs([("__assumed__", "duration")]));
+        assert_eq!(guessed.join(SharedLabels::default()).marks().clause(), " [Guessed duration]");
     }
 
     #[test]

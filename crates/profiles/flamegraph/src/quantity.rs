@@ -27,6 +27,7 @@ mod totals;
 mod weights;
 
 pub use flamestore_model::QuantityKind;
+use flamestore_model::marks::Marks;
 use flamestore_model::{Annotation, ProfileId};
 use serde::{Deserialize, Serialize};
 
@@ -175,6 +176,9 @@ pub struct Summary {
     pub highest: f64,
     /// The standard deviation of the values of the steps.
     pub deviation: f64,
+    /// Those of any of its profiles.
+    #[serde(skip_serializing_if = "Marks::is_empty")]
+    pub marks: Marks,
 }
 
 impl Summary {

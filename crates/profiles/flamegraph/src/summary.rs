@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_model::frame::CodeKind;
+use flamestore_model::marks::Marks;
 use flamestore_model::measure::Gauge;
 use flamestore_model::senders::PROCESS_LABELS;
 use flamestore_model::{Fault, ProfileType, TimeRange};
@@ -155,6 +156,7 @@ impl LoadRow {
 #[derive(Debug)]
 pub struct SectionLoad {
     pub group: LabelList,
+    pub marks: Marks,
     pub rows: Vec<LoadRow>,
 }
 

@@ -133,6 +133,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         instances: side.instances,
         coverage: side.coverage,
         estimated: is_estimate(side.measured_share()),
+        marks: side.marks,
     };
     Report {
         profile_type: profile_type.to_string(),

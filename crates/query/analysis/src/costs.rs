@@ -19,6 +19,7 @@ use std::sync::Arc;
 
 use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, RowCost};
 use flamestore_tasks::blocking;
@@ -35,6 +36,8 @@ use table::Table;
 
 /// Maximum number of parts of services by a label whose stacks are read for a range.
 const MAX_MERGES: usize = 5_000;
+/// A report is marked if a larger share of its total may be in wrong rows.
+const MAX_MISPLACED_SHARE: f64 = 0.02;
 const WEEK_NANOS: i64 = 7 * DAY_NANOS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -192,6 +195,10 @@ impl Session {
             report.estimated_share = estimated_share(&frames, Side::First, report.total);
             report.earlier_estimated_share =
                 estimated_share(&frames, Side::Earlier, report.earlier_total.unwrap_or_default());
+            let of_range = frames.iter().filter(|it| it.parts.side == Side::First);
+            if of_range.map(|it| it.misplaced_cost).sum::<f64>() > MAX_MISPLACED_SHARE * report.total {
+                report.marks.insert(Mark::ROUGH_DIVISION);
+            }
             for of_type in &frames {
                 of_type.add_sources(sources);
                 if let Some(plan) = &of_type.plan {

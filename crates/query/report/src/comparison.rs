@@ -3,6 +3,7 @@
 //! Shares and changes are fractions: 0.2 means 20 %.
 
 use flamestore_model::QuantityKind;
+use flamestore_model::marks::{Marks, described};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -84,6 +85,8 @@ pub struct SideSummary {
     /// Some of its profiles stand for more than they have measured.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub estimated: bool,
+    #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
+    pub marks: Marks,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

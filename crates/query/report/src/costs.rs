@@ -1,6 +1,7 @@
 //! The response of `/api/v1/costs`. `docs/reference/analysis-api.md` describes its fields.
 
 use flamestore_model::frame::CodeKind;
+use flamestore_model::marks::{Marks, described};
 use flamestore_model::measure::{Measure, number};
 use flamestore_model::short_types::UncountedServices;
 use serde::{Deserialize, Serialize};
@@ -16,6 +17,8 @@ pub struct CostReport {
     /// The part of `total` that was measured, if some of it is an estimate.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured_total: Option<f64>,
+    #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
+    pub marks: Marks,
     /// The length of time over which the costs are means. A cost times this is its amount.
     #[serde(default)]
     pub seconds: f64,

@@ -239,10 +239,13 @@ pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
             let tolerance = if context.contains(" of rows of ") { 5e-3 } else { 1e-6 };
             assert!((a - b).abs() <= tolerance * a.abs().max(b.abs()).max(1e-3), "{a} and {b}: {context}");
         }
-        (Value::Object(a), Value::Object(b)) if a.len() == b.len() => {
+        (Value::Object(a), Value::Object(b)) => {
+            // Summaries have only the marks that labels show.
+            let [in_a, in_b] = [a, b].map(|fields| fields.keys().filter(|key| *key != "marks").count());
+            assert_eq!(in_a, in_b, "{a:?} and {b:?}: {context}");
             // The nodes of a tree have no order. Its `scale` tells its total.
             a.iter()
-                .filter(|(key, _)| *key != "tree")
+                .filter(|(key, _)| *key != "tree" && *key != "marks")
                 .for_each(|(key, value)| assert_same(value, &b[key], &format!("{key} of {context}")));
         }
         (Value::Array(a), Value::Array(b)) if a.len() == b.len() => {

@@ -33,10 +33,11 @@ pub(crate) fn write(
         let cost = gauge.show(side.cost);
         let instances = instances(side.instances);
         let gaps = gaps(side.coverage);
+        let marks = side.marks.clause();
         let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(
             out,
-            "{name} {} {}, {cost} per instance{estimated}, {instances}{gaps}",
+            "{name} {} {}, {cost} per instance{estimated}, {instances}{gaps}{marks}",
             plain(&selection.labels),
             selection.range
         )?;

@@ -45,6 +45,9 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions, means: Option<&Func
             "measuredAmount": quantity.measured_amount,
             "rangeMean": quantity.range_mean,
         });
+        if !quantity.marks.is_empty() {
+            object["quantity"]["marks"] = json!(Vec::from_iter(quantity.marks.iter()));
+        }
     }
     serde_json::to_writer_pretty(&mut *out, &object)?;
     writeln!(out)

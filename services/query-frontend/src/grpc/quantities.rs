@@ -7,6 +7,7 @@ use flamestore_flamegraph::quantity::{
     Quantities, QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries, Summary,
 };
 use flamestore_model::Fault;
+use flamestore_model::marks::Mark;
 use flamestore_model::time_text::millis;
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::types::v1 as types;
@@ -105,5 +106,15 @@ fn summary(summary: Summary) -> wire::QuantitySummary {
         last_time: summary.last_ms,
         highest: summary.highest,
         deviation: summary.deviation,
+        marks: summary.marks.iter().map(mark).collect(),
+    }
+}
+
+fn mark(mark: Mark) -> wire::QuantityMark {
+    wire::QuantityMark {
+        id: mark.id.to_owned(),
+        title: mark.title.to_owned(),
+        names_type: mark.names_type,
+        text: mark.text.to_owned(),
     }
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_model::labels::names;
-use flamestore_model::senders::THREAD_LABELS;
+use flamestore_model::senders::{ASSUMED_LABEL, THREAD_LABELS};
 use flamestore_model::{Labels, Selector, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
@@ -126,9 +126,10 @@ fn stored_order(series: &ListedSeries) -> (&str, &Labels) {
     (service_of(&series.held.labels), &series.held.labels)
 }
 
-/// Removes the labels of threads, and the one for profiles that sampling has stripped. `None` if there are none.
+/// Removes the labels of threads, of guesses, and of profiles that sampling has stripped. `None` if there are none.
 fn without_threads(labels: &Labels) -> Option<Labels> {
-    let is_within_process = |name: &str| name == names::SAMPLED || THREAD_LABELS.contains(&name);
+    let is_within_process =
+        |name: &str| name == names::SAMPLED || name == ASSUMED_LABEL || THREAD_LABELS.contains(&name);
     labels.iter().any(|label| is_within_process(&label.name)).then(|| {
         let mut process = labels.to_builder();
         process.retain(|label| !is_within_process(&label.name));

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_model::Note;
-use flamestore_model::senders::Timing;
+use flamestore_model::senders::{Timing, marks_of};
 
 use super::catalog::service_of;
 use super::extent::Extent;
@@ -49,7 +49,7 @@ impl<'a> Instance<'a> {
         let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
         let range = Extent::of(options.range);
         let window = window.cut(range)?;
-        let readings = readings::of_instance(rows, options.kind, timing, options.ends_now.then_some(range.until));
+        let mut readings = readings::of_instance(rows, options.kind, timing, options.ends_now.then_some(range.until));
         let mut reading_of = vec![NONE; rows.profiles.all.len()];
         for (at, reading) in (0..).zip(&readings) {
             reading_of[reading.profile as usize] = at;
@@ -59,9 +59,11 @@ impl<'a> Instance<'a> {
             let index = |row: &Row| reading_of[row.profile as usize] as usize;
             series.is_in_range |=
                 series.rows.iter().filter_map(|row| readings.get(index(row))).any(|it| it.is_in(range));
+            let marks = marks_of(&series.labels);
             for row in &series.rows {
                 if let Some(part) = whole.get_mut(index(row)) {
                     part.total = part.total.saturating_add(row.total);
+                    readings[part.reading as usize].marks |= marks;
                 }
             }
         }

@@ -4,6 +4,7 @@
 //! the sender is known to pause, or sampling has dropped other profiles.
 
 use flamestore_model::labels::names;
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::senders::Timing;
 use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
@@ -23,11 +24,15 @@ pub(super) const LONGEST_PROFILE: i64 = 3_720 * SECOND;
 const JITTER_FRACTION: i64 = 1000;
 /// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
 const MAX_DURATION: i64 = 86_400 * SECOND;
+/// An agent that may pause is believed to do so only up to this interval. Rarer profiles may be the runs of a job.
+const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND;
+/// The profiles of an agent that does not pause are usually at least this long: ten seconds, less rounding.
+const CONTINUOUS_DURATION: i64 = 9 * SECOND;
 
 /// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
 pub(super) fn needs_schedule(labels: &Labels, has_durations: bool) -> bool {
     let timing = Timing::of(labels);
-    timing.interval_nanos.is_none() && (timing.pauses || !has_durations)
+    timing.interval_nanos.is_none() && (timing.pauses || timing.may_pause || !has_durations)
 }
 
 /// The same for a series in memory.
@@ -56,6 +61,7 @@ pub(super) struct Reading {
     pub(super) instances: f32,
     /// Sampling has dropped other profiles of the instance.
     pub(super) is_sampled: bool,
+    pub(super) marks: Marks,
 }
 
 impl Reading {
@@ -98,7 +104,13 @@ pub(super) fn of_instance(
     times.dedup();
     let processes = if times.len() < order.len() { processes_by_time(rows) } else { HashMap::default() };
 
-    let rules = Rules { profiles, kind, timing, present, kept_shares: kept_shares(rows) };
+    let mut durations = Vec::new();
+    if timing.may_pause {
+        for simultaneous in order.chunk_by(|a, b| time_of(a) == time_of(b)) {
+            durations.push(simultaneous.iter().map(|profile| profiles[*profile as usize].duration).fold(0, i64::max));
+        }
+    }
+    let rules = Rules { profiles, kind, timing, present, durations, kept_shares: kept_shares(rows) };
     let mut readings = Vec::with_capacity(order.len());
     for (at, simultaneous) in order.chunk_by(|a, b| time_of(a) == time_of(b)).enumerate() {
         let selected = simultaneous.iter().filter(|profile| holders[**profile as usize] == Holders::Selected);
@@ -152,6 +164,8 @@ struct Rules<'a> {
     kind: QuantityKind,
     timing: Timing,
     present: Option<i64>,
+    /// The longest duration at each time of the schedule, if the sender [may pause](Timing::may_pause).
+    durations: Vec<i64>,
     /// By profile, unless it is 1.
     kept_shares: HashMap<u32, f64, RandomState>,
 }
@@ -188,7 +202,23 @@ impl Rules<'_> {
             measured_share,
             instances: instances * compression as f32,
             is_sampled: kept_share < 1.0,
+            marks: self.marks(duration, length),
         }
+    }
+
+    fn marks(&self, duration: Option<i64>, length: i64) -> Marks {
+        let mut marks = Marks::default();
+        if self.kind == QuantityKind::Level {
+            return marks;
+        }
+        // The difference between two snapshots lasts from one to the next, which is no guess.
+        if duration.is_none() && self.timing.interval_nanos.is_none() && !self.timing.time_is_end(false) {
+            marks.insert(Mark::GUESSED_DURATION);
+        }
+        if length > LONGEST_PROFILE {
+            marks.insert(Mark::LONG_PROFILE);
+        }
+        marks
     }
 
     /// A file that was just uploaded can have the time of its upload as its start.
@@ -215,11 +245,24 @@ impl Rules<'_> {
                 || until_next(schedule).filter(|nanos| self.kind == QuantityKind::Level && *nanos > MAX_INTERVAL);
             return interval.or_else(rare).unwrap_or(DEFAULT_INTERVAL);
         };
-        if !self.timing.pauses {
+        if !self.timing.pauses && !self.timing.may_pause {
             return duration;
         }
         let interval = if is_sampled { schedule.shortest_interval() } else { schedule.fixed_interval() };
+        if self.timing.may_pause {
+            return interval.filter(|interval| self.shows_pauses(schedule.at, *interval)).unwrap_or(duration);
+        }
         interval.filter(|interval| interval - duration > duration / JITTER_FRACTION).unwrap_or(duration)
+    }
+
+    /// Tells pauses from the gaps of a continuous agent. Its times are whole seconds, its first and last profiles are short,
+    /// and those without samples are not stored.
+    fn shows_pauses(&self, at: usize, interval: i64) -> bool {
+        let around = &self.durations[at.saturating_sub(1)..self.durations.len().min(at + 2)];
+        let longest = around.iter().copied().fold(0, i64::max);
+        let gap = interval - longest;
+        let may_be_empty_profile = longest >= CONTINUOUS_DURATION && gap >= longest - SECOND;
+        gap > SECOND && gap >= interval / 6 && interval <= MAX_PAUSING_INTERVAL && !may_be_empty_profile
     }
 }
 

@@ -165,18 +165,18 @@ impl QuantitySum {
         let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
         let all = || sections.iter().flat_map(|section| &section.rows);
         if !all().any(LoadRow::is_gap) {
-            return sections.iter().try_for_each(|section| self.add_loads(window, &section.group, &section.rows));
+            return sections.iter().try_for_each(|section| self.add_loads(window, section, &section.rows));
         }
         let with_data = all().filter(|load| !load.is_gap() && load.from_nanos < load.until_nanos);
         let mut covered = with_data.map(|load| Extent { from: load.from_nanos, until: load.until_nanos }).collect();
         unite(&mut covered);
-        for SectionLoad { group, rows } in sections {
-            self.add_loads(window, group, &with_gaps_within(rows, &covered))?;
+        for section in sections {
+            self.add_loads(window, section, &with_gaps_within(&section.rows, &covered))?;
         }
         Ok(())
     }
 
-    fn add_loads(&mut self, window: Extent, group: &LabelList, loads: &[LoadRow]) -> Result<(), Fault> {
+    fn add_loads(&mut self, window: Extent, section: &SectionLoad, loads: &[LoadRow]) -> Result<(), Fault> {
         // Most loads are much shorter than a step.
         let mut joined = Vec::new();
         let mut step = None::<Extent>;
@@ -191,14 +191,14 @@ impl QuantitySum {
             }
         }
         let loads = &joined;
-        self.total.add_loads(window, loads);
+        self.total.add_loads(window, loads, section.marks);
         if self.options.group_by.is_empty() {
             return Ok(());
         }
-        let number = self.group(group.clone())?;
+        let number = self.group(section.group.clone())?;
         let group = &mut self.groups[number];
         self.bytes -= group.bytes();
-        group.add_loads(window, loads);
+        group.add_loads(window, loads, section.marks);
         self.bytes += group.bytes();
         budget::within(self.bytes, self.max_bytes)
     }

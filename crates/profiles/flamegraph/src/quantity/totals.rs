@@ -1,5 +1,6 @@
 //! The integrals of one group over the steps of a range, and the means that follow from them.
 
+use flamestore_model::marks::Marks;
 use serde::{Deserialize, Serialize};
 
 use super::extent::{Extent, MILLISECOND, Steps, cover, unite};
@@ -47,13 +48,24 @@ pub(super) struct Totals {
     estimated: f64,
     sum: f64,
     profiles: u64,
+    #[serde(default, skip_serializing_if = "Marks::is_empty")]
+    marks: Marks,
 }
 
 impl Totals {
     pub(super) fn new(steps: Steps, exemplars: bool) -> Self {
         let exemplars = if exemplars { vec![None; steps.count()] } else { Vec::new() };
         let cells = vec![Cell::default(); steps.count()];
-        Totals { steps, cells, exemplars, covered: Vec::new(), estimated: 0.0, sum: 0.0, profiles: 0 }
+        Totals {
+            steps,
+            cells,
+            exemplars,
+            covered: Vec::new(),
+            estimated: 0.0,
+            sum: 0.0,
+            profiles: 0,
+            marks: Marks::default(),
+        }
     }
 
     pub(super) fn bytes(&self) -> usize {
@@ -103,6 +115,7 @@ impl Totals {
         let amount = part.total as f64 * reading.factor * seconds;
         self.cells[step].amount += amount;
         self.estimated += amount * (1.0 - reading.measured_share);
+        self.marks |= reading.marks;
         if self.exemplars.get(step).is_some_and(|best| best.is_none_or(|(most, _)| amount >= most)) {
             let profile_id = instance.profile_of(part).id;
             let time_ms = reading.time.div_euclid(MILLISECOND);
@@ -135,7 +148,7 @@ impl Totals {
         }
     }
 
-    pub(super) fn add_loads(&mut self, window: Extent, loads: &[LoadRow]) {
+    pub(super) fn add_loads(&mut self, window: Extent, loads: &[LoadRow], marks: Marks) {
         for load in loads {
             let whole = Extent { from: load.from_nanos, until: load.until_nanos };
             if window.contains(whole.from) {
@@ -152,6 +165,7 @@ impl Totals {
                 self.estimated += (load.amount - load.measured_amount) * share;
             }
             if !load.is_gap() {
+                self.marks |= marks;
                 cover(&mut self.covered, extent);
             }
         }
@@ -169,6 +183,7 @@ impl Totals {
         }
         other.covered.iter().for_each(|extent| cover(&mut self.covered, *extent));
         self.estimated += other.estimated;
+        self.marks |= other.marks;
         self.sum += other.sum;
         self.profiles += other.profiles;
     }
@@ -219,6 +234,7 @@ impl Totals {
             profiles: self.profiles,
             first_ms,
             last_ms,
+            marks: self.marks,
             ..Summary::default()
         };
         summary.describe_steps(&points);

@@ -24,6 +24,7 @@ struct Store {
 
 const SCRAPER: &[(&str, &str)] = &[("job", "pprof"), ("instance", "shop:6060")];
 const PYTHON: &[(&str, &str)] = &[("otel.scope.name", "com.grafana.pyroscope/python")];
+const JAVA: &[(&str, &str)] = &[("otel.scope.name", "com.grafana.pyroscope/java")];
 const NODE: &[(&str, &str)] = &[("pyroscope_spy", "nodespy"), ("__period_type__", "wall")];
 
 impl Store {
@@ -404,6 +405,50 @@ fn a_scrape_stands_for_its_interval_only_if_it_has_one() {
     assert_close(amounts(&[0, 60]), [14.0, 14.0]);
     // An idle pod has samples in few of its scrapes, which are 15 s apart.
     assert_close(amounts(&[0, 150, 165, 315, 465]), [35.0, 35.0]);
+}
+
+#[test]
+fn a_java_agent_is_estimated_only_if_its_times_show_pauses() {
+    for (name, sender, interval, duration, last_duration, amount) in [
+        ("pauses", JAVA, 10, 2, 2, 50.0),
+        ("short pauses", JAVA, 15, 10, 10, 15.0),
+        ("a shutdown", JAVA, 10, 10, 3, 10.0),
+        ("rounded times", JAVA, 10, 9, 9, 10.0),
+        ("empty profiles between", JAVA, 30, 10, 10, 10.0),
+        ("a job", JAVA, 60, 5, 5, 10.0),
+        ("files", &[("pyroscope_spy", "javaspy")][..], 10, 2, 2, 10.0),
+    ] {
+        let mut store = Store::of(sender);
+        store.pod("a", every(interval, 0, 9 * interval), duration, 1);
+        store.pod("a", [9 * interval], last_duration, 1);
+        let summary = store.ask(QuantityKind::Rate, [0, 900], 60, &[]).total.summary;
+        assert_eq!([summary.amount, summary.measured_amount].map(rounded), [amount, 10.0], "{name}");
+    }
+}
+
+#[test]
+fn only_groups_with_a_guessed_or_long_duration_are_marked() {
+    let mut store = Store::default();
+    store.pod("timed", [0], 10, 300);
+    store.pod("untimed", [0], 0, 200);
+    store.pod("long", [0], 7200, 100);
+    let found = store.ask(QuantityKind::Rate, [0, 900], 60, &["pod"]);
+    let clauses = Vec::from_iter(found.groups.iter().map(|group| group.summary.marks.clause()));
+    assert_eq!(clauses, ["", " [Guessed duration]", " [Long profile]"]);
+    assert_eq!(found.total.summary.marks.clause(), " [Guessed duration, Long profile]");
+    assert!(store.ask(QuantityKind::Level, [0, 900], 60, &[]).total.summary.marks.is_empty());
+}
+
+#[test]
+fn a_guess_at_ingest_marks_its_own_time_and_is_no_second_instance() {
+    let mut store = Store::default();
+    store.pod("a", every(20, 0, 100), 10, 10);
+    store.sender = &[("__assumed__", "rate")];
+    store.pod("a", every(20, 10, 100), 10, 10);
+    let summary = store.ask(QuantityKind::Rate, [0, 100], 10, &[]).total.summary;
+    assert_close([summary.instances, summary.mean], [1.0, 1.0]);
+    assert_eq!(summary.marks.clause(), " [Assumed sample rate]");
+    assert!(store.ask(QuantityKind::Rate, [0, 10], 10, &[]).total.summary.marks.is_empty());
 }
 
 #[test]

@@ -43,6 +43,8 @@ pub(super) struct Sources {
     /// The part of `summaries` from those that reach beyond the range.
     pub(super) cut_summaries: f64,
     pub(super) samples: f64,
+    /// The part of `samples` that may be in wrong stacks.
+    pub(super) misplaced: f64,
     /// The samples are not read, so the frames of the summaries stand for them.
     pub(super) skips_samples: bool,
 }

@@ -44,6 +44,8 @@ pub(super) struct Frames {
     pub(super) scales: Vec<f64>,
     /// The cost whose division among the frames is an estimate.
     pub(super) estimated_cost: f64,
+    /// The cost that may be in wrong frames, because a merge gives all its profiles one weight.
+    pub(super) misplaced_cost: f64,
 }
 
 /// A section of a plan.
@@ -67,7 +69,7 @@ impl Frames {
         let mut found = Vec::new();
         for piece in self.pieces() {
             let fraction = piece.window.share_in(piece.range);
-            for ChosenSection { section, labels } in &piece.sections {
+            for ChosenSection { section, labels, .. } in &piece.sections {
                 let value = if has_label { labels.first().map_or("", |(_, value)| value) } else { &section.service };
                 if let Some(&part) = numbers.get(&(&*section.service, value)) {
                     found.push(PartSection { piece, section, part, fraction });
@@ -147,7 +149,7 @@ impl Session {
         let (plan, is_estimate) = self.plan_summaries(request, &parts, skipped).await?;
         let rest = plan.as_ref().map_or(vec![(None, parts.range)], |plan| plan.rest().collect());
         let (merges, mut sources) = self.plan_merges(&parts, rest).await?;
-        let mut frames = Frames { parts, plan, merges, scales: Vec::new(), estimated_cost: 0.0 };
+        let mut frames = Frames { parts, plan, merges, scales: Vec::new(), estimated_cost: 0.0, misplaced_cost: 0.0 };
         for PartSection { section, part, fraction, .. } in frames.sections() {
             sources[part].summaries += section.amount * fraction;
             if fraction < 1.0 {
@@ -160,7 +162,9 @@ impl Session {
         }
         for (part, sources) in frames.parts.parts.iter().zip(sources) {
             frames.estimated_cost += part.cost * sources.estimated_share();
-            frames.scales.push(if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 });
+            let scale = if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 };
+            frames.misplaced_cost += sources.misplaced * scale;
+            frames.scales.push(scale);
         }
         Ok(frames)
     }
@@ -241,6 +245,7 @@ impl Session {
             for (group, plan) in blocking(move || sum.tree_plans_by(&group_by, tolerated)).await? {
                 let Some(at) = numbers.get(&all.names_of(&group)).copied() else { continue };
                 sources[at].samples += plan.amount;
+                sources[at].misplaced += plan.amount * plan.error;
                 for profiles in plan.parts {
                     merges.push(Merge {
                         part: at,

@@ -6,6 +6,7 @@ use flamestore_contract::{QuantityQuery, Query};
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::quantity::{QuantityKind, QuantityOptions, QuantitySeries, is_short_run};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::measure::{Gauge, is_estimate};
 use flamestore_model::{Fault, ProfileType, TimeRange};
 use flamestore_report::costs::CostReport;
@@ -21,6 +22,9 @@ use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::types::Counted;
 
+/// A report is marked if its services, weighted by their costs, have data for less of the time.
+const MIN_COVERAGE: f64 = 0.9;
+
 /// The profiles of one service with one value of the label.
 pub(super) struct Part {
     pub(super) service: String,
@@ -28,6 +32,8 @@ pub(super) struct Part {
     /// The mean over the known part of the range, in the unit of the report.
     pub(super) cost: f64,
     pub(super) measured_share: f64,
+    pub(super) covered_seconds: f64,
+    pub(super) marks: Marks,
     /// The start and the end of its data.
     pub(super) first_ms: i64,
     pub(super) last_ms: i64,
@@ -92,10 +98,16 @@ impl Session {
             false => self.known_seconds(range, data).await?,
         };
         let mut measured_total = 0.0;
+        let mut covered_total = 0.0;
         for part in all.iter_mut().flat_map(|of_type| &mut of_type.parts) {
             part.cost /= report.seconds;
             report.total += part.cost;
             measured_total += part.cost * part.measured_share;
+            covered_total += part.cost * (part.covered_seconds / report.seconds).min(1.0);
+            report.marks |= part.marks;
+        }
+        if !report.is_short_run && covered_total < MIN_COVERAGE * report.total {
+            report.marks.insert(Mark::PART_OF_RANGE);
         }
         let has_estimate = all.iter().flat_map(|of_type| &of_type.parts).any(|part| is_estimate(part.measured_share));
         report.measured_total = has_estimate.then_some(measured_total);
@@ -154,6 +166,8 @@ impl Parts {
             value: value.to_owned(),
             cost: summary.amount * scale,
             measured_share: summary.measured_share(),
+            covered_seconds: summary.covered_seconds,
+            marks: summary.marks,
             first_ms: summary.first_ms,
             last_ms: summary.last_ms,
         }

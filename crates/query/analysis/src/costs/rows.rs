@@ -385,6 +385,8 @@ mod tests {
             value: String::new(),
             cost: 1.0,
             measured_share: 1.0,
+            covered_seconds: 1.0,
+            marks: Default::default(),
             first_ms: 0,
             last_ms: 1,
         };

@@ -160,7 +160,7 @@ impl History {
                 missed.insert(section.service.to_string());
             }
             let rows = matches[at].share_of(rows, section.amount);
-            of_service.push(SectionLoad { group: sections[at].labels.clone(), rows });
+            of_service.push(SectionLoad { group: sections[at].labels.clone(), marks: sections[at].marks, rows });
             if sections.get(at + 1).is_none_or(|next| next.section.service != section.service) {
                 self.sum.add_sections(batch.piece.range, &std::mem::take(&mut of_service))?;
             }

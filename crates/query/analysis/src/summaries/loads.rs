@@ -142,7 +142,7 @@ fn add_piece<S>(sum: &mut S, piece: &Piece, decode: LoadDecoder, add: AddService
     let mut of_service = Vec::new();
     decode(&mut |at, rows| {
         let chosen = &piece.sections[at];
-        of_service.push(SectionLoad { group: chosen.labels.clone(), rows: rows.to_vec() });
+        of_service.push(SectionLoad { group: chosen.labels.clone(), marks: chosen.marks, rows: rows.to_vec() });
         if piece.sections.get(at + 1).is_none_or(|next| next.section.service != chosen.section.service) {
             add(sum, piece.range, &of_service)?;
             of_service.clear();

@@ -8,6 +8,7 @@ use flamestore_flamegraph::budget;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
@@ -115,6 +116,7 @@ pub(crate) struct ChosenSection {
     pub(crate) section: Section,
     /// Its values of [`Needs::labels`].
     pub(crate) labels: LabelList,
+    pub(crate) marks: Marks,
 }
 
 pub(crate) struct Plan {

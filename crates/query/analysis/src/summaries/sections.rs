@@ -6,6 +6,7 @@ use std::sync::Arc;
 use flamestore_contract::{DeletedPart, DeletedProfiles, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::senders::MARK_LABELS;
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
@@ -149,7 +150,8 @@ impl Selecting {
     fn with_services(mut self, sections: &[Section]) -> Result<Self, Fault> {
         let question = self.question.clone();
         let names = self.compared_labels();
-        let is_read = |name: &str| names.iter().any(|it| it == name);
+        let needs_marks = matches!(question.needs.content, Content::Load | Content::Code(_));
+        let is_read = |name: &str| names.iter().any(|it| it == name) || (needs_marks && MARK_LABELS.contains(&name));
         for section in sections.iter().filter(|section| question.admits(&section.service)) {
             if question.knows(section) {
                 self.found.decided += 1;
@@ -266,7 +268,7 @@ impl Selecting {
                     SectionScope::Service => &mut self.found.services,
                     SectionScope::Group => &mut self.found.groups,
                 };
-                list.push(ChosenSection { section, labels: labels.pairs(&needs.labels) });
+                list.push(ChosenSection { section, labels: labels.pairs(&needs.labels), marks: labels.marks() });
             }
         }
         Ok(())

@@ -1,0 +1,203 @@
+//! Marks: the reasons why a figure is inexact, or is less than the name of its type says. All clients show these words.
+//!
+//! A mark changes no value, and does not make an answer partial.
+
+use std::ops::{BitOr, BitOrAssign};
+
+use serde::{Deserialize, Serialize};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Mark {
+    /// Its place in [`Marks`]. Processes of different versions exchange it, so it never changes.
+    #[serde(skip)]
+    bit: u8,
+    pub id: &'static str,
+    pub title: &'static str,
+    /// The title is a better name for the figure than that of its profile type.
+    pub names_type: bool,
+    pub text: &'static str,
+}
+
+impl Mark {
+    pub const GUESSED_DURATION: Mark = Mark {
+        bit: 0,
+        id: "guessed-duration",
+        title: "Guessed duration",
+        names_type: false,
+        text: "Some profiles came without a duration, so their rates are estimates. Send from and until.",
+    };
+    pub const ASSUMED_RATE: Mark = Mark {
+        bit: 1,
+        id: "assumed-rate",
+        title: "Assumed sample rate",
+        names_type: false,
+        text: "Some profiles came without a sample rate, so their times are estimates. Send the rate.",
+    };
+    pub const LONG_PROFILE: Mark = Mark {
+        bit: 2,
+        id: "long-profile",
+        title: "Long profile",
+        names_type: false,
+        text: "A profile of more than 62 minutes counts whole in its first 62 minutes, so the rate there is too high.",
+    };
+    pub const SAMPLED_HEAP: Mark = Mark {
+        bit: 3,
+        id: "sampled-heap",
+        title: "Sampled heap",
+        names_type: true,
+        text: "Python and Node.js sample only objects allocated since the profiler started. The process uses more memory.",
+    };
+    pub const NEW_LIVE_OBJECTS: Mark = Mark {
+        bit: 4,
+        id: "new-live-objects",
+        title: "New live objects",
+        names_type: true,
+        text: "Java reports only the surviving objects of one interval, not the heap. A steady leak looks flat.",
+    };
+    pub const SAMPLED_WAITS: Mark = Mark {
+        bit: 5,
+        id: "sampled-waits",
+        title: "Sampled off-CPU time",
+        names_type: true,
+        text: "eBPF profilers record a share of the waits and do not scale them up. The real time is longer.",
+    };
+    pub const PYTHON_CPU: Mark = Mark {
+        bit: 6,
+        id: "python-cpu",
+        title: "Approximate CPU time",
+        names_type: false,
+        text: "Python's profilers also count threads that wait for a core, so they report too much on a busy machine.",
+    };
+    pub const MAIN_THREAD: Mark = Mark {
+        bit: 7,
+        id: "main-thread",
+        title: "Main thread only",
+        names_type: false,
+        text: "The CPU time of the Node.js SDK lacks workers and background threads.",
+    };
+    pub const PART_OF_RANGE: Mark = Mark {
+        bit: 8,
+        id: "part-of-range",
+        title: "Data for a part of the range",
+        names_type: false,
+        text: "Time without data counts as 0, so some costs are lower than while their programs ran.",
+    };
+    pub const ROUGH_DIVISION: Mark = Mark {
+        bit: 9,
+        id: "rough-division",
+        title: "Approximate functions",
+        names_type: false,
+        text: "The profiles are long for this range, so some cost may be in wrong functions. Choose a longer range.",
+    };
+
+    pub const ALL: [Mark; 10] = [
+        Mark::GUESSED_DURATION,
+        Mark::ASSUMED_RATE,
+        Mark::LONG_PROFILE,
+        Mark::SAMPLED_HEAP,
+        Mark::NEW_LIVE_OBJECTS,
+        Mark::SAMPLED_WAITS,
+        Mark::PYTHON_CPU,
+        Mark::MAIN_THREAD,
+        Mark::PART_OF_RANGE,
+        Mark::ROUGH_DIVISION,
+    ];
+
+    pub fn with_id(id: &str) -> Option<Mark> {
+        Mark::ALL.into_iter().find(|mark| mark.id == id)
+    }
+}
+
+/// A set of marks. It is a number between processes, and [`described`] in the API.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Marks(u16);
+
+impl Marks {
+    pub fn is_empty(&self) -> bool {
+        self.0 == 0
+    }
+
+    pub fn insert(&mut self, mark: Mark) {
+        self.0 |= 1 << mark.bit;
+    }
+
+    pub fn iter(self) -> impl Iterator<Item = Mark> {
+        Mark::ALL.into_iter().filter(move |mark| self.0 & (1 << mark.bit) != 0)
+    }
+
+    /// Returns the titles as a clause after a figure, and nothing without marks.
+    pub fn clause(self) -> String {
+        let titles: Vec<&str> = self.iter().map(|mark| mark.title).collect();
+        if titles.is_empty() { String::new() } else { format!(" [{}]", titles.join(", ")) }
+    }
+
+    /// Returns one line for each mark.
+    pub fn notes(self) -> impl Iterator<Item = String> {
+        self.iter().map(|mark| format!("{}: {}", mark.title, mark.text))
+    }
+}
+
+impl BitOr for Marks {
+    type Output = Marks;
+
+    fn bitor(self, other: Marks) -> Marks {
+        Marks(self.0 | other.0)
+    }
+}
+
+impl BitOrAssign for Marks {
+    fn bitor_assign(&mut self, other: Marks) {
+        self.0 |= other.0;
+    }
+}
+
+impl FromIterator<Mark> for Marks {
+    fn from_iter<I: IntoIterator<Item = Mark>>(all: I) -> Marks {
+        let mut marks = Marks::default();
+        for mark in all {
+            marks.insert(mark);
+        }
+        marks
+    }
+}
+
+/// For `#[serde(with)]`: a list of marks with their words. Reading skips the marks of newer versions.
+pub mod described {
+    use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use super::{Mark, Marks};
+
+    #[derive(Deserialize)]
+    struct Named {
+        id: String,
+    }
+
+    pub fn serialize<S: Serializer>(marks: &Marks, serializer: S) -> Result<S::Ok, S::Error> {
+        Vec::from_iter(marks.iter()).serialize(serializer)
+    }
+
+    pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Marks, D::Error> {
+        let all = Vec::<Named>::deserialize(deserializer)?;
+        Ok(all.iter().filter_map(|named| Mark::with_id(&named.id)).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_mark_has_its_own_bit_and_id() {
+        for mark in Mark::ALL {
+            assert_eq!(Vec::from_iter(Marks::from_iter([mark]).iter()), [mark]);
+            assert_eq!(Mark::with_id(mark.id), Some(mark));
+        }
+    }
+
+    #[test]
+    fn a_mark_of_a_newer_version_is_not_shown() {
+        assert_eq!(Marks(0x8001).clause(), " [Guessed duration]");
+    }
+}
