@@ -133,6 +133,8 @@ test('the CPU time of Node.js and Go is one column and one graph', async ({ page
   await expect(page.locator('.totals')).toHaveText(
     '4 services · 1.5 cores CPU time · 1 thread Wall-clock time · 3 KiB in use',
   );
+  await page.locator('.marks summary', { hasText: 'Main thread only' }).click();
+  await expect(page.locator('.marks p', { hasText: 'lacks workers' })).toBeVisible();
   await expect(page.locator('.services th', { hasText: /CPU|Memory/ })).toHaveText(['CPU time', 'Memory in use']);
   expect(await cells(page.locator('.service', { hasText: 'node' }))).toMatchObject({ 'CPU time': '0.5 cores' });
   await page.getByRole('link', { name: 'node', exact: true }).click();

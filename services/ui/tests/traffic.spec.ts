@@ -180,6 +180,8 @@ test('the Costs page groups by a label from its list', async ({ page }) => {
   await page.getByRole('button', { name: 'By label: none' }).click();
   await page.getByRole('option', { name: 'zone' }).click();
   await expect(page.locator('.answer-data').first()).toContainText('eu-central-1a');
+  await page.getByRole('button', { name: 'By label: zone' }).click();
+  await expect(page.getByRole('option', { name: 'zone' })).toHaveAttribute('aria-selected', 'true');
 });
 
 test('the table is also shown if the server ignores maxFunctions, as version 0.4 does', async ({ page }) => {

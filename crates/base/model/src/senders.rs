@@ -68,7 +68,9 @@ pub const PROCESS_LABELS: [&str; 10] = [
 ];
 
 const SCOPE: &str = "otel.scope.name";
-/// The same label for tenants whose label names are sanitised.
+/// The label of the profiles whose CPU time `flamectl record` has measured itself.
+pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
+/// [`SCOPE`] for tenants whose label names are sanitised.
 const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
 /// In a condition: any value.
@@ -165,6 +167,13 @@ const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`cpu` is CPU time.",
+    },
+    Sender {
+        name: "flamectl record: Python",
+        labels: &[&[RECORDER_LABEL, (names::SPY, "pyspy")]],
+        timing: SILENT_WHEN_IDLE,
+        marks: &[],
+        types: "`cpu` is the CPU time that the kernel has counted.",
     },
     Sender {
         name: "py-spy",

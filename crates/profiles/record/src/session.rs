@@ -6,6 +6,7 @@ use std::sync::mpsc::Sender;
 use std::time::Duration;
 
 use flamestore_model::labels::names;
+use flamestore_model::senders::RECORDER_LABEL;
 
 use crate::jvm::{self, FlightRecorder, Jvm};
 use crate::perf::Perf;
@@ -147,6 +148,7 @@ impl Session {
                 ("instance", &instance),
                 ("version", &version.text),
                 (names::SPY, self.spy()),
+                RECORDER_LABEL,
             ];
             for (kind, mut stacks) in profiles.into_iter().filter(|(kind, _)| target.wants(*kind)) {
                 stacks.start_nanos = start_nanos - earlier_nanos;

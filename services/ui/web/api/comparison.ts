@@ -3,6 +3,7 @@
 import { type ProfileType, profileType } from '../query/profile-type';
 import { rateUnit, type Unit } from '../query/units';
 import { fields, list, number, string } from './decode';
+import { readMark } from './marks';
 import type { Summary } from './quantities';
 
 const VERDICTS = ['unchanged', 'changed', 'grew-alike', 'shrank-alike', 'no-data'] as const;
@@ -79,6 +80,7 @@ function readSide(value: unknown): Summary {
     instances: number(s.instances),
     coverage: number(s.coverage),
     isEstimate: s.estimated === true,
+    marks: list(s.marks, readMark),
   };
 }
 

@@ -3,6 +3,7 @@
 import type { Price, Unit } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+import { type Marked, readMark } from './marks';
 import { type LeftOut, readLeftOut } from './query-text';
 import { readUnit } from './regressions';
 
@@ -21,7 +22,7 @@ export interface Cost {
   isShortRun: boolean;
 }
 
-export interface Costs {
+export interface Costs extends Marked {
   unit: Unit;
   /** Absent unless the tenant has a price for the unit. */
   price: Price | undefined;
@@ -63,6 +64,7 @@ export async function loadCosts(client: Client, parameters: URLSearchParams, sig
     unit: readUnit(string(answer.unit)),
     price: answer.price ? { perMonth: number(perMonth), currency: string(currency) } : undefined,
     total: number(answer.total),
+    marks: list(answer.marks, readMark),
     measuredTotal: answer.measuredTotal === undefined ? undefined : number(answer.measuredTotal),
     seconds: number(answer.seconds),
     isShortRun: answer.isShortRun === true,

@@ -4,9 +4,10 @@ import type { Annotation } from '../query/annotation';
 import type { ProfileType } from '../query/profile-type';
 import { MINUTE, type Period } from '../query/time';
 import { fields, type Labels, labels, list, number, string } from './decode';
+import { type Marked, readMark } from './marks';
 
 /** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
-export interface Summary {
+export interface Summary extends Marked {
   /** The mean of all instances together, over the time in which any of them ran. */
   mean: number;
   perInstance: number;
@@ -78,6 +79,11 @@ export function isIncomplete({ coverage }: Summary): boolean {
   return coverage > 0 && coverage < LEAST_COVERAGE;
 }
 
+/** Time without data makes the value in a list notably lower than the mean. */
+export function countsGaps({ isShortRun, rangeMean, mean }: SeriesSummary): boolean {
+  return !isShortRun && rangeMean < LEAST_COVERAGE * mean;
+}
+
 /** Less than a minute of data does not stand for a range that is mostly empty. */
 export function isSparse({ coverage }: Summary, { start, end }: Period): boolean {
   return coverage < 0.5 && coverage * (end - start) < MINUTE;
@@ -101,6 +107,7 @@ export function readSummary(value: unknown): SeriesSummary {
     lastTime: number(s.lastTime),
     highest: number(s.highest),
     deviation: number(s.deviation),
+    marks: list(s.marks, readMark),
   };
 }
 

@@ -1,6 +1,6 @@
-import type { SeriesSummary } from '../api/quantities';
+import { countsGaps, type SeriesSummary } from '../api/quantities';
 import type { ProfileType } from '../query/profile-type';
-import { formatListed, type Unit } from '../query/units';
+import { formatListed, formatRate, formatShare, type Unit } from '../query/units';
 
 export const ESTIMATE =
   'An estimate: a scraper or sampling measures only a part of the time, which stands for the rest.';
@@ -16,6 +16,17 @@ export function Estimate({ measured }: { measured?: string }) {
 
 /** The value of a row in a list. */
 export function Listed({ summary, type, unit }: { summary: SeriesSummary; type: ProfileType; unit?: Unit }) {
-  const notes = [summary.isShortRun && 'The amount of one short run.', summary.isEstimate && ESTIMATE];
-  return <span title={notes.filter(Boolean).join(' ') || undefined}>{formatListed([summary], type, unit)}</span>;
+  const reasons = summary.marks.map(({ title, text }) => `${title}: ${text}`);
+  if (countsGaps(summary)) {
+    const share = formatShare(summary.rangeMean, summary.mean);
+    reasons.push(
+      `Data for ${share} of the time, with ${formatRate(summary.mean, type)} on average. The rest counts as 0.`,
+    );
+  }
+  const notes = [summary.isShortRun && 'The amount of one short run.', summary.isEstimate && ESTIMATE, ...reasons];
+  return (
+    <span class={reasons.length > 0 ? 'inexact' : undefined} title={notes.filter(Boolean).join(' ') || undefined}>
+      {formatListed([summary], type, unit)}
+    </span>
+  );
 }

@@ -37,7 +37,7 @@ export function useLabelNames({ selector, range }: Scope) {
 }
 
 /** Loads the names only while it is shown: they take seconds for a month of a large fleet. */
-export function LabelNames({ onPick, ...scope }: Scope & { onPick(name: string): void }) {
+function LabelNames({ onPick, ...scope }: Scope & { onPick(name: string): void }) {
   const names = useLabelNames(scope);
   return (
     <OptionList

@@ -1,4 +1,6 @@
 import type { ComponentChildren } from 'preact';
+import { useEffect } from 'preact/hooks';
+import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
 import type { MergedGraph, Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
@@ -15,6 +17,7 @@ import { ExportMenu } from './export-menu';
 import { Functions, MOST_FUNCTIONS } from './functions';
 import { GraphFunctions } from './graph-functions';
 import { GraphPanel } from './graph-panel';
+import { Marks } from './marks';
 import { Answer } from './notices';
 import { OwnCode } from './own-code';
 import { details } from './side-summary';
@@ -39,6 +42,8 @@ interface Props {
   findings?: ComponentChildren;
   /** Explains a graph without samples. */
   empty?: ComponentChildren;
+  /** Gets the sender's own title for the type, if it has one. */
+  onTitle?(title: string | undefined): void;
 }
 
 function Detail({ nodes }: { nodes: number }) {
@@ -91,7 +96,17 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
 }
 
 /** The merged profile of a selection. */
-export function GraphCard({ selection, question, type, name, headline = true, children, findings, empty }: Props) {
+export function GraphCard({
+  selection,
+  question,
+  type,
+  name,
+  headline = true,
+  children,
+  findings,
+  empty,
+  onTitle,
+}: Props) {
   const { params } = location.value;
   const nodes = defaultNodes();
   const answer = useLoad(`${question} ${nodes}`, async (signal) => ({
@@ -99,6 +114,11 @@ export function GraphCard({ selection, question, type, name, headline = true, ch
     shown: selection,
   }));
   const kinds = useKinds([answer.data?.shown ?? selection], answer.stale ? undefined : answer.data?.graph);
+  const title = markedTitle([answer.data?.graph.summary]);
+  useEffect(() => {
+    onTitle?.(title);
+    return () => onTitle?.(undefined);
+  }, [title, onTitle]);
   const add = (param: 'keep' | 'hide') => (fn: string) => set({ [param]: [...params.getAll(param), fn], focus: null });
   return (
     <section class="card" aria-label="Flame graph">
@@ -110,6 +130,7 @@ export function GraphCard({ selection, question, type, name, headline = true, ch
             <>
               <header class="card-head">
                 {headline && <Headline graph={graph} type={type} selection={shown} />}
+                <Marks of={[graph.summary]} />
                 {children}
                 {graph.weightError > NOTABLE_ERROR && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>

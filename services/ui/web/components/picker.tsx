@@ -16,19 +16,34 @@ interface ListProps {
   /** Takes what is typed when no option fits. */
   free?: boolean;
   loading?: boolean;
+  /** Tells whether the list is shown, so that its options can load only then. */
+  onShown?(isShown: boolean): void;
   onPick(value: string): void;
 }
 
 const MOST_SHOWN = 200;
 
 /** An input that narrows a list of options; arrow keys and Enter choose. */
-export function OptionList({ label, options, value, placeholder = 'Search', free, loading, onPick }: ListProps) {
+export function OptionList({
+  label,
+  options,
+  value,
+  placeholder = 'Search',
+  free,
+  loading,
+  onShown,
+  onPick,
+}: ListProps) {
   const [text, setText] = useState('');
   const [at, setAt] = useState(0);
   const id = useId();
   const input = useRef<HTMLInputElement>(null);
   const list = useRef<HTMLDivElement>(null);
   useEffect(() => input.current?.focus({ preventScroll: true }), []);
+  useEffect(() => {
+    onShown?.(true);
+    return () => onShown?.(false);
+  }, [onShown]);
 
   const words = text.toLowerCase().split(/\s+/).filter(Boolean);
   const fitting = options.filter((o) => {

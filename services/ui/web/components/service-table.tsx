@@ -1,3 +1,4 @@
+import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
 import { isDemo } from '../demo/fleet';
@@ -15,6 +16,7 @@ import { now } from '../state/time';
 import { ESTIMATE, Listed } from './estimate';
 import { type Column, FunctionTable } from './function-table';
 import { VersionLink } from './glance';
+import { Marks } from './marks';
 import { formatCost } from './regression-row';
 import { formatInstances } from './side-summary';
 import { Sparkline } from './sparkline';
@@ -106,6 +108,7 @@ export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Ove
           ~ marks estimates
         </span>
       )}
+      <Marks of={columns.flatMap(({ summaries }) => summaries)} />
     </>
   );
 }
@@ -151,7 +154,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       const unit = listedUnit(rows.map(summaryOf), type);
       return {
         id: i === 0 ? 'cost' : `cost${i}`,
-        title: type.title,
+        title: markedTitle(rows.map(summaryOf)) ?? type.title,
         numeric: true,
         minor: i > 0,
         key: (row) => summaryOf(row)?.rangeMean ?? -1,
@@ -169,7 +172,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
     }),
     withMemory && {
       id: 'memory',
-      title: 'Memory in use',
+      title: markedTitle(rows.map(({ memory }) => memory)) ?? 'Memory in use',
       numeric: true,
       minor: true,
       key: (row) => row.memory?.rangeMean ?? -1,

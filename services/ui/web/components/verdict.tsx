@@ -2,6 +2,7 @@ import { type Amounts, type Comparison, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
 import { columnUnit, formatChange, formatDifference, formatValue, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
+import { Marks } from './marks';
 
 export interface Finding {
   text: string;
@@ -80,6 +81,7 @@ export function Verdict({ comparison }: { comparison: Comparison }) {
       </span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
       <span class="mean">{explain(comparison, unit)}</span>
+      <Marks of={[left, right]} />
       {truncated && <span class="warning">The profiles are too large: small functions are missing.</span>}
     </header>
   );

@@ -3,6 +3,7 @@ import { type MergedGraph, type Selection, typeOf } from '../api/querier';
 import { ComparisonControls } from '../components/comparison-controls';
 import { Estimate } from '../components/estimate';
 import { GraphPanel } from '../components/graph-panel';
+import { Marks } from '../components/marks';
 import { Answer } from '../components/notices';
 import { unitOfValues } from '../components/sums';
 import { Toolbar } from '../components/toolbar';
@@ -58,6 +59,7 @@ function Half({ which, title, type, graph, kinds, selection }: HalfProps) {
               <h2>{formatRate(data.total, type)}</h2>
               <span class="mean">per instance, {title}</span>
               {data.meaning.isEstimate && <Estimate />}
+              <Marks of={[data.summary]} />
             </header>
             {selection && <UnnamedFrames graph={data} selection={selection} />}
             <GraphPanel

@@ -1,10 +1,12 @@
+import { useState } from 'preact/hooks';
 import { type Cost, type Costs, loadCosts } from '../api/costs';
 import { CostTable, scaleOf } from '../components/cost-table';
 import { Estimate } from '../components/estimate';
-import { LabelFilter, LabelNames } from '../components/filters';
+import { LabelFilter, useLabelNames } from '../components/filters';
 import { LeftOutNotes } from '../components/left-out';
+import { Marks } from '../components/marks';
 import { Answer, Problem } from '../components/notices';
-import { Popover } from '../components/popover';
+import { Picker } from '../components/picker';
 import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
@@ -77,6 +79,7 @@ function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period
       <span class="mean">
         {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
+      <Marks of={[costs]} />
       <EstimateNote costs={costs} />
       {(isBrief || isGuess) && (
         <p class="incomplete">
@@ -118,6 +121,11 @@ export function CostsPage() {
     (signal) => loadCosts(client, question, signal),
     `${tenant.value} ${subject}`,
   );
+  const [picksLabel, setPicksLabel] = useState(false);
+  const labels = useLabelNames({
+    selector: formatSelector(allMatchers(choice)),
+    range: picksLabel ? range : undefined,
+  });
   const group = (costs: string) => set({ costs, sort: null });
   return (
     <>
@@ -132,25 +140,17 @@ export function CostsPage() {
           onPick={(show) => set({ show: show === 'cpu' ? null : show })}
         />
         <Segments<string> label="Rows" value={by} options={GROUPS} onPick={group} />
-        <Popover
-          label={`By label: ${byLabel}`}
-          button={
-            <>
-              <span class="prefix">By label:</span> <span class="clip">{byLabel}</span>
-            </>
-          }
-        >
-          {(close) => (
-            <LabelNames
-              selector={formatSelector(allMatchers(choice))}
-              range={range}
-              onPick={(name) => {
-                close();
-                group(name);
-              }}
-            />
-          )}
-        </Popover>
+        <Picker
+          label="By label"
+          prefix
+          placeholder="Label"
+          free
+          value={byLabel}
+          options={(labels.data ?? []).map((value) => ({ value, title: value }))}
+          loading={labels.loading}
+          onShown={setPicksLabel}
+          onPick={group}
+        />
         <LabelFilter matchers={allMatchers(choice)} range={range} />
         {Object.entries(frames).map(
           ([param, name]) =>

@@ -1,3 +1,4 @@
+import { useState } from 'preact/hooks';
 import { isRequest, narrowsStacks, withFunction } from '../api/querier';
 import { ServiceAdvice, useAdvice } from '../components/advice';
 import { useLabelNames } from '../components/filters';
@@ -45,13 +46,14 @@ export function Explore() {
     selection && !single && !narrowsStacks(selection) && fn === null && look().view === 'both' ? selection : undefined;
   const advice = useAdvice(whole?.selector ?? '', type.onCpu ? whole?.range : undefined);
   const origin = useOrigin(single ? selection : undefined, labels.data);
+  const [senderTitle, setSenderTitle] = useState<string>();
   const name = choice.service || 'all services';
   return (
     <>
       <div class="controls">
         <Selectors
           choice={choice}
-          type={type}
+          type={choice.service && senderTitle ? { ...type, title: senderTitle } : type}
           services={services.data}
           range={range}
           onChange={(next) => {
@@ -96,6 +98,7 @@ export function Explore() {
           question={question}
           type={type}
           name={name}
+          onTitle={setSenderTitle}
           findings={
             whole && (
               <>
