@@ -101,7 +101,9 @@ export async function push(
   body: string | Uint8Array<ArrayBuffer>,
   headers: Record<string, string> = {},
 ) {
-  const answer = await fetch(`${url}ingest?${new URLSearchParams(parameters)}`, { method: 'POST', body, headers });
+  // Text without a rate would get a mark.
+  const query = new URLSearchParams({ ...(typeof body === 'string' && { sampleRate: '100' }), ...parameters });
+  const answer = await fetch(`${url}ingest?${query}`, { method: 'POST', body, headers });
   if (!answer.ok) throw new Error(`pushing ${parameters.name}: ${answer.status} ${await answer.text()}`);
 }
 
