@@ -121,6 +121,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     let cut = |max_nodes: Option<i64>| {
         let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
         note_sums(weights, stacks.quantity);
+        note_marks(stacks.quantity);
         Ok::<Stacks, Failure>(stacks)
     };
     match args.output {
@@ -138,6 +139,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Table => {
             let functions = functions(client, &selection, weights)?;
             note_sums(weights, functions.quantity);
+            note_marks(functions.quantity);
             table::write(&mut out, &functions, args.limit, paint)?;
         }
         Form::Json => {
@@ -176,6 +178,13 @@ pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
         eprintln!(
             "flamectl: the server returns no rates and gauges for this query, so the values are sums of all profiles"
         );
+    }
+}
+
+fn note_marks(quantity: Option<Quantity>) {
+    let Some(quantity) = quantity else { return };
+    for note in quantity.marks.notes() {
+        eprintln!("flamectl: {note}");
     }
 }
 

@@ -97,7 +97,10 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
-            writeln!(out, "{} from {range}", report.show_total())?;
+            writeln!(out, "{} from {range}{}", report.show_total(), report.marks.clause())?;
+            for note in report.marks.notes() {
+                eprintln!("flamectl: {note}");
+            }
             if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
                 eprintln!("flamectl: {note}");
             }
