@@ -90,8 +90,16 @@ impl Mark {
         names_type: false,
         text: "The profiles are long for this range, so some cost may be in wrong functions. Choose a longer range.",
     };
+    pub const TWO_PROFILERS: Mark = Mark {
+        bit: 10,
+        id: "two-profilers",
+        title: "Two profilers",
+        names_type: false,
+        text: "A service has profiles of eBPF or OpenTelemetry and of another profiler. Work that both have seen counts \
+               twice. Select one of them by the label otel.scope.name.",
+    };
 
-    pub const ALL: [Mark; 10] = [
+    pub const ALL: [Mark; 11] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::LONG_PROFILE,
@@ -102,6 +110,7 @@ impl Mark {
         Mark::MAIN_THREAD,
         Mark::PART_OF_RANGE,
         Mark::ROUGH_DIVISION,
+        Mark::TWO_PROFILERS,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

@@ -3,11 +3,14 @@
 //!
 //! A sender is recognised by the stored labels of a series, so the table also applies to profiles that are already stored.
 
+use std::cell::LazyCell;
 use std::fmt::Write;
 
 use crate::labels::{LabelLookup, names};
 use crate::marks::{Mark, Marks};
-use crate::profile_type::{ProfileType, QuantityKind};
+use crate::meaning::table::{BYTES_IN_USE, CPU_TIME, LIVE_OBJECTS, OBJECTS_IN_USE, OFF_CPU_TIME};
+use crate::meaning::{Entry, Meaning};
+use crate::profile_type::QuantityKind;
 use crate::time_text::parse_duration;
 
 /// The label with which a sender says for how long each of its profiles stands.
@@ -73,6 +76,7 @@ pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
 /// [`SCOPE`] for tenants whose label names are sanitised.
 const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
+const EBPF_SENDER: &str = "OpenTelemetry, eBPF profilers";
 /// In a condition: any value.
 const ANY: &str = "*";
 
@@ -104,8 +108,8 @@ struct Sender {
     /// Each inner list has conditions that must all hold. An empty value means that the label is absent.
     labels: &'static [&'static [(&'static str, &'static str)]],
     timing: Timing,
-    /// Each mark applies to the profile types whose id starts with its text.
-    marks: &'static [(&'static str, Mark)],
+    /// Each mark applies to the profile types with one meaning.
+    marks: &'static [(&'static Meaning, Mark)],
     /// The meaning of its types, for the manual.
     types: &'static str,
 }
@@ -114,9 +118,10 @@ const CONTINUOUS: Timing =
     Timing { pauses: false, may_pause: false, interval_nanos: None, is_silent_when_idle: false, time: Time::Start };
 const SILENT_WHEN_IDLE: Timing = Timing { is_silent_when_idle: true, ..CONTINUOUS };
 
-const PYTHON_MARKS: &[(&str, Mark)] = &[("process_cpu:", Mark::PYTHON_CPU), ("memory:inuse_", Mark::SAMPLED_HEAP)];
-const JAVA_MARKS: &[(&str, Mark)] =
-    &[("memory:live:", Mark::NEW_LIVE_OBJECTS), ("memory:inuse_", Mark::NEW_LIVE_OBJECTS)];
+const PYTHON_MARKS: &[(&Meaning, Mark)] =
+    &[(&CPU_TIME, Mark::PYTHON_CPU), (&BYTES_IN_USE, Mark::SAMPLED_HEAP), (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP)];
+const JAVA_MARKS: &[(&Meaning, Mark)] =
+    &[(&LIVE_OBJECTS, Mark::NEW_LIVE_OBJECTS), (&BYTES_IN_USE, Mark::NEW_LIVE_OBJECTS)];
 
 /// The first sender that matches applies.
 const SENDERS: &[Sender] = &[
@@ -138,7 +143,7 @@ const SENDERS: &[Sender] = &[
         name: "Node.js SDK: wall",
         labels: &[&[(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")]],
         timing: Timing { time: Time::End, ..CONTINUOUS },
-        marks: &[("wall:cpu:", Mark::MAIN_THREAD)],
+        marks: &[(&CPU_TIME, Mark::MAIN_THREAD)],
         types: "`wall:cpu` is the CPU time of the main thread. It needs `collectCpuTime`, and much of it is on the frame \
                 `(idle)`. `wall:wall` includes idle time.",
     },
@@ -146,11 +151,7 @@ const SENDERS: &[Sender] = &[
         name: "Node.js SDK: heap",
         labels: &[&[(names::SPY, "nodespy")]],
         timing: CONTINUOUS,
-        marks: &[
-            ("memory:inuse_", Mark::SAMPLED_HEAP),
-            ("memory:space:", Mark::SAMPLED_HEAP),
-            ("memory:objects:", Mark::SAMPLED_HEAP),
-        ],
+        marks: &[(&BYTES_IN_USE, Mark::SAMPLED_HEAP), (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP)],
         types: "The heap lacks buffers and other native memory.",
     },
     Sender {
@@ -199,14 +200,10 @@ const SENDERS: &[Sender] = &[
                 `alloc_sample_objects` counts samples, not objects.",
     },
     Sender {
-        name: "OpenTelemetry, eBPF profilers",
+        name: EBPF_SENDER,
         labels: &[&[(names::OTEL, ANY)], &[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]],
         timing: SILENT_WHEN_IDLE,
-        marks: &[
-            ("off_cpu:", Mark::SAMPLED_WAITS),
-            ("offcpu:", Mark::SAMPLED_WAITS),
-            ("events:events:nanoseconds:", Mark::SAMPLED_WAITS),
-        ],
+        marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
     },
     Sender {
@@ -246,14 +243,19 @@ fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
     SENDERS.iter().find(matches).unwrap_or(&OTHERS)
 }
 
+/// Returns whether the sender of a series may profile a whole machine, and so also programs that have their own profiler.
+pub fn may_be_ebpf(labels: &impl LabelLookup) -> bool {
+    sender_of(labels).name == EBPF_SENDER
+}
+
 /// Returns the marks of all profiles of a series.
 pub fn marks_of(labels: &impl LabelLookup) -> Marks {
-    let type_id = labels.get(names::PROFILE_TYPE).unwrap_or_default();
-    let of_type = sender_of(labels).marks.iter().filter(|(start, _)| type_id.starts_with(*start));
+    let meaning = LazyCell::new(|| labels.get(names::PROFILE_TYPE).and_then(Entry::of).map(Entry::meaning));
+    let of_type = sender_of(labels).marks.iter().filter(|(of, _)| Some(*of) == *meaning);
     let mut marks: Marks = of_type.map(|(_, mark)| *mark).collect();
     let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
     // The value of a gauge depends on neither guess.
-    if ProfileType::parse(type_id).is_ok_and(|it| QuantityKind::of(&it) == QuantityKind::Level) {
+    if meaning.is_some_and(|it| it.kind == QuantityKind::Level) {
         return marks;
     }
     if matches!(assumed, ASSUMED_DURATION | ASSUMED_BOTH) {
@@ -305,7 +307,7 @@ pub fn reference() -> String {
     );
     for sender in SENDERS.iter().chain([&OTHERS]) {
         let Sender { name, labels, timing, marks, types } = sender;
-        let marks: Vec<String> = marks.iter().map(|(start, mark)| format!("`{start}*`: {}", mark.title)).collect();
+        let marks: Vec<String> = marks.iter().map(|(of, mark)| format!("{}: `{}`", of.title, mark.id)).collect();
         let marks = marks.join(", ");
         let labels: Vec<String> = labels.iter().map(|conditions| selector_text(conditions)).collect();
         let pauses = if timing.pauses {

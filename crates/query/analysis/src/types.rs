@@ -12,7 +12,7 @@ use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Gauge;
 use flamestore_model::short_types::{ChosenType, StoredTypes, TypePart, UncountedServices};
 use flamestore_model::{
-    Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted, value_of,
+    Fault, LabelQuery, LabelsWanted, Matcher, ProfileType, Select, Selector, TimeRange, TypeWanted,
 };
 use serde::{Deserialize, Serialize};
 
@@ -186,9 +186,8 @@ impl Session {
             let mut times = sum.covered_by(SERVICE_NAME);
             let of_type = coverage.entry(profile_type.clone()).or_default();
             for group in sum.finish().groups {
-                if let Some((service, time)) =
-                    times.remove_entry(value_of(&group.labels, SERVICE_NAME).unwrap_or_default())
-                {
+                let name = group.labels.first().map_or("", |(_, value)| value);
+                if let Some((service, time)) = times.remove_entry(name) {
                     of_type.insert(service, Covered { time, amount: group.summary.amount });
                 }
             }

@@ -9,7 +9,7 @@ use flamestore_model::time_text::rfc3339;
 use serde::{Deserialize, Serialize};
 
 /// The label in which SDKs send the name of a span.
-pub const SPAN_NAME: &str = "span_name";
+pub use flamestore_model::labels::names::SPAN_NAME;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 pub struct SpanReport {

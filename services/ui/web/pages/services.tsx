@@ -1,3 +1,4 @@
+import { LeftOutNotes } from '../components/left-out';
 import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
@@ -206,6 +207,7 @@ export function Services() {
       <Answer of={overview}>
         {(data) => <List key={data.question} overview={data} find={find} regressions={open} />}
       </Answer>
+      {overview.data && <LeftOutNotes leftOut={overview.data.leftOut} />}
       {overview.data && <NoAdvice of={advice} />}
     </>
   );

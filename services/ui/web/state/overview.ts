@@ -2,7 +2,7 @@
 
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { typeFields } from '../api/querier';
-import { resolveType } from '../api/query-text';
+import { type LeftOut, resolveType } from '../api/query-text';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { formatSelector, isFullType, type Matcher } from '../query/selector';
 import { DAY, MINUTE, type Range } from '../query/time';
@@ -35,6 +35,8 @@ export interface Overview {
   types: ProfileType[];
   /** The type of the column for memory in use. It is one of `types` if a service has nothing else. */
   memoryType: ProfileType;
+  /** The profiles of second profilers that the first column lacks. */
+  leftOut: LeftOut[];
 }
 
 export function dayBefore(range: Range): Range {
@@ -56,12 +58,12 @@ export async function loadOverview(
   const range = { start: last - Math.floor((end - start) / grid) * grid, end: last, step: step * COARSER };
   const selector = formatSelector(matchers);
   const byService = async (id: string, range: Range, step: number) => {
-    const { type } = isFullType(id)
-      ? { type: profileType(id) }
+    const { type, leftOut } = isFullType(id)
+      ? { type: profileType(id), leftOut: [] }
       : await resolveType(client, id + selector, range, signal);
     const selection = { ...typeFields(type), selector, range };
     const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
-    return { type: answer.type, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
+    return { type: answer.type, leftOut, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
   };
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
@@ -73,7 +75,7 @@ export async function loadOverview(
     const earlier = before && haveOneUnit(before.type, today.type) ? before : undefined;
     // The links to yesterday need a type that both days have.
     const type = earlier && earlier.type.id !== today.type.id ? sumOf(id, today.type.storedId) : today.type;
-    return { id, type, series: today.series, earlier: earlier?.series };
+    return { id, type, leftOut: today.leftOut, series: today.series, earlier: earlier?.series };
   };
   const [memory, first] = await Promise.all([byService(MEMORY, range, 0), bothDays(chosen || 'cpu')]);
   const others = new Map<string, string>();
@@ -97,5 +99,7 @@ export async function loadOverview(
   }
   const types = [...new Set([...rows.values()].map(({ type }) => type))].sort(compareTypes);
   const memoryType = answers.find(({ id }) => id === MEMORY)?.type ?? memory.type;
-  return { rows: [...rows.values()], range, matchers, types, memoryType };
+  // Types in other units have their own columns.
+  const leftOut = first.leftOut.filter(({ type }) => haveOneUnit(type, first.type));
+  return { rows: [...rows.values()], range, matchers, types, memoryType, leftOut };
 }

@@ -112,7 +112,7 @@ pub const OFF_CPU_TIME: Meaning = Meaning {
     group: "CPU",
     description: "Time spent waiting instead of running",
     dimension: Some(Dimension::Time),
-    spellings: &[synonyms("[^:]*:off_cpu|(off_cpu|events):events:nanoseconds"), plain("off_cpu:cpu")],
+    spellings: &[synonyms("[^:]*:off_cpu|(off_cpu|events):events:nanoseconds"), plain("off_?cpu:(cpu|offcpu)")],
     ..RATE
 };
 

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_model::marks::Mark;
+use flamestore_model::senders::may_be_ebpf;
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +51,34 @@ pub struct QuantitySum {
 struct ServiceGaps {
     covered: Vec<Extent>,
     instances: Vec<InstanceGaps>,
+    #[serde(default)]
+    profilers: Profilers,
+}
+
+/// Finds out whether an eBPF profiler has run beside another profiler of a service.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+struct Profilers {
+    ebpf: Vec<Extent>,
+    others: Vec<Extent>,
+    /// The indexes in [`QuantitySum::groups`] that have profiles of eBPF.
+    ebpf_groups: BTreeSet<usize>,
+}
+
+impl Profilers {
+    fn add(&mut self, instance: &Instance<'_>, groups: &[usize]) {
+        let is_ebpf = instance.series().next().is_some_and(|series| may_be_ebpf(&series.labels));
+        for extent in &instance.presence.covered {
+            cover(if is_ebpf { &mut self.ebpf } else { &mut self.others }, *extent);
+        }
+        if is_ebpf {
+            self.ebpf_groups.extend(groups);
+        }
+    }
+
+    fn have_overlapped(&mut self) -> bool {
+        unite(&mut self.others);
+        self.ebpf.iter().any(|extent| extent.within(&self.others).next().is_some())
+    }
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -78,6 +108,7 @@ impl InstanceSum for QuantitySum {
 
         let gaps = self.gaps.entry(instance.service().to_owned()).or_default();
         instance.presence.covered.iter().for_each(|extent| cover(&mut gaps.covered, *extent));
+        gaps.profilers.add(instance, &groups);
         if !instance.presence.missing.is_empty() {
             let missing = instance.presence.missing.clone();
             self.bytes += size_of::<InstanceGaps>() + size_of_val(&*groups) + size_of_val(&*missing);
@@ -143,9 +174,15 @@ impl QuantitySum {
         Ok(())
     }
 
-    /// Counts the missing data. The sum must have all selected instances of its services.
+    /// Counts the missing data, and marks work that may count twice. The sum must have all selected instances of its services.
     pub fn end_services(&mut self) {
-        for ServiceGaps { mut covered, instances } in std::mem::take(&mut self.gaps).into_values() {
+        for ServiceGaps { mut covered, instances, mut profilers } in std::mem::take(&mut self.gaps).into_values() {
+            if profilers.have_overlapped() {
+                self.total.marks.insert(Mark::TWO_PROFILERS);
+                for group in profilers.ebpf_groups {
+                    self.groups[group].marks.insert(Mark::TWO_PROFILERS);
+                }
+            }
             unite(&mut covered);
             for InstanceGaps { groups, missing } in instances {
                 for gap in missing.iter().flat_map(|gap| gap.within(&covered)) {
@@ -257,6 +294,10 @@ impl QuantitySum {
         for (service, more) in other.gaps {
             let gaps = self.gaps.entry(service).or_default();
             gaps.covered.extend(more.covered);
+            let Profilers { ebpf, others, ebpf_groups } = more.profilers;
+            gaps.profilers.ebpf.extend(ebpf);
+            gaps.profilers.others.extend(others);
+            gaps.profilers.ebpf_groups.extend(ebpf_groups.iter().filter_map(|number| new_numbers.get(number)));
             for InstanceGaps { groups, missing } in more.instances {
                 let groups = groups.iter().filter_map(|number| new_numbers.get(number)).copied().collect();
                 gaps.instances.push(InstanceGaps { groups, missing });

@@ -49,7 +49,7 @@ pub(super) struct Totals {
     sum: f64,
     profiles: u64,
     #[serde(default, skip_serializing_if = "Marks::is_empty")]
-    marks: Marks,
+    pub(super) marks: Marks,
 }
 
 impl Totals {

@@ -7,7 +7,7 @@ use flamestore_contract::{DeletedPart, DeletedProfiles, SharedLabels, SummaryFil
 use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::senders::MARK_LABELS;
-use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange};
+use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, value_of};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 
@@ -61,7 +61,8 @@ impl Question {
     pub(super) fn new(needs: Needs, skipped: HashMap<TimeRange, BTreeSet<String>>, given: &HashSet<LabelSet>) -> Self {
         let mut known = HashMap::<String, HashSet<String>>::default();
         for set in given {
-            known.entry(value_in(set, PROFILE_TYPE)).or_default().insert(value_in(set, SERVICE_NAME));
+            let value = |name| value_of(set, name).unwrap_or_default().to_owned();
+            known.entry(value(PROFILE_TYPE)).or_default().insert(value(SERVICE_NAME));
         }
         let of_type = needs.select.profile_type.iter().map(|it| Matcher::equal(PROFILE_TYPE, it.to_string()));
         Question { selector: of_type.fold(needs.select.selector.clone(), Selector::and), needs, skipped, known }
@@ -277,10 +278,6 @@ impl Selecting {
     fn miss(&mut self, section: &Section) {
         self.found.missed.insert(section.service.to_string());
     }
-}
-
-fn value_in(set: &LabelSet, name: &str) -> String {
-    set.iter().find(|label| &*label.name == name).map(|label| label.value.to_string()).unwrap_or_default()
 }
 
 /// Returns the distinct values of some labels, of which at most one has several.
