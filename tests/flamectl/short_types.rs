@@ -18,8 +18,9 @@ const GO_ALLOCATIONS: &str = "memory:alloc_space:bytes:space:bytes";
 const OTLP_ALLOCATIONS: [&str; 2] = ["space:alloc_space:bytes:space:bytes", "space:allocated_space:bytes:space:bytes"];
 const CORE: i64 = 1_000_000_000;
 
-/// Pushes a profile for each minute, in which one function has a constant rate.
+/// Pushes a profile for each minute, in which one function has a constant rate. A pod may follow the service after `/`.
 fn push(fleet: &Fleet, service: &str, profile_type: &str, minutes: Range<i64>, function: &str, per_second: i64) {
+    let (service, pod) = service.split_once('/').unwrap_or((service, ""));
     let id: Vec<&str> = profile_type.split(':').collect();
     let profile = |minute: i64| {
         let mut writer = PprofWriter::new();
@@ -35,7 +36,10 @@ fn push(fleet: &Fleet, service: &str, profile_type: &str, minutes: Range<i64>, f
     };
     let mut labels =
         vec![json!({ "name": "__name__", "value": id[0] }), json!({ "name": "service_name", "value": service })];
-    if OTLP_ALLOCATIONS.contains(&profile_type) {
+    if !pod.is_empty() {
+        labels.push(json!({ "name": "pod", "value": pod }));
+    }
+    if OTLP_ALLOCATIONS.contains(&profile_type) || pod == "of-ebpf" {
         labels.push(json!({ "name": "__otel__", "value": "true" }));
     }
     let body = json!({ "series": [{ "labels": labels, "samples": Vec::from_iter(minutes.map(profile)) }] });
@@ -96,6 +100,27 @@ fn allocations_count_once_under_each_name_that_opentelemetry_has_for_them() {
     // In a rollout of the sender, both names are pods of one service.
     push(&fleet, "newer", OTLP_ALLOCATIONS[0], 0..10, "c", 2);
     assert_eq!(costs(&fleet, r#"alloc_space{service_name="newer"}"#, 0..10), (json!([["c", 300]]), json!([])));
+}
+
+#[test]
+fn two_profilers_compete_only_for_the_pods_that_both_have_seen() {
+    let fleet = Fleet::start();
+    push(&fleet, "web/a", GO_CPU, 0..10, "work", CORE);
+    push(&fleet, "web/b", NODE_CPU, 0..10, "work", 3 * CORE);
+    assert_eq!(costs(&fleet, "web", 0..10), (json!([["work", 400]]), json!([])));
+    push(&fleet, "web/a", NODE_CPU, 0..10, "work", CORE);
+    assert_eq!(costs(&fleet, "web", 0..10), (json!([["work", 400]]), left_out(NODE_CPU, "web")));
+}
+
+#[test]
+fn ebpf_beside_another_profiler_of_the_same_type_is_marked() {
+    let fleet = Fleet::start();
+    let marks = || get(&fleet, "/api/v1/costs?", "cpu{}", 0..10)["marks"].to_string();
+    push(&fleet, "web/of-ebpf", GO_CPU, 0..10, "work", CORE);
+    push(&fleet, "other", GO_CPU, 0..10, "work", CORE);
+    assert!(!marks().contains("two-profilers"));
+    push(&fleet, "web", GO_CPU, 0..10, "work", CORE);
+    assert!(marks().contains("two-profilers"));
 }
 
 #[test]

@@ -77,7 +77,7 @@ pub(super) const NATIVE_STANDARD: &str = "__cxxabiv1 __gnu_cxx alloc core std";
 
 pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web axum boost bytes crossbeam fmt folly futures \
     futures_util google grpc grpc_core h2 hashbrown http hyper mio nlohmann parking_lot prost rayon rayon_core regex \
-    regex_automata reqwest rocksdb rustls serde serde_json spdlog sqlx tokio tonic tower tracing";
+    regex_automata reqwest rocksdb rustls serde serde_core serde_json spdlog sqlx tokio tonic tower tracing";
 
 /// Binaries, without their version and extension.
 pub(super) const STANDARD_BINARIES: &str = "ld ld-linux ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ \
@@ -105,6 +105,11 @@ pub(super) const LIBC_STARTS: &str = "_IO_ __GI_ __clone __futex_ __libc_ __lll_
 
 pub(super) const LIBC_FUNCTIONS: &str =
     "calloc cfree clone3 epoll_wait malloc memcmp memcpy memmove memset realloc start_thread";
+
+/// Parts of the paths of its source files.
+pub(super) const LIBC_FILES: [&str; 4] = ["/sysdeps/", "./libio/", "./nptl/", "/malloc/malloc.c"];
+
+pub(super) const RUST_PRIMITIVES: &str = "bool char f32 f64 i8 i16 i32 i64 i128 isize str u8 u16 u32 u64 u128 usize";
 
 pub(super) fn has_start_of(list: &str, name: &str) -> bool {
     list.split(' ').any(|start| name.starts_with(start))

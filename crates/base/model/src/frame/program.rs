@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::known::has;
-use super::languages::{CODE_HOSTS, go, is_installed_go, leading};
+use super::languages::{CODE_HOSTS, first, go, is_installed_go, leading};
 use super::origin::{CodeKind, Frame};
 use super::position::NamedPosition;
 
@@ -19,6 +19,9 @@ const MAX_GO_MODULES: usize = 256;
 #[derive(Debug, Default)]
 pub struct ProfiledProgram {
     pub(super) is_jvm: bool,
+    pub(super) is_node: bool,
+    /// The crate of a function in `main.rs`.
+    main_crate: Option<String>,
     bundles: BTreeSet<String>,
     /// A file of Go's package `main`.
     go_main_file: String,
@@ -39,6 +42,10 @@ impl ProfiledProgram {
                 continue;
             }
             program.is_jvm |= reveals_jvm(name);
+            program.is_node |= file.starts_with("node:") || name.contains("node:internal/");
+            if file == "main.rs" && !name.starts_with('<') {
+                program.main_crate = name.split_once("::").map(|(top, _)| top.to_owned());
+            }
             let Some((script, line)) = place_in_script(name, file, line) else { continue };
             let count = in_line.entry((script, line)).or_default();
             *count += 1;
@@ -63,6 +70,11 @@ impl ProfiledProgram {
         } else if self.go_modules.len() < MAX_GO_MODULES {
             self.go_modules.insert(go(name, file).library);
         }
+    }
+
+    /// The SDK for Rust sends no paths. The crates of one project mostly start with the same word.
+    pub(super) fn is_foreign_crate(&self, name: &str) -> bool {
+        self.main_crate.as_ref().is_some_and(|main| first(main, &['_']) != first(name, &['_']))
     }
 
     pub(super) fn is_bundle(&self, file: &str) -> bool {

@@ -18,6 +18,7 @@ pub(super) fn runtime_of(name: &str) -> Option<&'static str> {
     match name {
         KERNEL => Some("kernel"),
         COMPILATION | GARBAGE_COLLECTION | JVM | JVM_THREADS => Some("libjvm.so"),
+        NATIVE_CODE | START_UP => Some("runtime"),
         _ => None,
     }
 }
