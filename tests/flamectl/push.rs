@@ -127,3 +127,31 @@ fn pushes_are_retried_if_the_server_is_busy() {
     run_at(&busy(1, "422 Unprocessable Entity"), &push, b"main;work 5\n").failed(3, "busy");
     run_at(&busy(5, "503 Service Unavailable"), &push, b"main;work 5\n").failed(5, "busy");
 }
+
+#[test]
+fn the_amount_and_the_assumed_rate_are_printed() {
+    let server = Server::start(&[]);
+    let url = format!("http://{}", server.http());
+    let ran = run_at(&url, &["push", "-", "--service", "a"], b"main;work 1200\n");
+    assert!(ran.text().contains("12.0 s of CPU time, at an assumed 100 Hz (give --sample-rate"), "{ran:?}");
+    let ran =
+        run_at(&url, &["push", "-", "--service", "a", "--sample-rate", "1000", "-o", "json"], b"main;work 1200\n");
+    let stored: serde_json::Value = serde_json::from_str(ran.text()).unwrap();
+    assert_eq!(stored["totals"], json!({"process_cpu:cpu:nanoseconds:cpu:nanoseconds": 1_200_000_000}));
+    assert_eq!(stored["assumed"], json!({"sampleRate": null, "duration": false}));
+}
+
+#[test]
+fn files_with_too_many_stacks_keep_their_total() {
+    let server = Server::start(&["-validation.max-profile-stacktrace-samples=300"]);
+    let url = format!("http://{}", server.http());
+    let perf = (0..1000).map(|at| format!("shop 7 1.{at:06}: 10000000 cpu-clock:\n\t10 work{at}+0x1 (/shop)\n\n"));
+    let folded = (0..1000).map(|at| format!("main;work{at} 1\n"));
+    for (service, lines) in [("perf", Vec::from_iter(perf)), ("folded", Vec::from_iter(folded))] {
+        let ran = run_at(&url, &["push", "-", "--service", service], lines.concat().as_bytes());
+        assert!(ran.text().contains("left out: frames and labels of the lightest stacks"), "{ran:?}");
+        let stacks = run(&server, &["query", service, "-o", "collapsed"]);
+        let values = stacks.text().lines().map(|line| line.rsplit_once(' ').unwrap().1.parse::<i64>().unwrap());
+        assert_eq!(values.sum::<i64>(), 10_000_000_000, "{service}");
+    }
+}

@@ -46,6 +46,7 @@ fn ids_of_threads_never_fill_the_limit_of_series() {
     }
     assert_eq!(push(&client, &of_service("new", &[]), 0..1).0, 200);
     assert_counted(&client, "threads", 18);
+    assert_counted(&client, "samples", 18);
     server.kill();
     server.start_again();
     assert_eq!(total(&server.client(), "{}"), 201);

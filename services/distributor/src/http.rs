@@ -90,6 +90,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let notes = ingested.notes;
     let mut receipt = distributor.push(&tenant, ingested.profiles, &request_budget).await?;
     receipt.left_out.notes.add(&notes);
+    receipt.assumed = ingested.assumed;
     Ok(receipt)
 }
 

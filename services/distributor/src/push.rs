@@ -135,6 +135,9 @@ impl Distributor {
         let mut finish = |observer: &ProfileObserver<'_>, UploadResult { report, left_out, fault, .. }| {
             observer.report(&report);
             receipt.left_out.add(&left_out);
+            if let Some(stored) = &report.stored {
+                receipt.add_totals(&stored.usage);
+            }
             receipt.profiles += u64::from(report.stored.is_some());
             receipt.duplicates += u64::from(report.is_duplicate);
             faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;

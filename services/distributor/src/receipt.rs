@@ -1,6 +1,9 @@
 //! The result of a push, and its response headers.
 
-use flamestore_ingest::LeftOut;
+use std::collections::BTreeMap;
+
+use flamestore_formats::Assumed;
+use flamestore_ingest::{LeftOut, ServiceUsage};
 use flamestore_rpc::header_text;
 use http::HeaderMap;
 
@@ -8,6 +11,10 @@ use http::HeaderMap;
 const PROFILES_HEADER: &str = "x-flamestore-profiles";
 /// Header with a description of the parts that were not stored. It is omitted if there are none.
 const LEFT_OUT_HEADER: &str = "x-flamestore-left-out";
+/// Header with the stored total of each profile type: `type=value,type=value`.
+const TOTALS_HEADER: &str = "x-flamestore-totals";
+/// Header with the guesses of the server. It is omitted if there are none.
+const ASSUMED_HEADER: &str = "x-flamestore-assumed";
 /// Maximum length of the description, because some proxies refuse long headers.
 const MAX_TEXT_CHARS: usize = 1000;
 
@@ -20,9 +27,19 @@ pub struct PushReceipt {
     pub duplicates: u64,
     /// The parts of the push that were not stored.
     pub left_out: LeftOut,
+    /// The sum of the stored values of each profile type.
+    pub totals: BTreeMap<String, u64>,
+    pub assumed: Assumed,
 }
 
 impl PushReceipt {
+    pub(crate) fn add_totals(&mut self, usage: &[ServiceUsage]) {
+        for ServiceUsage { profile_type, value, .. } in usage {
+            let total = self.totals.entry(profile_type.clone()).or_default();
+            *total = total.saturating_add(*value);
+        }
+    }
+
     /// Adds the result of an upload to response headers or gRPC metadata.
     pub(crate) fn add_headers(&self, headers: &mut HeaderMap) {
         headers.insert(PROFILES_HEADER, self.profiles.into());
@@ -30,6 +47,15 @@ impl PushReceipt {
         let text: String = self.left_out.to_string().chars().take(MAX_TEXT_CHARS).collect();
         if let Some(value) = header_text(&text) {
             headers.insert(LEFT_OUT_HEADER, value);
+        }
+        let totals = Vec::from_iter(self.totals.iter().map(|(id, total)| format!("{id}={total}"))).join(",");
+        if totals.len() <= MAX_TEXT_CHARS
+            && let Some(value) = header_text(&totals)
+        {
+            headers.insert(TOTALS_HEADER, value);
+        }
+        if let Some(value) = header_text(&self.assumed.to_header()) {
+            headers.insert(ASSUMED_HEADER, value);
         }
     }
 }
@@ -49,7 +75,7 @@ mod tests {
         left_out.repairs.negative_values = 5;
         left_out.refuse(1, "too größe");
         left_out.refuse(1, "later");
-        let receipt = PushReceipt { profiles: 4, duplicates: 0, left_out };
+        let receipt = PushReceipt { profiles: 4, left_out, ..PushReceipt::default() };
         let mut headers = HeaderMap::new();
         receipt.add_headers(&mut headers);
         assert_eq!(headers[PROFILES_HEADER], "4");

@@ -15,6 +15,7 @@ use std::thread;
 use std::time::Duration;
 
 use flamestore_clock::{Rng, SeededRng};
+use flamestore_formats::Assumed;
 use flamestore_model::{Completeness, Missing};
 use flamestore_trust::ServerTrust;
 use flate2::read::MultiGzDecoder;
@@ -90,8 +91,16 @@ pub(crate) struct Kept {
     pub(crate) duplicates: u64,
     /// Description of the omitted parts. Empty if everything was stored.
     pub(crate) left_out: String,
+    /// Profile types and the sums of their stored values. Empty if the server does not report them.
+    pub(crate) totals: Vec<(String, i64)>,
+    pub(crate) assumed: Assumed,
     /// Of the stored debug information.
     pub(crate) quality: Option<String>,
+}
+
+fn parse_total(text: &str) -> Option<(String, i64)> {
+    let (profile_type, total) = text.rsplit_once('=')?;
+    Some((profile_type.to_owned(), total.parse().ok()?))
 }
 
 impl Kept {
@@ -101,6 +110,8 @@ impl Kept {
             profiles: text("x-flamestore-profiles").and_then(|count| count.parse().ok()),
             duplicates: text("x-flamestore-duplicates").and_then(|count| count.parse().ok()).unwrap_or(0),
             left_out: text("x-flamestore-left-out").unwrap_or_default(),
+            totals: text("x-flamestore-totals").unwrap_or_default().split(',').filter_map(parse_total).collect(),
+            assumed: Assumed::from_header(&text("x-flamestore-assumed").unwrap_or_default()),
             quality: text("x-flamestore-quality"),
         }
     }

@@ -5,26 +5,32 @@ use std::io::{self, Read, Write};
 use std::path::Path;
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
-use flamestore_model::measure::Measure;
-use indicatif::ProgressBar;
 
-use crate::client::{Client, Upload};
+use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::progress;
 use crate::times;
 
 mod body;
+mod convert;
 mod detect;
 mod request;
+mod send;
+mod stored;
 
+use convert::Converted;
 use detect::Choice;
 pub(crate) use request::parse_label;
+use send::Sender;
+use stored::Stored;
 
-/// Maximum size of a file, in bytes. It is larger than the limit of any server.
+/// The format is detected from this much of a file. Longer output of `perf script` is converted while it is read.
+const START_BYTES: u64 = 64 << 20;
+/// Maximum size of a file in another format, in bytes.
 const MAX_FILE_BYTES: u64 = 1 << 30;
 
 /// Send profiles to the server.
@@ -70,11 +76,11 @@ pub(crate) struct Push {
     #[arg(long)]
     spy_name: Option<String>,
 
-    /// Samples per second, for files that contain only counts. Default: 100.
+    /// Samples per second, for files that contain only counts. Default: 100, and 1000 for Python's own sampler.
     #[arg(long, value_name = "HZ", value_parser = request::parse_rate)]
     sample_rate: Option<f64>,
 
-    /// Sent as `units`, for servers that use it.
+    /// Unit of the numbers in folded text, such as microseconds, if they are no sample counts.
     #[arg(long)]
     units: Option<String>,
 
@@ -88,12 +94,18 @@ pub(crate) struct Push {
     /// Sent as `aggregationType`, for servers that use it.
     #[arg(long)]
     aggregation: Option<String>,
+
+    /// Output format.
+    #[arg(long, short, value_enum, value_name = "FORM", default_value = "text")]
+    output: Form,
 }
 
-/// A file in memory.
-struct Loaded<'a> {
-    name: &'a str,
-    bytes: Vec<u8>,
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum Form {
+    /// One line for each file.
+    Text,
+    /// One line of JSON for each file.
+    Json,
 }
 
 pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
@@ -102,8 +114,14 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
     let mut first_failure = None;
     for file in &args.files {
         bar.set_message(file.clone());
-        match load(file).and_then(|loaded| push_one(client, args, loaded, &bar)) {
-            Ok(words) => bar.suspend(|| writeln!(out, "{file}: {words}").and_then(|()| out.flush()))?,
+        match push_one(&Sender { client, file, retry_for: args.retry_for, bar: &bar }, args) {
+            Ok(stored) => {
+                let line = match args.output {
+                    Form::Text => format!("{file}: {stored}"),
+                    Form::Json => stored.to_json(file).to_string(),
+                };
+                bar.suspend(|| writeln!(out, "{line}").and_then(|()| out.flush()))?;
+            }
             Err(failure) => {
                 let failure = if failure.exit == Exit::File { failure } else { failure.at(file) };
                 if failure.exit == Exit::Unreachable || args.files.len() == 1 {
@@ -119,57 +137,42 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
     Ok(first_failure.unwrap_or(Exit::Done))
 }
 
-/// Sends a file. Returns the line to print.
-fn push_one(client: &Client, args: &Push, loaded: Loaded<'_>, bar: &ProgressBar) -> Result<String, Failure> {
-    let format = args.format.format(loaded.name, &loaded.bytes)?;
-    let request = request::build(args, loaded.name, format, is_gzip(&loaded.bytes), times::now_nanos())?;
-    if format == Format::Speedscope && (args.from.is_none() || args.until.is_none()) {
-        let hint = "has no duration, so that of its busiest thread is used: for right rates and comparisons, give --from and --until";
-        bar.suspend(|| eprintln!("flamectl: {} {hint}", loaded.name));
-    }
-    let file_length = loaded.bytes.len();
-    let bytes = request.changes.apply(loaded.bytes)?;
-    let length = bytes.len() as u64;
-    let upload = Upload {
-        path: &request.path,
-        content_type: request.content_type,
-        gzip: request.says_gzip,
-        length,
-        is_large: false,
+/// Sends a file. If it exceeds the limits of a profile, its lightest stacks are shortened.
+fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
+    let name = sender.file;
+    let unreadable = |error: io::Error| Failure::file(name, &error);
+    // The limit only counts the bytes.
+    let mut input = open(name).map_err(unreadable)?.take(u64::MAX);
+    let mut bytes = Vec::new();
+    input.by_ref().take(START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
+    let format = args.format.format(name, &bytes)?;
+    let is_gzip = is_gzip(&bytes);
+    let request = request::build(args, name, format, is_gzip, times::now_nanos())?;
+    let has_more = bytes.len() as u64 == START_BYTES;
+    let kept = if has_more && format == Format::PerfScript {
+        let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
+        sender.send_converted(Converted::of_perf(name, &request, stream, is_gzip)?)?
+    } else {
+        if has_more {
+            input.by_ref().take(MAX_FILE_BYTES + 1 - START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
+        }
+        if bytes.len() as u64 > MAX_FILE_BYTES {
+            return Err(Failure::new(Exit::File, format!("{name}: the file is larger than {MAX_FILE_BYTES} bytes")));
+        }
+        sender.send_file(&request, format, &bytes.into())?
     };
-    let before = bar.position();
-    let body = || {
-        bar.set_position(before);
-        bar.wrap_read(bytes.as_slice())
-    };
-    let waits = |why: &Failure, wait: Duration| {
-        let seconds = wait.as_secs_f64();
-        bar.suspend(|| eprintln!("flamectl: {}: {why}; trying again in {seconds:.1} s", loaded.name));
-    };
-    let kept = client.push(&upload, args.retry_for, body, waits)?;
     if kept.profiles == Some(0) {
         let why = if kept.left_out.is_empty() { "the file has no stack with a value" } else { &kept.left_out };
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
-    let left_out = if kept.left_out.is_empty() { String::new() } else { format!("; left out: {}", kept.left_out) };
-    let length = Measure::BYTES.show(i64::try_from(file_length).unwrap_or(i64::MAX));
-    Ok(format!("stored ({}, {length}){left_out}", format.word()))
+    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), kept })
 }
 
-fn load(name: &str) -> Result<Loaded<'_>, Failure> {
-    let read = |from: &mut dyn Read| {
-        let mut bytes = Vec::new();
-        from.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes).map(|_| bytes)
-    };
-    let bytes = match name {
-        "-" => read(&mut io::stdin().lock()),
-        path => File::open(path).and_then(|mut file| read(&mut file)),
-    };
-    let bytes = bytes.map_err(|e| Failure::file(name, &e))?;
-    if bytes.len() as u64 > MAX_FILE_BYTES {
-        return Err(Failure::new(Exit::File, format!("{name}: the file is larger than {MAX_FILE_BYTES} bytes")));
+fn open(name: &str) -> io::Result<Box<dyn Read>> {
+    if name == "-" {
+        return Ok(Box::new(io::stdin().lock()));
     }
-    Ok(Loaded { name, bytes })
+    Ok(Box::new(File::open(name)?))
 }
 
 /// Returns the size of a file for the progress bar, or 0 if it is unknown.

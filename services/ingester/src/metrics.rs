@@ -47,7 +47,8 @@ metrics! {
         /// Rows written to blocks.
         rows_written_total: Counter = "pyroscope_rows_written_total";
         /// Profiles that were stored without some labels. `threads`: labels of threads and cores had their share of the
-        /// limit of series. `surplus`: the labels of a pod exceeded `limits.max_label_names_per_series`.
+        /// limit of series. `surplus`: the labels of a pod exceeded `limits.max_label_names_per_series`. `samples`: samples
+        /// lost labels to any limit, which includes `threads`.
         dropped_labels_total: Counter["reason", TENANT] = "flamestore_ingester_profiles_with_dropped_labels_total";
     }
 }
@@ -125,6 +126,10 @@ impl Recorder {
         self.wal.size_bytes.set(gauge(stats.log_bytes));
         self.wal.segments.set(gauge(stats.log_segments));
         self.wal.copy_lag_seconds.set(stats.copy_lag.as_secs_f64());
+    }
+
+    pub(crate) fn sample_labels_dropped(&self, tenant: &TenantId) {
+        self.head.dropped_labels_total.with(["samples", tenant.as_str()]).inc();
     }
 
     pub(crate) fn surplus_dropped(&self, tenant: &TenantId) {

@@ -276,6 +276,9 @@ impl IngesterHandler for IngesterRole {
         let is_degraded = self.is_degraded();
         for result in &mut results {
             result.is_degraded = is_degraded;
+            if result.fault.is_none() && !result.left_out.dropped_labels.is_empty() {
+                self.recorder.sample_labels_dropped(tenant);
+            }
             if result.report.has_lost_labels {
                 self.recorder.surplus_dropped(tenant);
             }

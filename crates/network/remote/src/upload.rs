@@ -1,5 +1,6 @@
 //! Encodes and decodes uploads and their results for calls between a distributor and an ingester.
 
+use flamestore_contract::DroppedLabels;
 use flamestore_formats::{Arrival, Identity, RawProfile, TimeRepair};
 use flamestore_ingest::labels::MAX_CLIENT_LABELS;
 use flamestore_ingest::report::{DiscardedSamples, ProfileReport, ReceivedSizes, StoredSamples};
@@ -80,7 +81,7 @@ fn pairs(texts: Vec<String>) -> impl Iterator<Item = (String, String)> {
 pub(crate) fn result_to_wire(
     UploadResult { report, left_out, fault, is_degraded }: UploadResult,
 ) -> wire::UploadResult {
-    let LeftOut { dropped, repairs, by_rules, cut_labels, .. } = &left_out;
+    let LeftOut { dropped, repairs, by_rules, cut_labels, dropped_labels, .. } = &left_out;
     let received = |sizes: ReceivedSizes| wire::ReceivedSizes {
         compressed_bytes: sizes.compressed_bytes,
         inflated_bytes: sizes.inflated_bytes,
@@ -122,6 +123,7 @@ pub(crate) fn result_to_wire(
             objects: repairs.objects,
             by_rules: *by_rules,
             cut_labels: *cut_labels,
+            dropped_labels: dropped_labels.names().to_vec(),
         }),
     }
 }
@@ -154,6 +156,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
         repairs: Repairs { negative_values: one.negative_values, cut_stacks: one.cut_stacks, objects: one.objects },
         by_rules: one.by_rules,
         cut_labels: one.cut_labels,
+        dropped_labels: DroppedLabels::of(&one.dropped_labels),
         ..LeftOut::default()
     };
     let report = ProfileReport {
@@ -228,6 +231,7 @@ mod tests {
             repairs: Repairs { negative_values: 5, cut_stacks: 6, objects: 7 },
             by_rules: 8,
             cut_labels: 9,
+            dropped_labels: DroppedLabels::of(&["id".to_owned()]),
             ..LeftOut::default()
         };
         for result in [UploadResult { report, left_out, fault: None, is_degraded: true }, UploadResult::default()] {

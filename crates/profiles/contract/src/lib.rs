@@ -24,4 +24,4 @@ pub use summary::{
 };
 pub use sums::{InstanceShare, QuantityQuery, QuantitySteps, SeriesQuery};
 pub use timed_points::{can_exclude_series, other_series, timed_points};
-pub use write::{Health, Ingester, Lookup, Presence, Pushed, PushedProfile};
+pub use write::{DroppedLabels, Health, Ingester, Lookup, Presence, Pushed, PushedProfile};

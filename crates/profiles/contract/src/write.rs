@@ -30,10 +30,48 @@ pub struct PushedProfile {
     pub received_nanos: i64,
 }
 
+/// The first names of the labels that samples have lost, for a message.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct DroppedLabels(Vec<String>);
+
+impl DroppedLabels {
+    const MAX_NAMES: usize = 8;
+    const MAX_NAME_BYTES: usize = 64;
+
+    pub fn of(names: &[String]) -> Self {
+        let mut dropped = DroppedLabels::default();
+        dropped.insert_all(names);
+        dropped
+    }
+
+    pub fn insert(&mut self, name: &str) {
+        let name = &name[..name.floor_char_boundary(Self::MAX_NAME_BYTES)];
+        if self.0.len() < Self::MAX_NAMES && self.0.iter().all(|known| known != name) {
+            self.0.push(name.to_owned());
+        }
+    }
+
+    pub fn insert_all(&mut self, names: &[String]) {
+        for name in names {
+            self.insert(name);
+        }
+    }
+
+    pub fn names(&self) -> &[String] {
+        &self.0
+    }
+
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
 /// The result of a push that was accepted.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Pushed {
     Stored,
+    /// All samples are stored, but some have lost labels, which would have made too many series.
+    StoredWithout(DroppedLabels),
     /// A profile with this id was stored before.
     Duplicate,
 }

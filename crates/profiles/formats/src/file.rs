@@ -56,6 +56,7 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
         spy_name: "",
         default_type: "cpu",
         counts_only: true,
+        marks_assumed: false,
         caps,
     };
     let mut read = Ingested::default();

@@ -26,7 +26,7 @@ const MAX_EXACT: f64 = 9_007_199_254_740_992.0;
 /// Lines without a count are skipped and counted in `notes`. Errors: `Unprocessable` if a count is not a number or is
 /// negative, or if no line has a count.
 pub(crate) fn groups(body: &[u8], stacks: &mut Stacks, notes: &mut Notes) -> Result<(), Fault> {
-    check_text(body)?;
+    let body = &*without_zeros(body)?;
     if has_joined_lines(body) {
         return Err(Fault::unprocessable(
             "folded text: its lines are joined, as by `curl -d @file`: send it with `curl --data-binary @file`",
@@ -146,7 +146,7 @@ fn without_blanks_at_separators(body: &[u8]) -> Cow<'_, [u8]> {
 ///
 /// Errors: `Unprocessable` if the body is not text, or if a comma could be a part of a name.
 pub(crate) fn lines(body: &[u8], stacks: &mut Stacks) -> Result<(), Fault> {
-    check_text(body)?;
+    let body = &*without_zeros(body)?;
     let converted = columns::with_semicolons(body, |line| (line, b""))?;
     let body = converted.as_deref().unwrap_or(body);
     let mut path = Path::default();
@@ -160,15 +160,27 @@ pub(crate) fn lines(body: &[u8], stacks: &mut Stacks) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Rejects binary files. Most of them contain zero bytes, but text does not.
-fn check_text(body: &[u8]) -> Result<(), Fault> {
-    match memchr::memchr(0, body) {
-        None => Ok(()),
-        Some(at) => {
-            let line = memchr_iter(b'\n', body.get(..at).unwrap_or_default()).count() + 1;
-            Err(Fault::unprocessable(format!("the body is no text: line {line} has a zero in it")))
-        }
+/// Returns whether the text is that of Python's `profiling.sampling`, whose stacks start with `tid:700;`.
+pub(crate) fn is_of_python(body: &[u8]) -> bool {
+    let Some(rest) = body.trim_ascii_start().strip_prefix(b"tid:") else { return false };
+    let digits = rest.iter().take_while(|byte| byte.is_ascii_digit()).count();
+    digits > 0 && rest.get(digits) == Some(&b';')
+}
+
+/// Removes stray zero bytes, such as the end of a C string in a name. Rejects binary files, most of which have zeros.
+fn without_zeros(body: &[u8]) -> Result<Cow<'_, [u8]>, Fault> {
+    let Some(at) = memchr::memchr(0, body) else { return Ok(Cow::Borrowed(body)) };
+    if is_binary(body) {
+        let line = memchr_iter(b'\n', body.get(..at).unwrap_or_default()).count() + 1;
+        return Err(Fault::unprocessable(format!("the body is no text: line {line} has a zero in it")));
     }
+    Ok(Cow::Owned(body.iter().copied().filter(|byte| *byte != 0).collect()))
+}
+
+fn is_binary(body: &[u8]) -> bool {
+    const MIN_BYTES_PER_ZERO: usize = 10;
+    memchr_iter(0, body).count() * MIN_BYTES_PER_ZERO > body.len()
+        || body.iter().any(|b| b.is_ascii_control() && !matches!(b, 0 | b'\n' | b'\r' | b'\t'))
 }
 
 /// The two forms of folded text.
@@ -183,9 +195,10 @@ pub(crate) enum Shape {
 /// (logs, tables, YAML) or semicolons (source code). `is_cut` means that the text continues after `head`.
 pub(crate) fn shape(head: &[u8], is_cut: bool) -> Option<Shape> {
     let head = if is_cut { head.get(..memchr::memrchr(b'\n', head)?)? } else { head };
-    if head.iter().any(|b| b.is_ascii_control() && !matches!(b, b'\n' | b'\r' | b'\t')) {
+    if is_binary(head) {
         return None;
     }
+    let head = &*without_zeros(head).ok()?;
     let head = &*commands::on_one_line(head);
     let lines = || lines_of(head).map(<[u8]>::trim_ascii).filter(|line| !line.is_empty() && !is_comment(line));
     let has_frames = |line: &[u8]| memchr::memchr(b';', line).is_some_and(|at| at + 1 < line.len());
@@ -559,5 +572,11 @@ mod tests {
             }
             prop_assert_eq!(ok(&text), sums.into_iter().collect::<Vec<_>>());
         }
+    }
+
+    #[test]
+    fn a_stray_zero_does_not_cost_the_file() {
+        let ingested = crate::testing::ingest_text("a.alloc_space", "", "main;work\0 2\nmain;work 3\n").unwrap();
+        assert!(crate::testing::folded(&ingested.profiles[0]).ends_with(" main;work 5"));
     }
 }

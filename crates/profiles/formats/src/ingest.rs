@@ -2,10 +2,12 @@
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
+use flamestore_model::senders::ASSUMED_LABEL;
 use flamestore_model::{Fault, Kind, Unit, parameter, time_text};
 
 use crate::app_name::AppName;
 use crate::arrival::Arrival;
+use crate::assumed::Assumed;
 use crate::austin;
 use crate::caps::DecodeLimits;
 use crate::detect::{self, Format, TAKEN};
@@ -28,6 +30,8 @@ use crate::v8;
 pub(crate) const SERVICE_NAME: &str = names::SERVICE_NAME;
 /// The sample period if the client sends no valid rate: 100 samples per second.
 pub const DEFAULT_PERIOD_NANOS: i64 = 10_000_000;
+/// The default of Python's `profiling.sampling`.
+const PYTHON_PERIOD_NANOS: i64 = 1_000_000;
 const NANOS_PER_SECOND: f64 = 1e9;
 /// The label that distinguishes the event types of one recording.
 pub(crate) const PERF_EVENT: &str = "perf_event";
@@ -44,6 +48,8 @@ pub struct IngestParams {
     pub period_nanos: Option<i64>,
     /// Whether `sampleRate` is not a number from 0 up, so that the default is used.
     pub has_invalid_rate: bool,
+    /// `markAssumed=true`: the client does not know the rate, although it knows the start and the end.
+    pub marks_assumed: bool,
     pub spy_name: String,
     pub format: String,
     /// The quantity that is counted, for names without a profile type.
@@ -75,6 +81,7 @@ impl IngestParams {
     pub fn from_pairs<K: AsRef<str>, V: AsRef<str>>(pairs: impl IntoIterator<Item = (K, V)>) -> Self {
         let (mut name, mut from, mut until, mut rate, mut spy, mut format) = (None, None, None, None, None, None);
         let (mut units, mut misnamed) = (None, None);
+        let mut mark = None;
         for (key, value) in pairs {
             let key = key.as_ref();
             let slot = match parameter::spelling(key).as_str() {
@@ -85,6 +92,7 @@ impl IngestParams {
                 "spyname" => &mut spy,
                 "format" => &mut format,
                 "units" => &mut units,
+                "markassumed" => &mut mark,
                 word => {
                     if let Some((_, right)) = MISNAMED.iter().find(|(wrong, _)| *wrong == word) {
                         misnamed.get_or_insert_with(|| (key.to_owned(), *right));
@@ -101,6 +109,7 @@ impl IngestParams {
             until: until.unwrap_or_default(),
             period_nanos: rate.flatten().filter(|rate| *rate > 0.0).map(period_of),
             has_invalid_rate: rate == Some(None),
+            marks_assumed: mark.is_some_and(|text: String| text == "true"),
             spy_name: spy.filter(|s: &String| !s.is_empty()).unwrap_or_else(|| "unknown".to_owned()),
             format: format.unwrap_or_default(),
             units: units.unwrap_or_default(),
@@ -149,6 +158,9 @@ pub(crate) struct Upload<'a> {
     pub(crate) default_type: &'static str,
     /// If true, sample counts are not converted to time, regardless of the name and the rate.
     pub(crate) counts_only: bool,
+    /// Whether assumptions become a label. Pyroscope's clients send `from` and `until`, and in their protocol no rate means
+    /// 100 Hz, so their series keep the labels that they have there.
+    pub(crate) marks_assumed: bool,
     pub(crate) caps: DecodeLimits,
 }
 
@@ -231,6 +243,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         spy_name: &params.spy_name,
         default_type: suffix::of_units(&params.units),
         counts_only: false,
+        marks_assumed: params.marks_assumed || params.from.is_empty() || params.until.is_empty(),
         caps: request.caps,
     };
     let mut out = Ingested::default();
@@ -320,6 +333,11 @@ impl Upload<'_> {
         let body = text::to_utf8(&body, max_bytes)?;
         match format {
             Format::Folded if austin::is_start(&body) => austin::read(self, &body, out),
+            Format::Folded if !self.counts_only && folded::is_of_python(&body) => {
+                let period_nanos = self.requested_period_nanos.unwrap_or(PYTHON_PERIOD_NANOS);
+                let python = Upload { name: self.name.clone(), period_nanos, default_type: "wall", ..*self };
+                python.push_stacks(out, |s, notes| folded::groups(&body, s, notes))
+            }
             Format::Folded => self.push_stacks(out, |s, notes| folded::groups(&body, s, notes)),
             Format::Lines => self.push_stacks(out, |s, _| folded::lines(&body, s)),
             Format::Speedscope => speedscope::read(self, &body, out),
@@ -413,8 +431,28 @@ impl Upload<'_> {
         let (service, tree_type) = self.service_and_type()?;
         let mut stacks = Stacks::new(&self.caps, tree_type.factor());
         read(&mut stacks, &mut out.notes)?;
-        let labels = self.labels_with_service(tree_type.name, service);
+        let mut labels = self.labels_with_service(tree_type.name, service);
+        self.assume(self.assumed_for_counts(tree_type), &mut labels, out);
         self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
+    }
+
+    /// Returns what is assumed if numbers without a unit are stored as this type.
+    pub(crate) fn assumed_for_counts(&self, tree_type: TreeType) -> Assumed {
+        let is_stated = self.requested_period_nanos.is_some() || matches!(self.unit, Unit::Time(_));
+        if is_stated || tree_type.period != self.period_nanos {
+            return Assumed::default();
+        }
+        Assumed::period(self.period_nanos)
+    }
+
+    /// Records the assumptions about a profile in its labels, and for the response.
+    pub(crate) fn assume(&self, assumed: Assumed, labels: &mut Vec<(String, String)>, out: &mut Ingested) {
+        out.assumed.include(assumed);
+        if self.marks_assumed
+            && let Some(value) = assumed.label()
+        {
+            labels.push((ASSUMED_LABEL.to_owned(), value.to_owned()));
+        }
     }
 
     /// Adds a profile from stacks.

@@ -8,6 +8,7 @@ use flamestore_model::labels::names;
 use flamestore_pprof::{Profile, Spy};
 
 use crate::arrival::Arrival;
+use crate::assumed::Assumed;
 
 /// A pprof with the series labels from the upload.
 #[derive(Debug, Clone)]
@@ -189,6 +190,7 @@ impl fmt::Display for Notes {
 pub struct Ingested {
     pub profiles: Vec<RawProfile>,
     pub notes: Notes,
+    pub assumed: Assumed,
 }
 
 impl Ingested {

@@ -12,6 +12,7 @@ pub mod ingested;
 pub mod otlp;
 
 mod app_name;
+mod assumed;
 mod austin;
 mod folded;
 mod form;
@@ -39,8 +40,10 @@ mod sums;
 mod testing;
 
 pub use arrival::{Arrival, TimeRepair};
+pub use assumed::Assumed;
 pub use caps::DecodeLimits;
 pub use detect::Format;
 pub use ingest::{IngestParams, IngestRequest};
 pub use ingested::{Identity, Ingested, Notes, RawProfile};
+pub use perf_script::parts::PerfParts;
 pub use text::to_utf8;

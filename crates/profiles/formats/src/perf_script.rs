@@ -4,15 +4,19 @@
 //! command, process, time, period and event name. One indented line per frame follows, the leaf first, and then an
 //! empty line. Time and period may be missing. Without `perf record -g`, the only frame is on the first line.
 
+mod demangled;
+pub(crate) mod parts;
 mod sampling;
 
 use std::borrow::Cow;
 
 use flamestore_model::Fault;
 
+use crate::assumed::Assumed;
 use crate::caps::DecodeLimits;
 use crate::ingest::{Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes};
+use crate::perf_script::demangled::Demangled;
 use crate::perf_script::sampling::{Quantity, Sampling};
 use crate::stacks::{NodeId, StackFrame, Stacks};
 use crate::suffix::{self, TreeType};
@@ -76,6 +80,9 @@ pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Resu
         if !is_alone || tree_type != named {
             labels.push((PERF_EVENT.to_owned(), sampling.name(&event.name).to_owned()));
         }
+        if weight(&event.name).is_some_and(|weight| weight.is_assumed) {
+            upload.assume(Assumed::period(upload.period_nanos), &mut labels, out);
+        }
         upload.push_tree(&event.stacks, tree_type, labels, Lasted::AtLeast(sampling.span_nanos()), out)?;
     }
     Ok(())
@@ -89,10 +96,11 @@ fn events<W: Fn(Option<i64>) -> i64>(
     values: impl Fn(&str) -> W,
 ) -> Result<Vec<Event<W>>, Fault> {
     let mut events: Vec<Event<W>> = Vec::new();
+    let mut names = Demangled::new(caps.max_inflated_bytes);
     let mut open: Option<Sample<'_>> = None;
     for (number, line) in text.lines().enumerate().filter(|(_, line)| !line.starts_with('#')) {
         if line.trim().is_empty() {
-            close(&mut events, open.take());
+            close(&mut events, &mut names, open.take());
             continue;
         }
         if line.starts_with([' ', '\t'])
@@ -106,7 +114,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
             }
             continue;
         }
-        close(&mut events, open.take());
+        close(&mut events, &mut names, open.take());
         if let Some(record) = record(line) {
             notes.samples_lost += lost(record);
             continue;
@@ -146,7 +154,7 @@ fn events<W: Fn(Option<i64>) -> i64>(
     match open {
         // Its callers are missing, so its value would go to a wrong stack.
         Some(sample) if !sample.is_whole && ends_in_a_frame(text) => notes.samples_cut += 1,
-        open => close(&mut events, open),
+        open => close(&mut events, &mut names, open),
     }
     Ok(events)
 }
@@ -179,14 +187,14 @@ struct Sample<'a> {
 }
 
 /// Adds a sample, with its command as the root frame.
-fn close<W>(events: &mut [Event<W>], sample: Option<Sample<'_>>) {
+fn close<W>(events: &mut [Event<W>], names: &mut Demangled, sample: Option<Sample<'_>>) {
     let Some(sample) = sample else { return };
     let Some(Event { stacks, .. }) = events.get_mut(sample.event) else { return };
     let mut callers: Vec<NodeId> = Vec::with_capacity(sample.frames.len() + 1);
     let command = Frame { name: sample.command.into(), binary: "" };
     for Frame { name, binary } in std::iter::once(&command).chain(sample.frames.iter().rev()) {
         let source = stacks.source("", binary, 0);
-        let node = stacks.under(&callers, StackFrame { name: name.as_bytes(), source });
+        let node = stacks.under(&callers, StackFrame { name: names.of(name).as_bytes(), source });
         callers.push(node);
     }
     if let Some(leaf) = callers.last() {

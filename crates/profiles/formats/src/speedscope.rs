@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use flamestore_model::{Fault, FaultId, Kind};
 
+use crate::assumed::Assumed;
 use crate::folded::Fraction;
 use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
@@ -41,7 +42,8 @@ pub(crate) fn read(upload: &Upload<'_>, body: &[u8], out: &mut Ingested) -> Resu
     if order.len() > 1 && converted.as_ref().is_err_and(is_over_limit) {
         converted = convert(upload, &file, &order, Threads::Apart);
     }
-    let Ingested { profiles, notes } = converted?;
+    let Ingested { profiles, notes, assumed } = converted?;
+    out.assumed.include(assumed);
     out.profiles.extend(profiles);
     out.notes.add(&notes);
     Ok(())
@@ -66,6 +68,7 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
     let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
     let mut unfolded = 0usize;
     let mut longest_nanos = 0;
+    let mut assumed = Assumed::default();
     for index in order {
         let profile = &file.profiles[*index];
         let of_profile = |fault: Fault| fault.at(format_args!("speedscope: profile {index}"));
@@ -85,6 +88,11 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
         }
         if let Unit::Time(nanos) = unit {
             longest_nanos = longest_nanos.max((length(profile) * nanos).round() as i64);
+            // Events have their times. Samples have only weights, which lack the idle time.
+            assumed.duration |= upload.duration_nanos == 0 && !profile.weights.is_empty();
+        }
+        if unit == Unit::None {
+            assumed.include(upload.assumed_for_counts(tree_type));
         }
         let thread = profile.name.as_deref().unwrap_or_default();
         let key = Key {
@@ -106,7 +114,8 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
         }
     }
     for (service, tree_type, stacks) in merged.into_values() {
-        let labels = upload.labels_with_service(tree_type.name, service);
+        let mut labels = upload.labels_with_service(tree_type.name, service);
+        upload.assume(assumed, &mut labels, &mut out);
         upload.push_tree(&stacks, tree_type, labels, Lasted::AtLeast(longest_nanos), &mut out)?;
     }
     Ok(out)

@@ -81,7 +81,7 @@ fn async_profiler_3_is_read() {
     let [objects, bytes] = alloc_in_new_tlab(1704, 111_673_344);
     compare(
         "async-profiler-3.0-live",
-        &[("cpu", 165 * PERIOD), objects, bytes, ("live", 105), ("inuse_space", 109_920)],
+        &[("cpu", 165 * PERIOD), objects, bytes, ("live", 105), ("inuse_space", 105 * 65_536)],
     );
     // 1,121 of the samples belong to sleeping threads.
     compare("async-profiler-3.0-wall", &[("wall", 1315 * WALL_PERIOD), ("cpu", 194 * WALL_PERIOD)]);

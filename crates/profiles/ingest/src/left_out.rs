@@ -2,6 +2,7 @@
 
 use std::fmt;
 
+use flamestore_contract::DroppedLabels;
 use flamestore_formats::Notes;
 use flamestore_pprof::{Dropped, Repairs};
 
@@ -15,6 +16,8 @@ pub struct LeftOut {
     pub by_rules: u64,
     /// Number of samples with a label value that was cut.
     pub cut_labels: u64,
+    /// Labels that stored samples have lost.
+    pub dropped_labels: DroppedLabels,
     /// Number of refused profiles, if others were stored.
     pub refused: u64,
     /// The reason for the first refused profile.
@@ -28,6 +31,7 @@ impl LeftOut {
         self.repairs.add(&other.repairs);
         self.by_rules += other.by_rules;
         self.cut_labels += other.cut_labels;
+        self.dropped_labels.insert_all(other.dropped_labels.names());
         self.refuse(other.refused, &other.refusal);
     }
 
@@ -57,12 +61,17 @@ impl fmt::Display for LeftOut {
             0 => String::new(),
             samples => format!("the end of a label value in {samples} samples (limits.max_label_value_length)"),
         };
+        let dropped_labels = match self.dropped_labels.names() {
+            [] => String::new(),
+            names => format!("the labels {names:?} of some samples (limits of series and labels)"),
+        };
         let parts = [
             self.notes.to_string(),
             dropped,
             self.repairs.to_string(),
             count(self.by_rules, "samples by the tenant's rules"),
             cut_labels,
+            dropped_labels,
             refused,
         ];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();

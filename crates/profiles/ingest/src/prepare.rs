@@ -104,6 +104,7 @@ impl Preparer<'_> {
             repairs,
             by_rules: split.dropped_samples,
             cut_labels: split.cut_labels,
+            dropped_labels: split.dropped_labels,
             ..LeftOut::default()
         };
         if split.series.is_empty() {
@@ -240,7 +241,8 @@ impl NormalizeInput {
             true => Ok(ProfileToStore { raw, options, normalized }),
             false => ProfileToStore::stripped(&normalized, options),
         };
-        let stored = stored.and_then(|stored| {
+        let stored = stored.and_then(|mut stored| {
+            split::remove_overridden(&mut stored.normalized, &labels, &limits);
             let rules = if is_imported { Rules::AlreadyApplied } else { Rules::Apply };
             let split = split::into_series(&stored.normalized, &labels, &limits, rules)?;
             Ok(Some((stored, split)))

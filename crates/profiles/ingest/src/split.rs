@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use flamestore_contract::DroppedLabels;
 use flamestore_limits::Limits;
 use flamestore_limits::relabel::relabel;
 use flamestore_model::labels::names;
@@ -9,7 +10,7 @@ use flamestore_model::{Fault, Label, Labels, LabelsBuilder, StoredSeries};
 use flamestore_pprof::{Normalized, Profile, StrRef};
 
 use crate::labels::{self, SeriesLabels};
-use crate::surplus::{drop_surplus, max_labels};
+use crate::surplus::{drop_sample_labels, drop_surplus, max_labels};
 
 /// The result of [`into_series`].
 #[derive(Debug, Default)]
@@ -20,6 +21,8 @@ pub struct SplitOutcome {
     pub dropped_samples: u64,
     /// Number of samples with a label value that was cut.
     pub cut_labels: u64,
+    /// Sample labels that no series can have.
+    pub dropped_labels: DroppedLabels,
     /// Labels of a pod were dropped, because a series had too many.
     pub has_lost_labels: bool,
 }
@@ -29,6 +32,17 @@ pub struct SplitOutcome {
 pub enum Rules {
     Apply,
     AlreadyApplied,
+}
+
+/// Removes the sample labels that a label of the series overrides. The limit of series may drop all that remain.
+pub(crate) fn remove_overridden(normalized: &mut Normalized, series: &SeriesLabels, limits: &Limits) {
+    let is_overridden = |name: &str| {
+        let is_renamed = !limits.disable_label_sanitization && name.contains('.');
+        if is_renamed { series.get(&name.replace('.', "_")).is_some() } else { series.get(name).is_some() }
+    };
+    for group in &mut normalized.groups {
+        group.labels.retain(|(name, _)| !is_overridden(normalized.profile.str(*name)));
+    }
 }
 
 /// Splits a profile into the series to store and applies the tenant's rules. The rules for sample types see the series
@@ -53,15 +67,25 @@ pub fn into_series(
     let mut out =
         SplitOutcome { series: Vec::with_capacity(normalized.groups.len() * columns.len()), ..SplitOutcome::default() };
     let mut sample_names = SampleLabelNames { names: Vec::new(), keeps_dots: limits.disable_label_sanitization };
+    let max_sample_labels = match limits.max_profile_stacktrace_sample_labels {
+        0 => usize::MAX,
+        max => max as usize,
+    };
     let mut derived = DerivedLabels::default();
     for (group, samples) in (0u32..).zip(&normalized.groups) {
-        let labels = series.with_promoted(sample_names.labels(profile, &samples.labels));
+        let (pairs, surplus) = samples.labels.split_at(samples.labels.len().min(max_sample_labels));
+        for (name, _) in surplus {
+            out.dropped_labels.insert(profile.str(*name));
+        }
+        let labels = series.with_promoted(sample_names.labels(profile, pairs));
         let labels = if rules == Rules::Apply { labels::relabelled(labels, limits) } else { Some(labels) };
         let Some(mut labels) = labels.filter(|_| !columns.is_empty()) else {
             out.dropped_samples += samples.rows.len() as u64;
             continue;
         };
         out.has_lost_labels |= drop_surplus(&mut labels, series, limits);
+        let of_samples = sample_names.names.iter().map(|(_, name)| &**name);
+        drop_sample_labels(&mut labels, of_samples, series, limits, &mut out.dropped_labels);
         if labels::cut_sample_labels(&mut labels, series, limits) {
             out.cut_labels += samples.rows.len() as u64;
         }

@@ -66,7 +66,9 @@ impl UploadStore {
         let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
         for ((at, _reservation), stored) in accepted.into_iter().zip(stored) {
             match stored {
-                Ok(pushed) => results[at].report.is_duplicate = pushed == Pushed::Duplicate,
+                Ok(Pushed::Stored) => {}
+                Ok(Pushed::StoredWithout(labels)) => results[at].left_out.dropped_labels.insert_all(labels.names()),
+                Ok(Pushed::Duplicate) => results[at].report.is_duplicate = true,
                 Err(fault) => results[at].refuse(fault, sizes[at]),
             }
         }

@@ -9,7 +9,7 @@ use crate::profile::{Profile, Spy};
 pub struct ProfileLimits {
     /// Maximum number of samples, before any are dropped or merged.
     pub max_samples: usize,
-    /// Maximum number of labels of one sample, including numeric ones.
+    /// Maximum number of labels of one sample, including numeric ones. A profile is rejected only if all samples exceed it.
     pub max_sample_labels: usize,
     /// The client type. Its known mistakes are accepted, because normalising repairs them.
     pub spy: Spy,
@@ -22,11 +22,11 @@ pub fn check(profile: &Profile, caps: &ProfileLimits) -> Result<(), Fault> {
     if max != 0 && samples > max {
         return Err(Fault::over(FaultId::TooManySamples, format_args!("the profile has {samples} samples"), max));
     }
-    let most_labels = profile.samples.iter().map(|s| profile.labels_of(s).len()).max().unwrap_or(0);
-    if caps.max_sample_labels != 0 && most_labels > caps.max_sample_labels {
+    let fewest_labels = profile.samples.iter().map(|s| profile.labels_of(s).len()).min().unwrap_or(0);
+    if caps.max_sample_labels != 0 && fewest_labels > caps.max_sample_labels {
         return Err(Fault::over(
             FaultId::TooManySampleLabels,
-            format_args!("a sample has {most_labels} labels"),
+            format_args!("a sample has {fewest_labels} labels"),
             caps.max_sample_labels,
         ));
     }

@@ -25,6 +25,8 @@ pub mod encode;
 
 mod repair;
 
+mod shrink;
+
 mod generated_names;
 
 pub use check::{ProfileLimits, check};
@@ -37,3 +39,4 @@ pub use profile::{
     Sample, SampleLabel, Spy, StrRef, ValueType,
 };
 pub use repair::{CUT_FRAME, Repairs, repair, with_duration};
+pub use shrink::{Shrunk, shrink};

@@ -14,6 +14,9 @@ use crate::profile::{Function, Line, Location, MISSING, NO_MAPPING, Profile, Str
 /// Replaces the frames that were removed from the middle of a deep stack, between the leaf and the root side.
 pub const CUT_FRAME: &str = "[truncated]";
 
+/// The name of a frame about which the profiler knows nothing.
+const UNKNOWN_FRAME: &str = "[unknown]";
+
 const HAS_FUNCTIONS: u8 = 1;
 
 /// Number of repairs of each kind.
@@ -24,7 +27,8 @@ pub struct Repairs {
     /// Samples whose stacks exceeded the depth limit.
     pub cut_stacks: u64,
     /// Repaired locations and functions: locations without their mapping, locations without symbols in a mapping with
-    /// symbols, functions with only a system name, and lines without a name. These repairs lose no information.
+    /// symbols, functions with only a system name, lines without a name, and empty locations. These repairs
+    /// lose no information.
     pub objects: u64,
 }
 
@@ -56,7 +60,8 @@ pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>
     let repairs = Repairs {
         negative_values: clear_negative(profile),
         cut_stacks: cut_stacks(profile, max_depth as usize),
-        objects: drop_missing_mappings(profile)
+        objects: name_empty_locations(profile)
+            + drop_missing_mappings(profile)
             + name_functions(profile)
             + drop_empty_lines(profile)
             + keep_addresses(profile),
@@ -96,7 +101,7 @@ fn cut_stacks(profile: &mut Profile, max_depth: usize) -> u64 {
     if !profile.samples.iter().any(is_deep) {
         return 0;
     }
-    let Some(cut) = cut_location(profile) else { return 0 };
+    let Some(cut) = add_location(profile, CUT_FRAME) else { return 0 };
     let mut count = 0;
     for sample in profile.samples.iter_mut().filter(|sample| is_deep(sample)) {
         // The leaf is first. It is moved next to the root side and overwrites removed frames.
@@ -114,10 +119,26 @@ fn cut_stacks(profile: &mut Profile, max_depth: usize) -> u64 {
     count
 }
 
-/// Adds a location whose function is [`CUT_FRAME`].
-fn cut_location(profile: &mut Profile) -> Option<u32> {
-    let name = StrRef { offset: u32::try_from(profile.text.len()).ok()?, len: CUT_FRAME.len() as u32 };
-    profile.text.extend_from_slice(CUT_FRAME.as_bytes());
+/// Names the locations without a line and an address. Otherwise normalising would drop their samples.
+fn name_empty_locations(profile: &mut Profile) -> u64 {
+    let is_empty = |it: &Location| it.first_line == it.end_line && it.address == 0;
+    if !profile.locations.iter().any(is_empty) {
+        return 0;
+    }
+    let Some(at) = add_location(profile, UNKNOWN_FRAME) else { return 0 };
+    let unknown = profile.locations[at as usize];
+    let mut count = 0;
+    for location in profile.locations.iter_mut().filter(|location| is_empty(location)) {
+        *location = unknown;
+        count += 1;
+    }
+    count
+}
+
+/// Adds a location that has only the name of a function.
+fn add_location(profile: &mut Profile, frame: &str) -> Option<u32> {
+    let name = StrRef { offset: u32::try_from(profile.text.len()).ok()?, len: frame.len() as u32 };
+    profile.text.extend_from_slice(frame.as_bytes());
     let function = profile.functions.len() as u32;
     profile.functions.push(Function { name, system_name: name, filename: StrRef::default(), start_line: 0 });
     let first_line = profile.lines.len() as u32;

@@ -2,7 +2,6 @@
 
 mod download;
 mod endpoints;
-mod sample_labels;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -25,7 +24,6 @@ use crate::status::{Board, Reporter};
 use download::{Cut, DECODED, Held};
 pub use download::{Fetch, ScrapeMemory, ScrapedBody};
 pub use endpoints::{ProfileEndpoint, ScrapeTarget};
-use sample_labels::SampleLabels;
 
 /// The time for an answer, after that of the measurement.
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -56,7 +54,6 @@ pub struct Scraper {
     parts: ScrapeParts,
     pub board: Arc<Board>,
     submit: Box<dyn Fn(Recorded) + Send + Sync>,
-    sample_labels: Option<Arc<Mutex<SampleLabels>>>,
     /// The time before the first measurement. It spreads the targets of a process over their interval.
     pub phase: Duration,
     /// The start of the process, if nobody has scraped it before. Otherwise the first snapshot is only the base of the next.
@@ -90,7 +87,6 @@ impl Scraper {
         submit: Box<dyn Fn(Recorded) + Send + Sync>,
     ) -> Self {
         Scraper {
-            sample_labels: target.max_label_sets.map(|max_sets| Arc::new(Mutex::new(SampleLabels::new(max_sets)))),
             target,
             parts: ScrapeParts { memory: parts.memory.for_target(), ..parts.clone() },
             board,
@@ -182,7 +178,7 @@ impl Scraper {
             }
             (true, ())
         };
-        self.convert(endpoint, body, place).await.map(|((), limit)| Some(limit))
+        self.convert(endpoint, body, place).await.map(|()| Some(None))
     }
 
     async fn snapshot(
@@ -218,7 +214,7 @@ impl Scraper {
             stacks.duration_nanos = time_nanos - stacks.start_nanos;
             (from_nanos.is_some(), (counters, is_first, is_empty))
         };
-        let ((counters, is_first, is_empty), limit) = self.convert(endpoint, body, subtract).await?;
+        let (counters, is_first, is_empty) = self.convert(endpoint, body, subtract).await?;
         let awaits_run_id = is_first || base.as_ref().is_some_and(|base| base.awaits_run_id && base.run_id == run_id);
 
         let mut held = base.take().map_or_else(|| self.parts.memory.snapshots.empty(), |base| base.held);
@@ -231,17 +227,16 @@ impl Scraper {
             let name = endpoint.name().trim_start_matches('/');
             Problem::new(Reason::ProfileType, format!("the {name} profile is empty: the service must call {function}"))
         });
-        Ok(Some(advice.or(limit)))
+        Ok(Some(advice))
     }
 
-    /// Decodes a profile, and lets `edit` change it. It is submitted if that returns true. The problem tells of
-    /// dropped labels.
+    /// Decodes a profile, and lets `edit` change it. It is submitted if that returns true.
     async fn convert<T: Send + 'static>(
         &self,
         endpoint: &ProfileEndpoint,
         body: ScrapedBody,
         edit: impl FnOnce(&mut Stacks) -> (bool, T) + Send + 'static,
-    ) -> Result<(T, Option<Problem>), Problem> {
+    ) -> Result<T, Problem> {
         let ScrapeMemory { max_pprof_bytes, decoding, .. } = &self.parts.memory;
         let max_bytes = declared_bytes(&body.bytes).max(MIN_DECODING_BYTES / DECODED).min(*max_pprof_bytes);
         let reserved = decoding.reserve((max_bytes * DECODED).min(decoding.max_bytes()), MAX_WAIT).await;
@@ -250,20 +245,17 @@ impl Scraper {
         let target = self.target.clone();
         let own_labels = endpoint.labels.clone();
         let rng = self.parts.rng.clone();
-        let sample_labels = self.sample_labels.clone();
         let work = move || {
             let _reserved = reserved;
             let mut stacks = Stacks::decode_within(&body.bytes, max_bytes)?;
             let (submits, result) = edit(&mut stacks);
-            let lost = sample_labels.map(|labels| labels.lock().bound(&mut stacks)).unwrap_or_default();
             let labels = target.labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-            Ok((submits.then(|| Recorded::of(&stacks, labels.chain(own_labels), &*rng)).flatten(), result, lost))
+            Ok((submits.then(|| Recorded::of(&stacks, labels.chain(own_labels), &*rng)).flatten(), result))
         };
         match blocking(work).await.flatten() {
-            Ok((profile, result, lost)) => {
+            Ok((profile, result)) => {
                 profile.into_iter().for_each(&self.submit);
-                let message = format!("labels of samples are dropped, because they have too many values: {lost:?}");
-                Ok((result, (!lost.is_empty()).then(|| Problem::new(Reason::Limit, message))))
+                Ok(result)
             }
             Err(fault) if fault.id == FaultId::ProfileTooLarge => Err(self.too_large(endpoint)),
             Err(fault) => Err(Problem::new(Reason::Profiler, format!("{} is no pprof: {fault}", endpoint.name()))),

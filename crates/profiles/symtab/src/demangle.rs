@@ -18,7 +18,7 @@ pub fn demangle(symbol: &str) -> String {
 }
 
 /// Also returns the number of bytes that it processed.
-pub(crate) fn demangle_with_cost(symbol: &str) -> (String, usize) {
+pub fn demangle_with_cost(symbol: &str) -> (String, usize) {
     let symbol = without_suffixes(symbol);
     let (name, cost) = match is_mangled(symbol).then(|| rustc_demangle::try_demangle(symbol)) {
         None => (None, 0),

@@ -1,10 +1,23 @@
-//! Counts the series of a tenant between two cuts, and applies its limit.
+//! Counts the series of a tenant between two cuts, and applies its limit. Sample labels give way before it is reached.
+
+mod sample_labels;
 
 use std::collections::HashSet;
 
+use flamestore_contract::DroppedLabels;
 use flamestore_model::senders::{THREAD_ID_LABELS, THREAD_LABELS};
-use flamestore_model::{Fault, FaultId, Fingerprint, Labels, StoredSeries};
+use flamestore_model::{Fault, FaultId, Fingerprint, Label, Labels, StoredSeries};
 use foldhash::fast::RandomState;
+
+pub(crate) use sample_labels::SampleLabels;
+use sample_labels::Values;
+
+/// Above half of the limit, a sample label gets no new values once it has one for each so many series of the limit.
+const SERIES_PER_VALUE: u64 = 100;
+/// The least number of such values, for small limits.
+const MIN_VALUES: u64 = 10;
+/// The limit divided by this number is reserved for series without sample labels.
+const RESERVE_DIVISOR: u64 = 10;
 
 /// Retry delay for a profile with too many series. The count is reset only by the next cut, so an immediate retry is
 /// useless.
@@ -27,12 +40,14 @@ pub(crate) struct ActiveSeries {
     known: HashSet<Fingerprint, RandomState>,
     /// The number of these with each of [`DISPENSABLE`].
     with_dispensable: [u64; 2],
+    values: Values,
 }
 
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum Admitted {
-    Unchanged,
-    WithoutThreads,
+#[derive(Debug, Default)]
+pub(crate) struct Admitted {
+    pub(crate) has_lost_threads: bool,
+    /// The names of all labels that series have lost.
+    pub(crate) dropped: DroppedLabels,
 }
 
 impl ActiveSeries {
@@ -44,20 +59,38 @@ impl ActiveSeries {
     ///
     /// # Errors
     /// `Limited` if there would be more than `max` series.
-    pub(crate) fn admit(&mut self, stored: &mut [StoredSeries], max: Option<u64>) -> Result<Admitted, Fault> {
+    pub(crate) fn admit(
+        &mut self,
+        stored: &mut [StoredSeries],
+        sample_labels: &SampleLabels,
+        max: Option<u64>,
+    ) -> Result<Admitted, Fault> {
         let max = max.unwrap_or(u64::MAX);
-        let mut admitted = Admitted::Unchanged;
+        let mut admitted = Admitted::default();
         let mut new = self.unknown(stored);
         for (group, count) in DISPENSABLE.iter().zip(self.with_dispensable) {
             let more = group.count(&new);
             if more > 0 && count + more > max / group.divisor {
-                stored.iter_mut().for_each(|series| group.remove(&mut series.labels));
-                admitted = Admitted::WithoutThreads;
+                for series in stored.iter_mut() {
+                    remove(series, &mut admitted.dropped, |_, label| group.names.contains(&&*label.name));
+                }
+                admitted.has_lost_threads = true;
                 new = self.unknown(stored);
             }
         }
         let have = self.known.len();
-        if !new.is_empty() && (have + new.len()) as u64 > max {
+        let exceeds = |more: usize, bound: u64| more > 0 && (have + more) as u64 > bound;
+        if exceeds(new.len(), max / 2) {
+            self.drop_surplus_values(stored, sample_labels, max, &mut admitted.dropped);
+            new = self.unknown(stored);
+        }
+        if exceeds(new.len(), max - max / RESERVE_DIVISOR) {
+            for series in stored.iter_mut().filter(|series| !self.known.contains(&series.labels.fingerprint())) {
+                remove(series, &mut admitted.dropped, |_, label| sample_labels.contains(label));
+            }
+            new = self.unknown(stored);
+        }
+        if exceeds(new.len(), max) {
             let found =
                 format_args!("maximum active series: there are {have}, and the profile brings {} more", new.len());
             return Err(Fault::over(FaultId::TooManySeries, found, max).again_after(RETRY_AFTER_SECS));
@@ -66,7 +99,26 @@ impl ActiveSeries {
             *count += group.count(&new);
         }
         self.known.extend(new.iter().map(|(fingerprint, _)| *fingerprint));
+        if !new.is_empty() {
+            let values = self.values.new_in(stored, sample_labels);
+            self.values.add(values);
+        }
         Ok(admitted)
+    }
+
+    /// Drops the new values of labels such as request ids. Other labels and other services lose nothing.
+    fn drop_surplus_values(
+        &self,
+        stored: &mut [StoredSeries],
+        sample_labels: &SampleLabels,
+        max_series: u64,
+        dropped: &mut DroppedLabels,
+    ) {
+        let max_values = (max_series / SERIES_PER_VALUE).max(MIN_VALUES);
+        let new = self.values.new_in(stored, sample_labels);
+        for series in stored {
+            remove(series, dropped, |series, label| self.values.is_surplus(&new, series, label, max_values));
+        }
     }
 
     /// Returns each new series once.
@@ -84,12 +136,17 @@ impl Dispensable {
     fn count(&self, series: &[(Fingerprint, Labels)]) -> u64 {
         series.iter().filter(|(_, labels)| self.names.iter().any(|name| labels.get(name).is_some())).count() as u64
     }
+}
 
-    fn remove(&self, labels: &mut Labels) {
-        let mut rest = labels.to_builder();
-        rest.retain(|label| !self.names.contains(&&*label.name));
-        *labels = rest.build();
+fn remove(series: &mut StoredSeries, dropped: &mut DroppedLabels, is_dropped: impl Fn(&StoredSeries, &Label) -> bool) {
+    let mut rest = series.labels.to_builder();
+    for label in series.labels.iter() {
+        if is_dropped(series, label) {
+            rest.remove(&label.name);
+            dropped.insert(&label.name);
+        }
     }
+    series.labels = rest.build();
 }
 
 #[cfg(test)]
@@ -104,27 +161,59 @@ mod tests {
     #[test]
     fn either_all_series_of_a_profile_are_admitted_or_none() {
         let mut active = ActiveSeries::default();
-        active.admit(&mut series("a", &["x", "y", "x"]), Some(3)).unwrap();
-        let fault = active.admit(&mut series("a", &["x", "z", "w"]), Some(3)).unwrap_err();
+        active.admit(&mut series("a", &["x", "y", "x"]), &SampleLabels::default(), Some(3)).unwrap();
+        let fault = active.admit(&mut series("a", &["x", "z", "w"]), &SampleLabels::default(), Some(3)).unwrap_err();
         assert_eq!(fault.id, FaultId::TooManySeries);
         assert!(fault.message.contains("there are 2, and the profile brings 2 more; limit 3"), "{fault}");
         assert_eq!(active.len(), 2);
-        active.admit(&mut series("a", &["z"]), Some(3)).unwrap();
-        active.admit(&mut series("a", &["x", "y", "z"]), Some(1)).unwrap();
-        active.admit(&mut series("a", &["v"]), None).unwrap();
+        active.admit(&mut series("a", &["z"]), &SampleLabels::default(), Some(3)).unwrap();
+        active.admit(&mut series("a", &["x", "y", "z"]), &SampleLabels::default(), Some(1)).unwrap();
+        active.admit(&mut series("a", &["v"]), &SampleLabels::default(), None).unwrap();
         assert_eq!(active.len(), 4);
     }
 
     #[test]
     fn ids_of_threads_get_a_quarter_of_the_limit_and_with_names_half_of_it() {
         let mut active = ActiveSeries::default();
-        let mut admit = |label, values| active.admit(&mut series(label, values), Some(8)).unwrap();
-        assert_eq!(admit("thread.id", &["1", "2"]), Admitted::Unchanged);
-        assert_eq!(admit("cpu.logical_number", &["3", "4", "5"]), Admitted::WithoutThreads);
-        assert_eq!(admit("thread.id", &["2"]), Admitted::Unchanged);
-        assert_eq!(admit("thread.name", &["a", "b"]), Admitted::Unchanged);
-        assert_eq!(admit("thread.name", &["c"]), Admitted::WithoutThreads);
-        assert_eq!(admit("pod", &["a", "b", "c"]), Admitted::Unchanged);
+        let mut admit = |label, values| {
+            active.admit(&mut series(label, values), &SampleLabels::default(), Some(8)).unwrap().has_lost_threads
+        };
+        assert!(!admit("thread.id", &["1", "2"]));
+        assert!(admit("cpu.logical_number", &["3", "4", "5"]));
+        assert!(!admit("thread.id", &["2"]));
+        assert!(!admit("thread.name", &["a", "b"]));
+        assert!(admit("thread.name", &["c"]));
+        assert!(!admit("pod", &["a", "b", "c"]));
         assert_eq!(active.len(), 8);
+    }
+
+    /// Admits one sample with a limit of 100 series. Returns the names of the labels that it has lost.
+    fn lost(active: &mut ActiveSeries, service: &str, tags: &[(&str, &str)]) -> Vec<String> {
+        let labels = Labels::from_pairs(tags.iter().copied().chain([("service_name", service)]));
+        let names = SampleLabels(tags.iter().map(|(name, _)| (*name).to_owned()).collect());
+        let admitted = active.admit(&mut [StoredSeries { labels, group: 0, column: 0 }], &names, Some(100));
+        admitted.unwrap().dropped.names().to_vec()
+    }
+
+    #[test]
+    fn ids_that_arrive_one_by_one_stop_at_half_of_the_limit() {
+        let mut active = ActiveSeries::default();
+        for id in 0..200 {
+            let names = lost(&mut active, "a", &[("route", "pay"), ("id", &id.to_string())]);
+            assert_eq!(names.concat(), if id < 50 { "" } else { "id" });
+        }
+        assert_eq!(active.len(), 51);
+        assert!(lost(&mut active, "a", &[("route", "search"), ("id", "7")]).is_empty());
+        assert!(lost(&mut active, "b", &[("id", "new")]).is_empty());
+    }
+
+    #[test]
+    fn ever_new_names_leave_the_reserve_to_other_series() {
+        let mut active = ActiveSeries::default();
+        for number in 0..200 {
+            assert_eq!(lost(&mut active, "a", &[(&format!("tag{number}"), "x")]).is_empty(), number < 90);
+        }
+        assert_eq!(active.len(), 91);
+        assert!(lost(&mut active, "a", &[("tag0", "x")]).is_empty());
     }
 }

@@ -16,7 +16,7 @@ use flamestore_pprof::Normalized;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
-use crate::active_series::Admitted;
+use crate::active_series::{Admitted, SampleLabels};
 use crate::cuts::REST;
 use crate::heads::TenantHeads;
 
@@ -146,9 +146,10 @@ impl Epoch {
         &self,
         tenant: &TenantId,
         series: &mut [StoredSeries],
+        sample_labels: &SampleLabels,
         max: Option<u64>,
     ) -> Result<Admitted, Fault> {
-        self.heads_of(tenant).admit(series, max)
+        self.heads_of(tenant).admit(series, sample_labels, max)
     }
 
     /// The number of series of all tenants.

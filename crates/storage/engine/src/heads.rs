@@ -12,7 +12,7 @@ use flamestore_pprof::Normalized;
 use flamestore_scan::{Heads, SharedHead};
 use parking_lot::{Mutex, RwLock};
 
-use crate::active_series::{ActiveSeries, Admitted};
+use crate::active_series::{ActiveSeries, Admitted, SampleLabels};
 
 /// The allocator rounds sizes up by at most one eighth.
 const ROUNDING_SHARE: usize = 8;
@@ -37,8 +37,13 @@ impl TenantHeads {
         self.memory.lock().bytes()
     }
 
-    pub(crate) fn admit(&self, stored: &mut [StoredSeries], max: Option<u64>) -> Result<Admitted, Fault> {
-        self.series.lock().admit(stored, max)
+    pub(crate) fn admit(
+        &self,
+        stored: &mut [StoredSeries],
+        sample_labels: &SampleLabels,
+        max: Option<u64>,
+    ) -> Result<Admitted, Fault> {
+        self.series.lock().admit(stored, sample_labels, max)
     }
 
     pub(crate) fn series(&self) -> usize {

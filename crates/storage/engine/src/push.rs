@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use flamestore_contract::{Pushed, PushedProfile};
+use flamestore_contract::{DroppedLabels, Pushed, PushedProfile};
 use flamestore_head::{max_growth, max_growth_of_shared};
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, FaultId, Kind, ProfileId, StoredSeries, TenantId};
 use flamestore_pprof::{Normalized, declared_bytes, decode, normalize};
 use flamestore_tasks::blocking;
 
-use crate::active_series::Admitted;
+use crate::active_series::SampleLabels;
 use crate::budget::admit;
 use crate::duplicates::LivePush;
 use crate::epoch::{Epoch, Guard};
@@ -86,17 +86,8 @@ impl Store {
         };
         let max_series = live.and_then(|_| (self.max_series)(tenant));
         let guard = self.enter();
-        for one in &mut decoded {
-            let Ok((profile, _)) = one else { continue };
-            if profile.is_imported {
-                continue;
-            }
-            match guard.0.admit(tenant, &mut profile.series, max_series) {
-                Ok(Admitted::Unchanged) => {}
-                Ok(Admitted::WithoutThreads) => self.observer.threads_dropped(tenant),
-                Err(fault) => *one = Err(fault),
-            }
-        }
+        let dropped: Vec<_> =
+            decoded.iter_mut().map(|one| self.admit_series(tenant, one, &guard.0, max_series)).collect();
         let records: Vec<_> = decoded
             .iter()
             .filter_map(|d| d.as_ref().ok())
@@ -121,12 +112,32 @@ impl Store {
         let inline = needs <= MAX_INLINE_APPLY_BYTES
             && decoded.iter().flatten().all(|(profile, _)| guard.0.is_unlocked(tenant, profile));
         if inline {
-            return self.apply(tenant, decoded, &elsewhere, &guard, log_bytes);
+            return self.apply(tenant, decoded, dropped, &elsewhere, &guard, log_bytes);
         }
         let store = self.clone();
         let tenant = tenant.clone();
-        let applied = blocking(move || store.apply(&tenant, decoded, &elsewhere, &guard, log_bytes)).await;
+        let applied = blocking(move || store.apply(&tenant, decoded, dropped, &elsewhere, &guard, log_bytes)).await;
         applied.unwrap_or_else(|fault| refuse_all(count, &fault))
+    }
+
+    /// Applies the limit of series, which may replace a profile by a fault. Returns the labels that it has lost.
+    fn admit_series(&self, tenant: &TenantId, decoded: &mut Decoded, epoch: &Epoch, max: Option<u64>) -> DroppedLabels {
+        let Ok((profile, normalized)) = decoded else { return DroppedLabels::default() };
+        if profile.is_imported {
+            return DroppedLabels::default();
+        }
+        match epoch.admit(tenant, &mut profile.series, &SampleLabels::of(normalized), max) {
+            Ok(admitted) => {
+                if admitted.has_lost_threads {
+                    self.observer.threads_dropped(tenant);
+                }
+                admitted.dropped
+            }
+            Err(fault) => {
+                *decoded = Err(fault);
+                DroppedLabels::default()
+            }
+        }
     }
 
     /// Waits for memory and decodes the profiles. Returns them with the maximum memory that they can take in heads.
@@ -159,6 +170,7 @@ impl Store {
         &self,
         tenant: &TenantId,
         decoded: Vec<Decoded>,
+        dropped: Vec<DroppedLabels>,
         elsewhere: &[ProfileId],
         guard: &Guard,
         log_bytes: u64,
@@ -166,7 +178,8 @@ impl Store {
         let mut full = false;
         let results = decoded
             .into_iter()
-            .map(|d| {
+            .zip(dropped)
+            .map(|(d, dropped)| {
                 let (profile, normalized) = d?;
                 if elsewhere.contains(&profile.profile_id) {
                     return Ok(Pushed::Duplicate);
@@ -175,7 +188,7 @@ impl Store {
                 full |= appended.as_ref().is_err_and(|f| f.kind == Kind::Unavailable);
                 appended?;
                 self.ids.lock().insert(profile.profile_id);
-                Ok(Pushed::Stored)
+                Ok(if dropped.is_empty() { Pushed::Stored } else { Pushed::StoredWithout(dropped) })
             })
             .collect();
         guard.0.count_log_bytes(log_bytes);

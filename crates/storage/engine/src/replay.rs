@@ -20,6 +20,7 @@ use flamestore_pprof::declared_bytes;
 use flamestore_wal::{Records, Recovered, Segment};
 use parking_lot::{Condvar, Mutex};
 
+use crate::active_series::SampleLabels;
 use crate::cuts::{Cuts, REST};
 use crate::deleted::Deleted;
 use crate::epoch::Epoch;
@@ -364,7 +365,7 @@ fn apply(receiver: &Mutex<Receiver<Work>>, found: &Progress) {
         let applied = logged.into_profile().map_err(Fault::from).and_then(|mut profile| {
             let normalized = decode_logged(&profile)?;
             // The profile was accepted before, so the limit on series does not apply.
-            epoch.admit(&tenant, &mut profile.series, None)?;
+            epoch.admit(&tenant, &mut profile.series, &SampleLabels::of(&normalized), None)?;
             epoch.count_log_bytes(profile.raw.len() as u64);
             epoch.append(&tenant, &profile, &normalized)
         });

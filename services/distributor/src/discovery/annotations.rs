@@ -16,8 +16,6 @@ use http::uri::PathAndQuery;
 
 use super::pod::{ContainerSpec, Pod};
 
-/// The sample labels of one pod must not use up the series of its tenant.
-const MAX_LABEL_SETS: usize = 200;
 const PREFIX: &str = "profiles.grafana.com/";
 /// Maximum length of a path or of the value of a label.
 const MAX_TEXT_BYTES: usize = 512;
@@ -118,12 +116,7 @@ pub(super) fn targets(pod: &Pod, config: &DiscoverySection) -> Vec<PodTarget> {
             pod: pod.metadata.name.clone(),
             service,
             address,
-            scrape: Arc::new(ScrapeTarget {
-                labels,
-                endpoints,
-                interval: config.interval,
-                max_label_sets: Some(MAX_LABEL_SETS),
-            }),
+            scrape: Arc::new(ScrapeTarget { labels, endpoints, interval: config.interval }),
             mistakes,
             container_id: status.map(|status| status.container_id.clone()).unwrap_or_default(),
             started_nanos: status.and_then(|status| time_text::parse(status.state.running.started_at.as_ref()?, 0)),

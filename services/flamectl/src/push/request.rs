@@ -100,6 +100,9 @@ pub(crate) fn build(
             query.append_pair(key, value);
         }
     }
+    if rate.is_none() && from_nanos.is_some() && until_nanos.is_some() {
+        query.append_pair("markAssumed", "true");
+    }
     let path = format!("/ingest?{}", query.finish());
     let changes = match format {
         // Like the server, uses the end as the time if there is no start.

@@ -1,5 +1,6 @@
 import { useMemo, useRef, useState } from 'preact/hooks';
 import { Adhoc, type Upload } from '../api/adhoc';
+import { fitted } from '../api/large-file';
 import { Confirm } from '../components/confirm';
 import { ExportMenu } from '../components/export-menu';
 import { GraphFunctions } from '../components/graph-functions';
@@ -14,7 +15,6 @@ import { defaultNodes } from '../state/look';
 import { client, may, tenant, utc } from '../state/session';
 
 const NODES = 16384;
-const MOST_BYTES = 32 * 1024 * 1024;
 
 function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void }) {
   const [busy, setBusy] = useState('');
@@ -26,10 +26,8 @@ function Drop({ adhoc, onDone }: { adhoc: Adhoc; onDone(id: string): void }) {
     let last = '';
     try {
       for (const file of files ?? []) {
-        if (file.size > MOST_BYTES)
-          throw new Error(`${file.name} is larger than 32 MiB, the most that the server takes.`);
         setBusy(file.name);
-        last = await adhoc.upload(file);
+        last = await adhoc.upload(await fitted(file));
       }
     } catch (e) {
       setError(e instanceof Error ? e : new Error(String(e)));

@@ -7,10 +7,14 @@ const DRAWING: &str = "an XML or SVG file; send the data that it was drawn from"
 const PICTURE: &str = "a picture; send the data that it was drawn from";
 const PROGRAM: &str = "a program, not a profile of one";
 const GO_TEXT: &str = "the text form of one of Go's profiles; fetch it without `?debug=1`";
-const CALLGRIND: &str = "a callgrind file; convert it with `gprof2dot` or another tool to folded text";
+const CALLGRIND: &str = "a callgrind file, which has callers but no stacks; record a native program with `perf record -g`, \
+                         and send what `perf script` prints";
 const PERF_REPORT: &str = "the output of `perf report`; send that of `perf script`";
-const FIREFOX: &str =
-    "a profile of the Firefox Profiler (Gecko); let the profiler write folded text, speedscope or pprof";
+const FIREFOX: &str = "a profile of samply or the Firefox Profiler; record with `perf record -g`, and send what \
+                       `perf script` prints";
+const SCALENE: &str = "a report of Scalene; record with `py-spy record -f speedscope`";
+const CPROFILE: &str = "a file of Python's cProfile, which has no stacks; estimate them with \
+                        `python -m flameprof --format=log`, and push its output with `--units microseconds`";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile, or open it in speedscope and save it from there";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
@@ -82,6 +86,8 @@ const NAMES: &[(&[u8], &str)] = &[
     (b"\"preprocessedProfileVersion\"", FIREFOX),
     (b"\"stackwalk\"", FIREFOX),
     (b"\"stackTable\"", FIREFOX),
+    (b"\"elapsed_time_sec\"", SCALENE),
+    (b"\"n_cpu_percent_python\"", SCALENE),
     (b"\"node_fields\"", "a heap snapshot of V8; record a .heapprofile instead"),
     (b"\"root_frame\"", "a session of pyinstrument; save it with `-r speedscope`"),
     (b"\"resourceSpans\"", "a request with traces of OpenTelemetry"),
@@ -106,7 +112,7 @@ pub(super) fn file(head: &[u8]) -> Option<&'static str> {
     let near = head.get(..WORDS_BYTES.min(head.len())).unwrap_or_default();
     // Files of Python's cProfile start with `{` like a JSON object.
     if let [b'{' | 0xfb, b'(' | b')' | 0xa8 | 0xa9, ..] = near {
-        return Some("a file of Python's cProfile, which has no stacks; record with py-spy");
+        return Some(CPROFILE);
     }
     let is_text = !super::is_json(near) && memchr::memchr(0, near).is_none();
     let word = WORDS.iter().find(|(word, _)| is_text && memmem::find(near, word).is_some());
@@ -158,6 +164,7 @@ mod tests {
             (br#"[{"name":"a","ph":"X"}]"#, "Chrome trace"),
             (br#"{"snapshot":{"meta":{"node_fields":[]}}}"#, "heap snapshot"),
             (br#"{"meta":{"version":24},"threads":[{"stackTable":{}}]}"#, "Firefox"),
+            (br#"{"elapsed_time_sec":2.5,"files":{}}"#, "Scalene"),
             (br#"{"resourceSpans":[]}"#, "traces"),
         ] {
             assert!(json(text).is_some_and(|found| found.contains(what)), "{what}");

@@ -20,6 +20,7 @@ const MAX_INTERVAL_NANOS: i64 = 3_600_000_000_000;
 /// The default intervals of async-profiler.
 const DEFAULT_CPU_NANOS: i64 = 10_000_000;
 const DEFAULT_WALL_NANOS: i64 = 50_000_000;
+const DEFAULT_ALLOC_BYTES: i64 = 512 << 10;
 
 /// The amount that one execution sample stands for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -39,6 +40,8 @@ pub(super) struct Sampling {
     pub(super) execution: Weight,
     /// Time between two wall-clock samples of a thread.
     pub(super) wall_nanos: i64,
+    /// The bytes that are allocated between two sampled objects.
+    pub(super) alloc_bytes: i64,
     /// Whether wall-clock samples were taken, alone or beside those of another event.
     pub(super) has_wall_clock: bool,
     /// Whether the settings have the interval of execution samples.
@@ -69,6 +72,7 @@ pub(super) struct Settings {
     event: Option<String>,
     interval: Option<i64>,
     wall: Option<i64>,
+    alloc: Option<i64>,
     /// Whether async-profiler is older than 3.0.
     is_version_2: bool,
 }
@@ -93,6 +97,7 @@ impl Settings {
             let number = || value.trim().parse().ok().or_else(nanos);
             match (&*name, types.name(record.number(Slot::Id))) {
                 ("event", _) if value.len() <= MAX_EVENT_BYTES => settings.event = Some(value.to_string()),
+                ("alloc", _) => settings.alloc = number().or(settings.alloc),
                 ("version", _) => settings.is_version_2 = value.starts_with("2."),
                 ("wall", Some(EXECUTION_SAMPLE)) | ("wall" | "interval" | "period", Some(WALL_CLOCK_SAMPLE)) => {
                     settings.wall = number().or(settings.wall);
@@ -125,6 +130,7 @@ impl Settings {
             event,
             execution,
             wall_nanos,
+            alloc_bytes: self.alloc.filter(|bytes| *bytes > 0).unwrap_or(DEFAULT_ALLOC_BYTES),
             has_wall_clock: is_wall || self.wall.is_some(),
             has_interval: self.interval.is_some(),
         }

@@ -107,7 +107,7 @@ enum Event {
     Amount(ProfileKind, Slot),
     /// Counts one, and its duration in ticks.
     Lasting(ProfileKind),
-    /// Counts one, and its size as another profile type.
+    /// Counts one, and the bytes that it stands for as another profile type.
     LiveObject,
 }
 
@@ -257,7 +257,9 @@ impl<'c> Recording<'c> {
                 self.count(profile_kind, [1, time], cache, record)?
             }
             Event::LiveObject => {
-                self.count(ProfileKind::LiveBytes, [record.number(Slot::AllocationSize), 0], cache, record)?;
+                // async-profiler gives the allocation of the same object this weight.
+                let bytes = record.number(Slot::AllocationSize).max(self.sampling.alloc_bytes);
+                self.count(ProfileKind::LiveBytes, [bytes, 0], cache, record)?;
                 self.count(ProfileKind::Live, [1, 0], cache, record)?
             }
         };

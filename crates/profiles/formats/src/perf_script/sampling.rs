@@ -24,6 +24,8 @@ pub(super) struct Weight {
     /// Whether the period on the line of a sample is its value.
     is_period: bool,
     otherwise: i64,
+    /// Nothing tells the time of a sample, so it is the default.
+    pub(super) is_assumed: bool,
 }
 
 impl Weight {
@@ -77,6 +79,7 @@ pub(super) struct Sampling<'a> {
     gaps: Vec<(&'a str, Gaps<&'a str>)>,
     /// The times of the earliest and the latest sample.
     span: Option<(i64, i64)>,
+    has_periods: bool,
 }
 
 impl<'a> Sampling<'a> {
@@ -95,6 +98,7 @@ impl<'a> Sampling<'a> {
             if at == sampling.gaps.len() && at < MAX_EVENTS {
                 sampling.gaps.push((header.event, Gaps::default()));
             }
+            sampling.has_periods |= header.period.is_some();
             let Some(nanos) = header.nanos else { continue };
             let (first, latest) = sampling.span.unwrap_or((nanos, nanos));
             sampling.span = Some((first.min(nanos), latest.max(nanos)));
@@ -163,7 +167,7 @@ impl<'a> Sampling<'a> {
         if self.source_of_time(event).is_none() || counter(event) != counter(best) {
             let quantity = if source == Source::OffCpu { Quantity::OffCpuTime } else { Quantity::Events };
             let otherwise = if let Some(Rate::Every(events)) = rate { events } else { 1 };
-            return Weight { quantity, is_period: true, otherwise };
+            return Weight { quantity, is_period: true, otherwise, is_assumed: false };
         }
         let observed = || self.gaps.iter().find(|(known, _)| *known == event)?.1.period_nanos(requested_nanos);
         let otherwise = match rate {
@@ -171,7 +175,9 @@ impl<'a> Sampling<'a> {
             Some(Rate::Every(nanos)) => nanos,
             None => observed().or(requested_nanos).unwrap_or(DEFAULT_PERIOD_NANOS),
         };
-        Weight { quantity: Quantity::CpuTime, is_period: source == Source::Clock, otherwise }
+        let is_period = source == Source::Clock;
+        let is_stated = rate.is_some() || requested_nanos.is_some() || (is_period && self.has_periods);
+        Weight { quantity: Quantity::CpuTime, is_period, otherwise, is_assumed: !is_stated && observed().is_none() }
     }
 }
 

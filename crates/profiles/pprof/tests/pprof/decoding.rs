@@ -205,7 +205,8 @@ fn exceeded_limits_are_named() {
     let fault = check(&p, &caps(2, 2)).unwrap_err();
     assert_eq!((fault.kind, fault.discard), (Kind::Invalid, Some(Discard::SamplesLimit)));
     assert!(fault.message.contains("3 samples; limit 2"), "{fault}");
-    let fault = check(&p, &caps(3, 1)).unwrap_err();
+    assert!(check(&p, &caps(3, 1)).is_ok(), "the other samples are within the limit");
+    let fault = check(&folded("cpu", &["a 1 k=v l=w"]), &caps(3, 1)).unwrap_err();
     assert_eq!((fault.kind, fault.discard), (Kind::Invalid, Some(Discard::SampleLabelsLimit)));
     assert!(fault.message.contains("2 labels; limit 1"), "{fault}");
 }

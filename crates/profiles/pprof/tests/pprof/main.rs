@@ -6,3 +6,4 @@ mod hostile;
 mod normalizing;
 mod repairing;
 mod round_trip;
+mod shrinking;

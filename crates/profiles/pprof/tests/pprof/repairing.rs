@@ -105,3 +105,13 @@ proptest! {
         prop_assert_eq!(kept, [sum(0), sum(1)]);
     }
 }
+
+#[test]
+fn a_frame_without_name_and_address_does_not_cost_its_sample() {
+    let mut w = PprofWriter::new();
+    w.sample_type("off_cpu", "nanoseconds");
+    let frames = [w.location(0, 0, &[], false), w.frame("main")];
+    w.sample(&frames, &[7], &[]);
+    let (_, profile) = repaired(decode(&w.finish(), 0).unwrap(), 0);
+    assert_eq!(stack(&profile, 0), "main;[unknown]");
+}

@@ -13,8 +13,6 @@ pub struct ScrapeTarget {
     pub labels: Vec<(String, String)>,
     pub endpoints: Vec<ProfileEndpoint>,
     pub interval: Duration,
-    /// Bounds the different sets of labels that its samples have over time.
-    pub max_label_sets: Option<usize>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -53,7 +51,6 @@ impl ScrapeTarget {
             labels: target.labels_with(&found).map(|(name, value)| (name.to_owned(), value.to_owned())).collect(),
             endpoints: all.into_iter().filter(|(kind, ..)| target.wants(*kind)).map(endpoint).collect(),
             interval: target.interval,
-            max_label_sets: None,
         }
     }
 }

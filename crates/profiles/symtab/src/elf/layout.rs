@@ -46,7 +46,10 @@ impl Mapping {
     fn distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
         // A segment that begins with the header of the file can have any amount of data before its code.
         if mapped.start == 0 {
-            return Some(self.address);
+            // But code that is a page ahead has a segment of its own, which then starts in the first page.
+            let is_ahead = !self.address.is_multiple_of(BASE_ALIGN);
+            let starts_in_first_page = page_of(named.start) == self.address;
+            return (!is_ahead || starts_in_first_page).then_some(self.address);
         }
         let most = named.start.checked_sub(mapped.start)? / PAGE_BYTES * PAGE_BYTES;
         let end = mapped.end.checked_add(most)?;
@@ -159,21 +162,22 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
 /// [`Mapping::distance`] corrects that where a profile allows it.
 fn guess(elf: &Elf<'_>) -> Option<Mapping> {
     let lowest = elf.sections.iter().filter(|section| section.is_loaded()).map(|section| section.address).min()?;
-    // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
-    let lead = match is_from(elf, b"LLD ") || (is_from(elf, b"mold") && skips_page_before_code(elf)) {
-        false => 0,
-        true if elf.machine == elf::EM_AARCH64.0 => 64 << 10,
-        true => PAGE_BYTES,
-    };
-    Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
-}
-
-/// Code that directly follows other sections shares their segment, and code at the start of a page follows padding.
-fn skips_page_before_code(elf: &Elf<'_>) -> bool {
     let loaded = || elf.sections.iter().filter(|section| section.is_loaded());
     let code = loaded().filter(|section| section.is_code()).map(|section| section.address).min().unwrap_or(0);
     let before = loaded().map(|section| section.address).filter(|address| *address < code).max().unwrap_or(0);
-    !code.is_multiple_of(PAGE_BYTES) && code - before >= PAGE_BYTES
+    let page_bytes = if elf.machine == elf::EM_AARCH64.0 { 64 << 10 } else { PAGE_BYTES };
+    // Code that directly follows other sections shares their segment, and code at the start of a page may follow padding.
+    let may_be_padded = code.is_multiple_of(PAGE_BYTES);
+    let skips_page = !may_be_padded && code - before >= page_bytes;
+    let is_lld = is_from(elf, b"LLD ");
+    if is_lld && may_be_padded && elf.section(".symtab").is_none() && elf.section(".debug_info").is_none() {
+        // Exported symbols do not fill the mapping of a process, so nothing tells the two layouts apart.
+        return None;
+    }
+    // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
+    let is_ahead = if is_lld { skips_page || may_be_padded } else { skips_page && is_from(elf, b"mold") };
+    let lead = if is_ahead { page_bytes } else { 0 };
+    Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
 }
 
 fn is_from(elf: &Elf<'_>, linker: &[u8; 4]) -> bool {
@@ -231,5 +235,12 @@ mod tests {
         assert_eq!(code_offset(0x1_0000, 0, &[(0x20_0000, 0x57c), (0x21_0580, 0x200)]), 0x580, "lld on arm64");
         assert_eq!(code_offset(0x1000, 0, &[(0x40_0000, 0x9_0000)]), 0, "gold and Go");
         assert_eq!(code_offset(0x20_0000, 64, &[(0xffff_ffff_8100_0000, 0x100_0000)]), 0x20_0000, "Linux");
+    }
+
+    #[test]
+    fn code_that_shares_the_first_segment_is_not_taken_to_be_a_page_ahead() {
+        let guess = Mapping { offset: 0, size: UNKNOWN_BYTES, address: 0x1000 };
+        assert_eq!(guess.distance(0..0x9000, 0x1600..0x9f00), Some(0x1000));
+        assert_eq!(guess.distance(0..0x9000, 0x4600..0x8f00), None);
     }
 }

@@ -144,10 +144,18 @@ fn a_32_bit_library_has_the_same_frames() {
 fn files_of_alloy_without_segments_and_sizes_are_placed_by_the_mapping_of_the_process() {
     let [padded, large_pages] =
         ["separate-code", "max-page-size=65536,-z,separate-code"].map(|z| format!("{LLD} -Wl,-z,{z}"));
+    let shared = format!("{LLD} -Wl,--no-rosegment");
     // The third has the layout of mold.
-    for flags in
-        ["", "-no-pie", "-Wl,--section-start=.init=0x2000", "-Wl,-z,noseparate-code", LLD, &padded, &large_pages]
-    {
+    for flags in [
+        "",
+        "-no-pie",
+        "-Wl,--section-start=.init=0x2000",
+        "-Wl,-z,noseparate-code",
+        LLD,
+        &padded,
+        &large_pages,
+        &shared,
+    ] {
         let folder = Folder::with_program(flags);
         folder.run("objcopy --only-keep-debug shop shop.debug");
         let mut file = folder.read("shop.debug");

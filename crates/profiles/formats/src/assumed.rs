@@ -1,0 +1,94 @@
+//! The guesses that the server makes if neither a file nor its request has a sample rate or a duration.
+
+use flamestore_model::senders::{ASSUMED_BOTH, ASSUMED_DURATION, ASSUMED_RATE};
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct Assumed {
+    /// The samples per second by which counts became time.
+    pub rate_hz: Option<i64>,
+    /// The duration is the time of the busiest thread.
+    pub duration: bool,
+}
+
+impl Assumed {
+    pub(crate) fn period(nanos: i64) -> Self {
+        Assumed { rate_hz: 1_000_000_000_i64.checked_div(nanos), duration: false }
+    }
+
+    pub fn include(&mut self, other: Assumed) {
+        self.rate_hz = self.rate_hz.or(other.rate_hz);
+        self.duration |= other.duration;
+    }
+
+    /// Returns the value of the label that marks a series.
+    pub(crate) fn label(self) -> Option<&'static str> {
+        match (self.duration, self.rate_hz) {
+            (true, Some(_)) => Some(ASSUMED_BOTH),
+            (true, None) => Some(ASSUMED_DURATION),
+            (false, Some(_)) => Some(ASSUMED_RATE),
+            (false, None) => None,
+        }
+    }
+
+    /// Returns the value of a header, such as `duration,rate=100`. It is empty if nothing was assumed.
+    pub fn to_header(self) -> String {
+        let duration = self.duration.then(|| "duration".to_owned());
+        let rate = self.rate_hz.map(|hz| format!("rate={hz}"));
+        Vec::from_iter(duration.into_iter().chain(rate)).join(",")
+    }
+
+    pub fn from_header(text: &str) -> Self {
+        Assumed {
+            rate_hz: text.split(',').find_map(|part| part.strip_prefix("rate=")?.parse().ok()),
+            duration: text.split(',').any(|part| part == "duration"),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_model::senders::ASSUMED_LABEL;
+
+    use super::*;
+    use crate::ingest::read;
+    use crate::testing::{NOW, sum};
+    use crate::{DecodeLimits, IngestParams, IngestRequest, Ingested};
+
+    const SPEEDSCOPE: &str = r#"{"shared":{"frames":[{"name":"a"}]},"profiles":[
+        {"type":"sampled","name":"x","unit":"seconds","startValue":0,"endValue":2,"samples":[[0]],"weights":[2]}]}"#;
+
+    fn upload(query: &str, body: &'static str) -> Ingested {
+        let params = &IngestParams::from_pairs(query.split('&').filter_map(|pair| pair.split_once('=')));
+        let caps = DecodeLimits::default();
+        read(&IngestRequest { params, content_type: "", content_encoding: "", body: body.into(), now_nanos: NOW, caps })
+            .unwrap()
+    }
+
+    #[test]
+    fn guesses_are_reported_and_marked() {
+        for (query, body, header, label) in [
+            ("name=a", "a;b 1", "rate=100", Some("rate")),
+            ("name=a&sampleRate=100", "a;b 1", "", None),
+            ("name=a&units=microseconds", "a;b 1", "", None),
+            ("name=a.alloc_space", "a;b 1", "", None),
+            ("name=a&from=now-10s&until=now", "a;b 1", "rate=100", None),
+            ("name=a&from=now-10s&until=now&markAssumed=true", "a;b 1", "rate=100", Some("rate")),
+            ("name=a", SPEEDSCOPE, "duration", Some("duration")),
+            ("name=a&from=now-10s&until=now", SPEEDSCOPE, "", None),
+        ] {
+            let ingested = upload(query, body);
+            assert_eq!(ingested.assumed.to_header(), header, "{query}");
+            assert_eq!(Assumed::from_header(header), ingested.assumed);
+            assert_eq!(ingested.profiles[0].label(ASSUMED_LABEL), label, "{query}");
+        }
+    }
+
+    #[test]
+    fn the_sampler_of_python_measures_wall_time_at_1000_hz() {
+        for (query, name, seconds) in [("name=a", "wall", 2), ("name=a.cpu&sampleRate=500", "process_cpu", 4)] {
+            let ingested = upload(query, "tid:700;job.py:price:7 2000\n");
+            assert_eq!(ingested.profiles[0].name(), name);
+            assert_eq!(sum(&ingested.profiles[0]), seconds * 1_000_000_000);
+        }
+    }
+}

@@ -1,0 +1,105 @@
+//! Converts a file with the decoders of the server, but without its limits of size.
+
+use std::collections::BTreeMap;
+use std::io::Read;
+
+use bytes::Bytes;
+use flamestore_formats::{Assumed, DecodeLimits, IngestParams, IngestRequest, Notes, PerfParts, ingest};
+use flamestore_model::Fault;
+use flamestore_pprof::{Profile, shrink};
+use flate2::read::MultiGzDecoder;
+
+use super::MAX_FILE_BYTES;
+use super::request::Request;
+use crate::failure::Failure;
+use crate::times;
+
+/// So much of `perf script` is decoded at a time.
+const PART_BYTES: usize = 32 << 20;
+/// So many stacks of a profile are kept from one part to the next.
+const MAX_HELD_SAMPLES: usize = 100_000;
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Series {
+    pub(super) labels: Vec<(String, String)>,
+    sample_types: Vec<String>,
+}
+
+#[derive(Default)]
+pub(super) struct Converted {
+    pub(super) profiles: BTreeMap<Series, Profile>,
+    pub(super) notes: Notes,
+    pub(super) assumed: Assumed,
+    pub(super) is_shortened: bool,
+}
+
+impl Converted {
+    pub(super) fn of_file(request: &Request, file: Bytes) -> Result<Self, Failure> {
+        let mut converted = Converted::default();
+        converted.read(request, file, times::now_nanos())?;
+        Ok(converted)
+    }
+
+    /// Reads `perf script` of any length in bounded memory.
+    pub(super) fn of_perf<'a>(
+        name: &str,
+        request: &Request,
+        input: impl Read + 'a,
+        is_gzip: bool,
+    ) -> Result<Self, Failure> {
+        let text: Box<dyn Read + 'a> = if is_gzip { Box::new(MultiGzDecoder::new(input)) } else { Box::new(input) };
+        let mut parts = PerfParts::new(text, PART_BYTES);
+        let mut converted = Converted::default();
+        let now_nanos = times::now_nanos();
+        while let Some(part) = parts.next_part().map_err(|error| Failure::file(name, &error))? {
+            converted.read(request, part.into(), now_nanos)?;
+        }
+        for profile in converted.profiles.values_mut() {
+            profile.duration_nanos = profile.duration_nanos.max(parts.span_nanos());
+        }
+        Ok(converted)
+    }
+
+    /// Returns whether a profile exceeds the default limits of a server.
+    pub(super) fn is_large(&self) -> bool {
+        let limits = DecodeLimits::default();
+        self.profiles
+            .values()
+            .any(|it| it.samples.len() > limits.max_samples || it.text.len() > limits.max_profile_bytes)
+    }
+
+    fn read(&mut self, request: &Request, body: Bytes, now_nanos: i64) -> Result<(), Failure> {
+        let (_, query) = request.path.split_once('?').unwrap_or_default();
+        let params = &IngestParams::from_pairs(form_urlencoded::parse(query.as_bytes()));
+        let caps = DecodeLimits {
+            max_inflated_bytes: MAX_FILE_BYTES as usize,
+            max_profile_bytes: MAX_FILE_BYTES as usize,
+            max_samples: 0,
+            ..DecodeLimits::default()
+        };
+        let upload = IngestRequest { params, content_type: "", content_encoding: "", body, now_nanos, caps };
+        let ingested = ingest::read(&upload).map_err(malformed)?;
+        self.notes.add(&ingested.notes);
+        self.assumed.include(ingested.assumed);
+        for raw in ingested.profiles {
+            let mut profile = decode(&raw.pprof)?;
+            let sample_types = profile.sample_types.iter().map(|it| profile.str(it.kind).to_owned()).collect();
+            let series = Series { labels: raw.labels.to_vec(), sample_types };
+            if let Some(earlier) = self.profiles.remove(&series) {
+                let sum = shrink(&[&earlier, &profile], MAX_HELD_SAMPLES);
+                self.is_shortened |= sum.is_shortened;
+                profile = decode(&sum.pprof)?;
+            }
+            self.profiles.insert(series, profile);
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn decode(pprof: &[u8]) -> Result<Profile, Failure> {
+    flamestore_pprof::decode(pprof, MAX_FILE_BYTES as usize).map_err(malformed)
+}
+
+fn malformed(fault: Fault) -> Failure {
+    Failure::usage(fault.message)
+}

@@ -1,0 +1,128 @@
+//! Sends a file as it is, or with fewer stacks if it is too large for the server.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use flamestore_formats::detect::is_gzip;
+use flamestore_formats::{DecodeLimits, Format};
+use flamestore_model::FaultId;
+use flamestore_pprof::{Profile, shrink};
+use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
+use flamestore_proto::types::v1::LabelPair;
+use indicatif::ProgressBar;
+use prost::Message;
+
+use super::convert::{Converted, decode};
+use super::request::Request;
+use crate::client::{Client, Kept, Upload};
+use crate::failure::Failure;
+
+/// A profile with fewer stacks would be of little use, so the refusal of the server stands.
+const MIN_SAMPLES: usize = 100;
+const SHORTENED: &str = "frames and labels of the lightest stacks, which now have [truncated] (totals are exact)";
+
+pub(super) struct Sender<'a> {
+    pub(super) client: &'a Client,
+    pub(super) file: &'a str,
+    pub(super) retry_for: Duration,
+    pub(super) bar: &'a ProgressBar,
+}
+
+impl Sender<'_> {
+    pub(super) fn send_file(&self, request: &Request, format: Format, file: &Bytes) -> Result<Kept, Failure> {
+        // A server stores the small profiles of a flight recording even if it refuses a large one, so there is no second attempt.
+        if format == Format::Jfr
+            && let Ok(converted) = Converted::of_file(request, file.clone())
+            && converted.is_large()
+        {
+            return self.send_converted(converted);
+        }
+        let send = |file: Vec<u8>| {
+            self.post(&request.path, request.content_type, request.says_gzip, &request.changes.apply(file)?)
+        };
+        let refusal = match send(file.to_vec()) {
+            Err(failure) if is_too_large(&failure) => failure,
+            result => return result,
+        };
+        match format {
+            Format::Jfr | Format::Otlp | Format::OtlpJson => Err(refusal),
+            Format::Pprof => send_shrunk(&decode(file).map_err(|_| refusal)?, send),
+            Format::PerfScript => {
+                self.send_converted(Converted::of_perf(self.file, request, &file[..], is_gzip(file))?)
+            }
+            _ => self.send_converted(Converted::of_file(request, file.clone())?),
+        }
+    }
+
+    /// Sends each profile alone, so that a refusal concerns only that one.
+    pub(super) fn send_converted(&self, converted: Converted) -> Result<Kept, Failure> {
+        let mut all = Kept { assumed: converted.assumed, left_out: converted.notes.to_string(), ..Kept::default() };
+        let mut profiles = 0;
+        for (series, profile) in converted.profiles {
+            let kept = send_shrunk(&profile, |pprof| self.post_pprof(&series.labels, pprof))?;
+            profiles += kept.profiles.unwrap_or(1);
+            all.totals.extend(kept.totals);
+            add_left_out(&mut all, &kept.left_out);
+        }
+        if converted.is_shortened {
+            add_left_out(&mut all, SHORTENED);
+        }
+        Ok(Kept { profiles: Some(profiles), ..all })
+    }
+
+    fn post_pprof(&self, labels: &[(String, String)], pprof: Vec<u8>) -> Result<Kept, Failure> {
+        let series = RawProfileSeries {
+            labels: labels.iter().cloned().map(|(name, value)| LabelPair { name, value }).collect(),
+            samples: vec![RawSample { raw_profile: pprof.into(), id: String::new() }],
+            annotations: Vec::new(),
+        };
+        let body = PushRequest { series: vec![series] }.encode_to_vec();
+        self.post("/push.v1.PusherService/Push", "application/proto", false, &body)
+    }
+
+    fn post(&self, path: &str, content_type: &str, gzip: bool, bytes: &[u8]) -> Result<Kept, Failure> {
+        let is_large = bytes.len() > DecodeLimits::default().max_inflated_bytes;
+        let upload = Upload { path, content_type, gzip, length: bytes.len() as u64, is_large };
+        let before = self.bar.position();
+        let body = || {
+            self.bar.set_position(before);
+            self.bar.wrap_read(bytes)
+        };
+        let waits = |why: &Failure, wait: Duration| {
+            let seconds = wait.as_secs_f64();
+            self.bar.suspend(|| eprintln!("flamectl: {}: {why}; trying again in {seconds:.1} s", self.file));
+        };
+        self.client.push(&upload, self.retry_for, body, waits)
+    }
+}
+
+/// Starts with the default limit of samples, and halves it until the server takes the profile.
+fn send_shrunk(profile: &Profile, send: impl Fn(Vec<u8>) -> Result<Kept, Failure>) -> Result<Kept, Failure> {
+    let mut max_samples = profile.samples.len().clamp(MIN_SAMPLES, DecodeLimits::default().max_samples);
+    loop {
+        let shrunk = shrink(&[profile], max_samples);
+        match send(shrunk.pprof) {
+            Err(failure) if is_too_large(&failure) && max_samples / 2 >= MIN_SAMPLES => max_samples /= 2,
+            Ok(mut kept) if shrunk.is_shortened => {
+                add_left_out(&mut kept, SHORTENED);
+                return Ok(kept);
+            }
+            result => return result,
+        }
+    }
+}
+
+fn is_too_large(failure: &Failure) -> bool {
+    let ids = [FaultId::TooManySamples, FaultId::ProfileTooLarge, FaultId::UnfoldsTooLarge, FaultId::BodyTooLarge];
+    ids.iter().any(|id| failure.message.contains(id.as_str()))
+}
+
+fn add_left_out(kept: &mut Kept, text: &str) {
+    if kept.left_out.contains(text) {
+        return;
+    }
+    if !kept.left_out.is_empty() {
+        kept.left_out.push_str(", ");
+    }
+    kept.left_out.push_str(text);
+}

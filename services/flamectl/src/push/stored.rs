@@ -1,0 +1,72 @@
+//! Describes what the server has stored of a file, and what it has assumed.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use flamestore_formats::Format;
+use flamestore_model::measure::Measure;
+use serde_json::{Value, json};
+
+use crate::client::Kept;
+
+pub(super) struct Stored {
+    pub(super) format: Format,
+    pub(super) file_bytes: u64,
+    pub(super) kept: Kept,
+}
+
+impl Stored {
+    pub(super) fn to_json(&self, file: &str) -> Value {
+        json!({
+            "file": file,
+            "format": self.format.word(),
+            "bytes": self.file_bytes,
+            "totals": self.totals(),
+            "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration},
+            "leftOut": self.kept.left_out,
+        })
+    }
+
+    fn totals(&self) -> BTreeMap<&str, i64> {
+        let mut totals = BTreeMap::<&str, i64>::new();
+        for (profile_type, value) in &self.kept.totals {
+            let total = totals.entry(profile_type).or_default();
+            *total = total.saturating_add(*value);
+        }
+        totals
+    }
+}
+
+impl fmt::Display for Stored {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let size = Measure::BYTES.show(i64::try_from(self.file_bytes).unwrap_or(i64::MAX));
+        write!(f, "stored ({}, {size})", self.format.word())?;
+        let amounts: Vec<String> = self.totals().into_iter().filter_map(|(id, total)| amount(id, total)).collect();
+        if !amounts.is_empty() {
+            write!(f, ": {}", amounts.join(", "))?;
+        }
+        if let Some(hz) = self.kept.assumed.rate_hz {
+            write!(f, ", at an assumed {hz} Hz (give --sample-rate or --units)")?;
+        }
+        if self.kept.assumed.duration {
+            f.write_str(", in the assumed duration of its busiest thread (give --from and --until)")?;
+        }
+        if !self.kept.left_out.is_empty() {
+            write!(f, "; left out: {}", self.kept.left_out)?;
+        }
+        Ok(())
+    }
+}
+
+fn amount(profile_type: &str, total: i64) -> Option<String> {
+    let mut parts = profile_type.split(':');
+    let sample_type = parts.nth(1)?;
+    let unit = parts.next()?;
+    let value = Measure::of(unit).show(total);
+    Some(match (sample_type, unit) {
+        (_, "count") => format!("{value} {sample_type}"),
+        ("cpu", _) => format!("{value} of CPU time"),
+        ("wall", _) => format!("{value} of wall time"),
+        _ => format!("{value} of {sample_type}"),
+    })
+}
