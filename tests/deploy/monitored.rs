@@ -102,14 +102,14 @@ impl Monitored {
     }
 }
 
-/// Creates a profile from `age` seconds ago. It has a sample with the value, and one without a stack, as Go writes them.
+/// Creates a profile from `age` seconds ago. It has a sample with the value, and one whose location is missing.
 pub(super) fn pprof([kind, unit]: [&str; 2], value: u64, age: i64) -> Vec<u8> {
     let sample_type = [number(1, 1), number(2, 2)].concat();
     let strings = ["", kind, unit, "main"].map(|text| field(6, text.as_bytes()));
     [
         field(1, &sample_type),
         field(2, &[number(1, 1), number(2, value)].concat()),
-        field(2, &number(2, 1)),
+        field(2, &[number(1, 9), number(2, 1)].concat()),
         field(4, &[number(1, 1), field(4, &number(1, 1))].concat()),
         field(5, &[number(1, 1), number(2, 3)].concat()),
         strings.concat(),

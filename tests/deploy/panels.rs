@@ -74,7 +74,7 @@ fn expected(cluster: &Monitored) -> BTreeMap<&'static str, RangeInclusive<f64>> 
     BTreeMap::from([
         ("Processes up", exactly(processes)),
         ("Profiles", exactly(4.0)),
-        // Three samples without a stack, and the profile from the future.
+        // Three samples with a missing location, and the profile from the future.
         ("Refused samples", exactly(4.0)),
         ("Log failures", exactly(0.0)),
         ("Blocks lost or damaged", exactly(0.0)),

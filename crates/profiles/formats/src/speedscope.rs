@@ -9,6 +9,7 @@ use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 
 use flamestore_model::{Fault, FaultId, Kind};
+use flamestore_pprof::NO_STACK_FRAME;
 
 use crate::assumed::Assumed;
 use crate::folded::Fraction;
@@ -207,19 +208,13 @@ fn count(
     notes: &mut Notes,
 ) -> Result<(), Fault> {
     match &*profile.kind {
-        "sampled" => count_samples(profile, frames, scale, stacks, notes),
+        "sampled" => count_samples(profile, frames, scale, stacks),
         "evented" => count_events(profile, frames, scale, stacks, notes),
         other => Err(Fault::unprocessable(format!("the type is {other:?}: it must be \"sampled\" or \"evented\""))),
     }
 }
 
-fn count_samples(
-    profile: &Profile<'_>,
-    frames: &[Frame<'_>],
-    scale: f64,
-    stacks: &mut Stacks,
-    notes: &mut Notes,
-) -> Result<(), Fault> {
+fn count_samples(profile: &Profile<'_>, frames: &[Frame<'_>], scale: f64, stacks: &mut Stacks) -> Result<(), Fault> {
     let samples = profile.samples.len();
     let weights = profile.weights.len();
     if samples != weights {
@@ -237,12 +232,12 @@ fn count_samples(
                 entry.insert(stack_frame(frames, *index, stacks)?);
             }
         }
-        if sample.is_empty() {
-            notes.samples_dropped += u64::from(weight.0 > 0.0);
-            continue;
-        }
         let value = fraction.whole(weight.0 * scale);
-        let node = stacks.stack(sample.iter().map(|index| known[index]));
+        let node = if sample.is_empty() {
+            stacks.under(&[], NO_STACK_FRAME.as_bytes())
+        } else {
+            stacks.stack(sample.iter().map(|index| known[index]))
+        };
         stacks.add(node, value);
     }
     Ok(())

@@ -134,8 +134,7 @@ proptest! {
             }],
         });
         let ingested = read("svc", "speedscope", file.to_string().into());
-        let (kept, dropped) = framed(&sent);
-        prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (kept * factor, dropped));
+        prop_assert_eq!(stored(&ingested), total(&sent) * factor);
     }
 
     #[test]
@@ -239,8 +238,7 @@ let mut now = 0;
         let body = [bytes(1, bytes(2, bytes(2, profile))), bytes(2, tables.concat())].concat();
         let export = otlp::read(&body, None, &Default::default()).unwrap();
         prop_assert!(export.first_fault.is_none(), "{:?}", export.first_fault);
-        let bare = sent.iter().filter(|(stack, _)| stack.is_empty()).count() as u64;
         let found = (stored(&export.ingested), export.ingested.notes.samples_dropped);
-        prop_assert_eq!(found, (framed(&sent).0, bare));
+        prop_assert_eq!(found, (total(&sent), 0));
     }
 }

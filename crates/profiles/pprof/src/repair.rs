@@ -14,6 +14,8 @@ use crate::profile::{Function, Line, Location, MISSING, NO_MAPPING, Profile, Str
 /// Replaces the frames that were removed from the middle of a deep stack, between the leaf and the root side.
 pub const CUT_FRAME: &str = "[truncated]";
 
+/// The only frame of a sample that came without a stack.
+pub const NO_STACK_FRAME: &str = "[no stack]";
 /// The name of a frame about which the profiler knows nothing.
 const UNKNOWN_FRAME: &str = "[unknown]";
 
@@ -27,8 +29,8 @@ pub struct Repairs {
     /// Samples whose stacks exceeded the depth limit.
     pub cut_stacks: u64,
     /// Repaired locations and functions: locations without their mapping, locations without symbols in a mapping with
-    /// symbols, functions with only a system name, lines without a name, and empty locations. These repairs
-    /// lose no information.
+    /// symbols, functions with only a system name, lines without a name, and empty locations and stacks.
+    /// These repairs lose no information.
     pub objects: u64,
 }
 
@@ -60,7 +62,8 @@ pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>
     let repairs = Repairs {
         negative_values: clear_negative(profile),
         cut_stacks: cut_stacks(profile, max_depth as usize),
-        objects: name_empty_locations(profile)
+        objects: fill_empty_stacks(profile)
+            + name_empty_locations(profile)
             + drop_missing_mappings(profile)
             + name_functions(profile)
             + drop_empty_lines(profile)
@@ -115,6 +118,30 @@ fn cut_stacks(profile: &mut Profile, max_depth: usize) -> u64 {
         }
         sample.first_location = first as u32;
         count += 1;
+    }
+    count
+}
+
+/// Keeps samples without a stack in the totals. Goroutines are an exception, so that their flame graphs equal Pyroscope's.
+fn fill_empty_stacks(profile: &mut Profile) -> u64 {
+    if profile.samples.iter().all(|sample| sample.first_location != sample.end_location)
+        || profile.sample_types.iter().any(|column| profile.str(column.kind).starts_with("goroutine"))
+    {
+        return 0;
+    }
+    let Some(frame) = add_location(profile, NO_STACK_FRAME) else { return 0 };
+    // Normalising needs the stacks in the order of their samples.
+    let old = std::mem::take(&mut profile.sample_locations);
+    let mut count = 0;
+    for sample in &mut profile.samples {
+        let stack = &old[sample.first_location as usize..sample.end_location as usize];
+        sample.first_location = profile.sample_locations.len() as u32;
+        profile.sample_locations.extend_from_slice(stack);
+        if stack.is_empty() {
+            profile.sample_locations.push(frame);
+            count += 1;
+        }
+        sample.end_location = profile.sample_locations.len() as u32;
     }
     count
 }

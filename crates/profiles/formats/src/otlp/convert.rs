@@ -50,7 +50,7 @@ impl Reader<'_> {
         for message in head.samples() {
             head.sample(message, self.revision, dictionary, &mut sample)?;
             types.values(&sample, self.revision, &mut values)?;
-            if sample.stack.is_empty() || values.is_empty() {
+            if values.is_empty() {
                 self.export.ingested.notes.samples_dropped += 1;
                 continue;
             }

@@ -107,11 +107,13 @@ proptest! {
 }
 
 #[test]
-fn a_frame_without_name_and_address_does_not_cost_its_sample() {
+fn an_empty_stack_or_frame_does_not_cost_its_sample() {
     let mut w = PprofWriter::new();
     w.sample_type("off_cpu", "nanoseconds");
     let frames = [w.location(0, 0, &[], false), w.frame("main")];
+    w.sample(&[], &[3], &[]);
     w.sample(&frames, &[7], &[]);
     let (_, profile) = repaired(decode(&w.finish(), 0).unwrap(), 0);
-    assert_eq!(stack(&profile, 0), "main;[unknown]");
+    assert_eq!(stack(&profile, 0), "[no stack]");
+    assert_eq!(stack(&profile, 1), "main;[unknown]");
 }
