@@ -1,6 +1,7 @@
 //! `cargo xtask`: the commands for development.
 
 mod bench;
+mod conformance;
 mod dependency_cache;
 mod dist;
 mod edges;
@@ -33,6 +34,9 @@ cargo xtask test [names]  run the tests that need only Rust, a C compiler and ma
     --long                run only the tests that build images or take minutes
     --skip NAME           leave out the tests with this part in their names
 cargo xtask build-tests   only build the programs and their tests
+cargo xtask conformance [flags]
+                          compare the answers of one process and of a cluster with recorded answers of Pyroscope
+                          (requires Python; --only REGEX, --show ID; --help lists all flags)
 cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, dependencies, features, rust-version, type names, docs/WALK.md, lints and
@@ -60,6 +64,7 @@ fn main() -> ExitCode {
         ["run", flags @ ..] => run(Profile::Release, flags),
         ["test", args @ ..] => test_run::run(args),
         ["build-tests"] => test_run::build(None).map(drop),
+        ["conformance", flags @ ..] => conformance::run(flags),
         ["upgrade-test", revision] => upgrade::test(revision),
         ["check"] => check(),
         ["references"] => references::write(),

@@ -1,0 +1,1 @@
+"""Compares the answers of Flamestore with recorded answers of Pyroscope."""
