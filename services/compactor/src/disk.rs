@@ -7,6 +7,7 @@ use flamestore_block::Meta;
 use flamestore_model::Fault;
 
 use crate::config::DiskRules;
+use crate::system;
 
 /// Number of files that must be free on a large disk, enough for a flush of a thousand tenants.
 const MAX_FREE_FILES: u64 = 10_000;
@@ -60,13 +61,8 @@ pub struct FileSystem;
 
 impl Disk for FileSystem {
     fn space(&self, dir: &Path, resource: Resource) -> Result<Space, Fault> {
-        let found = rustix::fs::statvfs(dir).map_err(|e| {
+        system::space(dir, resource).map_err(|e| {
             Fault::unavailable(format!("cannot read the free disk space of {}", dir.display())).caused_by(e)
-        })?;
-        let bytes = |blocks: u64| blocks.saturating_mul(found.f_frsize);
-        Ok(match resource {
-            Resource::Bytes => Space { total: bytes(found.f_blocks), free: bytes(found.f_bavail) },
-            Resource::Files => Space { total: found.f_files, free: found.f_favail },
         })
     }
 }

@@ -25,6 +25,7 @@ mod metrics;
 mod role;
 mod summaries;
 mod summary_sweep;
+mod system;
 
 pub use config::CompactorConfig;
 pub use disk::{Disk, FileSystem, Resource, Space};

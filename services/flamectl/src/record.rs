@@ -2,6 +2,7 @@
 
 mod command;
 mod sink;
+mod system;
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -131,7 +132,7 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
         launched.run(&mut signals, || {
             show_link();
             // The search also waits for orphans that have ended. A script may be polling their ids.
-            if command::has_ended_child() {
+            if system::has_ended_child() {
                 recorder.pids();
             }
         })?;
@@ -199,6 +200,7 @@ fn has_become_daemon(launched: &mut Launched, recorder: &TargetRecorder) -> Resu
 fn target(args: &Record) -> Result<Target, Failure> {
     let (source, name) = match (args.pid, &args.process_name, &args.pprof_url) {
         (Some(pid), ..) => {
+            TargetSource::Pid(pid).check_system().map_err(Failure::usage)?;
             let stat = Stat::of(pid).ok_or_else(|| Failure::nothing(format!("there is no process {pid}")))?;
             (TargetSource::Pid(pid), stat.name)
         }

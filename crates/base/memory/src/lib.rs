@@ -14,6 +14,7 @@ pub mod overdraft;
 pub mod scratch;
 pub mod slots;
 pub mod split;
+mod system;
 
 pub use budget::{Budget, Reservation, Usage};
 pub use cache::{CacheMemory, Release};

@@ -2,6 +2,8 @@
 
 use tikv_jemalloc_ctl::{Access, AsName, Result, background_thread};
 
+use crate::system::HAS_ALLOCATOR_THREADS;
+
 const DEFAULT_DECAY_MS: isize = 10_000;
 /// Time until freed pages are returned. With the default, a process can hold twice the memory that it uses.
 const DECAY_MS: isize = 1000;
@@ -20,7 +22,9 @@ pub fn return_freed_memory(limit_bytes: Option<u64>) {
 }
 
 fn shorten_decay(limit_bytes: Option<u64>) -> Result<()> {
-    background_thread::write(true)?;
+    if HAS_ALLOCATOR_THREADS {
+        background_thread::write(true)?;
+    }
     let configured: isize = "opt.dirty_decay_ms\0".name().read()?;
     if configured == DEFAULT_DECAY_MS {
         let is_small = limit_bytes.is_some_and(|bytes| bytes <= SMALL_BYTES);

@@ -6,6 +6,7 @@ pub mod allocator;
 pub mod logging;
 pub mod metrics;
 pub mod self_profile;
+mod system;
 pub mod traces;
 
 pub use metrics::Metrics;

@@ -31,6 +31,7 @@ mod same_bucket;
 pub mod scrape;
 mod services;
 mod session;
+mod system;
 mod targets;
 mod trust;
 mod version;

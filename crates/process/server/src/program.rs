@@ -11,7 +11,7 @@ use flamestore_model::Fault;
 use flamestore_telemetry::logging::{self, LogFormat};
 
 use crate::role::RoleSpec;
-use crate::{metrics, process, version};
+use crate::{metrics, process, system, version};
 
 /// Stack size of threads. In unoptimised builds, the nested futures of a compaction need more than the default 2 MiB.
 /// Unused stack uses no memory.
@@ -55,6 +55,7 @@ fn serve(config: Config, roles: &[RoleSpec]) -> Result<(), Fault> {
     let clock = Arc::new(SystemClock::default());
     let _log = logging::init(&config.server.log_level, LogFormat::parse(&config.server.log_format)?, clock.clone())?;
     flamestore_telemetry::allocator::return_freed_memory(Limit::find(config.memory_limit).bytes);
+    system::raise_open_file_limit();
     #[cfg(debug_assertions)]
     let _failpoints = fail::FailScenario::setup();
     #[cfg(debug_assertions)]

@@ -231,10 +231,6 @@ pub(crate) fn inner_pid(pid: u32) -> u32 {
     status(pid, "NSpid").and_then(|text| text.parse().ok()).unwrap_or(pid)
 }
 
-pub fn host_name() -> String {
-    text("/proc/sys/kernel/hostname").unwrap_or_default().trim().to_owned()
-}
-
 /// Opens a file whose name the profiled process controls, so it may be a link or a pipe instead.
 pub(crate) fn open_regular(path: impl AsRef<Path>) -> io::Result<File> {
     let file = File::options().read(true).custom_flags(O_NOFOLLOW | O_NONBLOCK).open(path)?;

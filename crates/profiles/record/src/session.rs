@@ -10,12 +10,13 @@ use flamestore_model::labels::names;
 use crate::jvm::{self, FlightRecorder, Jvm};
 use crate::perf::Perf;
 use crate::problem::{Problem, Reason};
-use crate::process::{self, Process, Runtime};
+use crate::process::{Process, Runtime};
 use crate::python::PySpy;
 use crate::recorder::Recording;
 use crate::stacks::Stacks;
 use crate::status::Reporter;
 use crate::stop::Stop;
+use crate::system::host_name;
 use crate::target::ProfileKind;
 use crate::tree::ProcessTree;
 
@@ -113,7 +114,7 @@ impl Session {
         let recording = self.recording.clone();
         let clock = &recording.parts.clock;
         let target = &recording.target;
-        let host = process::host_name();
+        let host = host_name();
         let mut version = Version::default();
         let instance = format!("{host}:{}", self.process.pid);
         let mut start_nanos = clock.now_nanos();

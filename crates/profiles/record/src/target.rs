@@ -35,6 +35,7 @@ pub struct Target {
 impl Target {
     /// Returns the reason if the target cannot be recorded.
     pub fn check(&self) -> Result<(), String> {
+        self.source.check_system()?;
         if self.service.trim().is_empty() {
             return Err("the name of the service is empty".into());
         }

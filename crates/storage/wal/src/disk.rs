@@ -25,6 +25,7 @@ pub struct SystemDisk;
 
 impl LogDisk for SystemDisk {
     fn sync(&self, file: &File) -> io::Result<()> {
+        // On macOS, this is F_FULLFSYNC. A plain fsync would leave the records in the cache of the drive there.
         file.sync_data()
     }
 

@@ -7,20 +7,19 @@ use std::ffi::OsString;
 use std::io;
 use std::os::unix::process::{CommandExt, ExitStatusExt};
 use std::process::{Child, Command, ExitStatus, exit};
+use std::thread;
 use std::time::Duration;
-use std::{fs, thread};
 
 use clap::Args;
 use flamestore_record::{Stat, add_with_node_options};
-use nix::libc::SI_KERNEL;
 use nix::sys::signal::{Signal, kill, raise};
-use nix::sys::wait::{Id, WaitPidFlag, waitid};
 use nix::unistd::Pid;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
 use signal_hook::iterator::SignalsInfo;
 use signal_hook::iterator::exfiltrator::WithRawSiginfo;
 use signal_hook::low_level::emulate_default_handler;
 
+use super::system::{OWN_PROGRAM, adopt_orphans, ignored_signals, is_from_kernel};
 use super::{POLL, say};
 use crate::failure::Failure;
 
@@ -45,9 +44,8 @@ impl Signals {
     /// Signals that are ignored, as after `nohup`, stay so: a command inherits that. Without a command, SIGINT and SIGTERM
     /// always end the recording.
     pub(super) fn listen(for_command: bool) -> io::Result<Signals> {
-        let status = fs::read_to_string("/proc/self/status").unwrap_or_default();
-        let mask = status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
-        let is_heeded = |signal: &i32| mask.unwrap_or(0) >> (signal - 1) & 1 == 0;
+        let ignored = ignored_signals();
+        let is_heeded = |signal: &i32| ignored >> (signal - 1) & 1 == 0;
         let signals: Vec<i32> = match for_command {
             true => {
                 [SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH].into_iter().filter(is_heeded).collect()
@@ -72,10 +70,10 @@ impl Launched {
     pub(super) fn prepare(command: &[OsString]) -> Result<Option<Launched>, Failure> {
         let Some((program, arguments)) = command.split_first() else { return Ok(None) };
         // The processes of a daemon then stay descendants of flamectl.
-        let _ = capctl::prctl::set_subreaper(true);
-        let mut copy = Command::new("/proc/self/exe");
+        adopt_orphans();
+        let mut copy = Command::new(OWN_PROGRAM);
         add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
-        let child = copy.spawn().map_err(|error| Failure::file("/proc/self/exe", &error))?;
+        let child = copy.spawn().map_err(|error| Failure::file(OWN_PROGRAM, &error))?;
         while Stat::of(child.id()).is_some_and(|stat| stat.state != 'T' && !stat.has_exited()) {
             thread::sleep(Duration::from_millis(1));
         }
@@ -92,7 +90,7 @@ impl Launched {
         kill(pid, Signal::SIGCONT)?;
         loop {
             // The terminal has sent its keys and its size to the command, too. Its hangup reaches only the leader of a session.
-            for info in signals.0.pending().filter(|info| info.si_code != SI_KERNEL || info.si_signo == SIGHUP) {
+            for info in signals.0.pending().filter(|info| !is_from_kernel(info) || info.si_signo == SIGHUP) {
                 let _ = kill(pid, Signal::try_from(info.si_signo).ok());
             }
             let has_exited = Stat::of(self.pid()).map(|stat| stat.has_exited());
@@ -107,12 +105,6 @@ impl Launched {
     pub(super) fn wait(&mut self) -> io::Result<ExitStatus> {
         self.child.wait()
     }
-}
-
-/// Whether a child has ended for which nobody has waited yet.
-pub(super) fn has_ended_child() -> bool {
-    waitid(Id::All, WaitPidFlag::WEXITED | WaitPidFlag::WNOHANG | WaitPidFlag::WNOWAIT)
-        .is_ok_and(|it| it.pid().is_some())
 }
 
 /// Ends flamectl as the command has ended, but without a core file of its own.

@@ -1,6 +1,6 @@
 //! The metrics of the process, the allocator and the log, which are read at each scrape.
 
-use std::{fmt, fs};
+use std::fmt;
 
 use prometheus_client::collector::Collector;
 use prometheus_client::encoding::{DescriptorEncoder, EncodeMetric};
@@ -11,9 +11,7 @@ use tikv_jemalloc_ctl::{epoch, stats};
 
 use super::declare::{Described, MetricRow, base_name};
 use crate::logging::{dropped_lines, panics};
-
-/// The kernel's `USER_HZ`: 100 on every Linux that runs this.
-const TICKS_PER_SECOND: f64 = 100.0;
+use crate::system::ProcessStat;
 
 struct Collected {
     name: &'static str,
@@ -77,53 +75,5 @@ impl Collector for ProcessCollector {
             }
         }
         Ok(())
-    }
-}
-
-/// Figures from /proc. Unreadable ones are left out.
-#[derive(Debug)]
-struct ProcessStat {
-    cpu_seconds: f64,
-    resident_bytes: Option<f64>,
-    virtual_bytes: f64,
-    open_fds: Option<f64>,
-    max_fds: Option<f64>,
-    start_time_seconds: Option<f64>,
-    threads: f64,
-}
-
-impl ProcessStat {
-    fn read() -> Option<Self> {
-        let stat = fs::read_to_string("/proc/self/stat").ok()?;
-        // The name in brackets may hold anything; the numbers stand after it, beginning with field 3.
-        let fields: Vec<&str> = stat.rsplit_once(')')?.1.split_whitespace().collect();
-        let field = |n: usize| fields.get(n - 3)?.parse::<f64>().ok();
-        let line = |file: &str, key: &str| -> Option<f64> {
-            let text = fs::read_to_string(file).ok()?;
-            let rest = text.lines().find_map(|l| l.strip_prefix(key))?;
-            rest.split_whitespace().find_map(|word| word.parse().ok())
-        };
-        let started = field(22).zip(line("/proc/stat", "btime")).map(|(ticks, boot)| boot + ticks / TICKS_PER_SECOND);
-        Some(ProcessStat {
-            cpu_seconds: (field(14)? + field(15)?) / TICKS_PER_SECOND,
-            resident_bytes: line("/proc/self/status", "VmRSS:").map(|kib| kib * 1024.0),
-            virtual_bytes: field(23)?,
-            open_fds: fs::read_dir("/proc/self/fd").ok().map(|dir| dir.count() as f64),
-            max_fds: line("/proc/self/limits", "Max open files"),
-            start_time_seconds: started,
-            threads: field(20)?,
-        })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_process_can_be_read() {
-        let stat = ProcessStat::read().unwrap();
-        assert!(stat.resident_bytes.unwrap() > 1e5 && stat.threads >= 1.0 && stat.open_fds.unwrap() >= 1.0, "{stat:?}");
-        assert!(stat.max_fds.unwrap() >= stat.open_fds.unwrap() && stat.start_time_seconds.unwrap() > 1e9, "{stat:?}");
     }
 }

@@ -10,9 +10,7 @@ use pprof::{ProfilerGuard, ProfilerGuardBuilder};
 
 use super::writer::{Frame, add_sample, finish};
 use super::{CPU_HZ, ProfilePermit};
-
-/// Libraries inside which the stack is not walked: a signal may have come while they held a lock.
-const NOT_WALKED: [&str; 4] = ["libc", "libgcc", "pthread", "vdso"];
+use crate::system::NOT_WALKED;
 
 /// A CPU profile being taken. Dropping it stops the signals.
 pub struct RunningCpuProfile {
@@ -33,7 +31,7 @@ impl RunningCpuProfile {
     pub(super) fn start(clock: Arc<dyn Clock>, permit: ProfilePermit) -> Result<Self, Fault> {
         let guard = ProfilerGuardBuilder::default()
             .frequency(CPU_HZ)
-            .blocklist(&NOT_WALKED)
+            .blocklist(NOT_WALKED)
             .build()
             .map_err(|e| Fault::internal("a CPU profile of this process cannot be taken").caused_by(e))?;
         let (began_unix_nanos, began_nanos) = (clock.now_nanos(), clock.monotonic_nanos());
