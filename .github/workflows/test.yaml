@@ -31,6 +31,26 @@ jobs:
       - run: apt-get update && apt-get install --yes --no-install-recommends make
       - run: cargo xtask test
 
+  # The other tests need Linux.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    env:
+      RUSTUP_TOOLCHAIN: "1.95"
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      # Builds the UI and both programs with the first command of the README.
+      - run: cargo xtask run --dev -version
+        env:
+          FLAMESTORE_REQUIRE_UI: "1"
+      - run: .ci/smoke target/debug/flamestore target/debug/flamectl
+
   all:
     runs-on: ubuntu-24.04
     timeout-minutes: 90
