@@ -133,7 +133,7 @@ fn the_amount_and_the_assumed_rate_are_printed() {
     let server = Server::start(&[]);
     let url = format!("http://{}", server.http());
     let ran = run_at(&url, &["push", "-", "--service", "a"], b"main;work 1200\n");
-    assert!(ran.text().contains("12.0 s of CPU time, at an assumed 100 Hz (give --sample-rate"), "{ran:?}");
+    assert!(ran.text().contains("CPU time 12.0 s, at an assumed 100 Hz (give --sample-rate"), "{ran:?}");
     let ran =
         run_at(&url, &["push", "-", "--service", "a", "--sample-rate", "1000", "-o", "json"], b"main;work 1200\n");
     let stored: serde_json::Value = serde_json::from_str(ran.text()).unwrap();

@@ -57,6 +57,8 @@ mod tests {
     const SPEEDSCOPE: &str = r#"{"shared":{"frames":[{"name":"a"}]},"profiles":[
         {"type":"sampled","name":"x","unit":"seconds","startValue":0,"endValue":2,"samples":[[0]],"weights":[2]}]}"#;
 
+    const V8_WITHOUT_TIMES: &str = r#"{"nodes":[{"id":1,"callFrame":{"functionName":"a"},"hitCount":2}]}"#;
+
     fn upload(query: &str, body: &'static str) -> Ingested {
         let params = &IngestParams::from_pairs(query.split('&').filter_map(|pair| pair.split_once('=')));
         let caps = DecodeLimits::default();
@@ -73,6 +75,7 @@ mod tests {
             ("name=a.alloc_space", "a;b 1", "", None),
             ("name=a&from=now-10s&until=now", "a;b 1", "rate=100", None),
             ("name=a&from=now-10s&until=now&markAssumed=true", "a;b 1", "rate=100", Some("rate")),
+            ("name=a&format=cpuprofile", V8_WITHOUT_TIMES, "rate=1000", Some("rate")),
             ("name=a", SPEEDSCOPE, "duration", Some("duration")),
             ("name=a&from=now-10s&until=now", SPEEDSCOPE, "", None),
         ] {

@@ -326,7 +326,7 @@ impl Upload<'_> {
         let body = inflate::inflated(&body, max_bytes, "the body")?;
         match format {
             Format::Trie => return self.push_stacks(out, |s, _| trie::read(&body, s)),
-            Format::Tree => return self.push_stacks(out, |s, notes| tree::read(&body, &self.caps, s, notes)),
+            Format::Tree => return self.push_stacks(out, |s, _| tree::read(&body, &self.caps, s)),
             Format::Jfr => return jfr::read(self, "", &body, out),
             _ => {}
         }
@@ -350,8 +350,11 @@ impl Upload<'_> {
                     period_nanos: self.requested_period_nanos,
                     keeps_idle: self.counts_only || tree_type.sample_type != "cpu",
                 };
-                let (stacks, lasted) = v8::read_cpu(&body, options, &self.caps, &mut out.notes)?;
-                self.push_tree(&stacks, tree_type, self.labels_with_service(tree_type.name, service), lasted, out)
+                let v8::CpuStacks { stacks, lasted, assumed } =
+                    v8::read_cpu(&body, options, &self.caps, &mut out.notes)?;
+                let mut labels = self.labels_with_service(tree_type.name, service);
+                self.assume(assumed, &mut labels, out);
+                self.push_tree(&stacks, tree_type, labels, lasted, out)
             }
             Format::HeapProfile => {
                 let in_use = suffix::plain("memory", "inuse_space", "bytes");

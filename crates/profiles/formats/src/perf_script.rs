@@ -11,6 +11,7 @@ mod sampling;
 use std::borrow::Cow;
 
 use flamestore_model::Fault;
+use flamestore_model::frame::synthetic;
 
 use crate::assumed::Assumed;
 use crate::caps::DecodeLimits;
@@ -297,7 +298,7 @@ fn frame(line: &str) -> Option<Frame<'_>> {
 /// Reads a line `symbol (binary)`, as printed without the address. A frame without a symbol is named after its binary.
 fn frame_without_address(line: &str) -> Option<Frame<'_>> {
     let (symbol, binary) = symbol_and_binary(line);
-    let unnamed = Frame { name: file_name(binary).unwrap_or("[unknown]").into(), binary: "" };
+    let unnamed = Frame { name: file_name(binary).unwrap_or(synthetic::UNKNOWN).into(), binary: "" };
     (!is_source_line(line)).then(|| named(symbol, binary).unwrap_or(unnamed))
 }
 

@@ -8,8 +8,8 @@ mod file;
 use std::collections::hash_map::Entry;
 use std::collections::{BTreeMap, HashMap};
 
+use flamestore_model::frame::synthetic;
 use flamestore_model::{Fault, FaultId, Kind};
-use flamestore_pprof::NO_STACK_FRAME;
 
 use crate::assumed::Assumed;
 use crate::folded::Fraction;
@@ -234,7 +234,7 @@ fn count_samples(profile: &Profile<'_>, frames: &[Frame<'_>], scale: f64, stacks
         }
         let value = fraction.whole(weight.0 * scale);
         let node = if sample.is_empty() {
-            stacks.under(&[], NO_STACK_FRAME.as_bytes())
+            stacks.under(&[], synthetic::NO_STACK.as_bytes())
         } else {
             stacks.stack(sample.iter().map(|index| known[index]))
         };

@@ -95,9 +95,7 @@ proptest! {
         // The third stack is not in the recording.
         let events: Vec<Vec<u8>> = stacks.iter().map(|stack| execution_sample(if *stack == 3 { 99 } else { *stack }, 1)).collect();
         let ingested = read("svc", "jfr", chunk(&events));
-        let dropped = stacks.iter().filter(|stack| **stack == 3).count();
-        let kept = (stacks.len() - dropped) as i64 * DEFAULT_PERIOD_NANOS;
-        prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (kept, dropped as u64));
+        prop_assert_eq!(stored(&ingested), stacks.len() as i64 * DEFAULT_PERIOD_NANOS);
     }
 
     #[test]
@@ -118,7 +116,7 @@ proptest! {
         }
         prop_assert_eq!(stored(&read("svc.alloc_space", "trie", trie)), total(&sent));
         let tree = read("svc.alloc_space", "tree", tree);
-        prop_assert_eq!((stored(&tree), tree.notes.samples_dropped), (total(&sent), without_stack as u64));
+        prop_assert_eq!(stored(&tree), total(&sent) + without_stack as i64);
     }
 
     #[test]
@@ -199,13 +197,13 @@ let mut now = 0;
         let cpu = json!({"nodes": all, "startTime": 0, "endTime": end, "samples": ids, "timeDeltas": deltas});
         let ingested = read("svc", "cpuprofile", cpu.to_string().into());
         let all = total(&sent) + i64::from(of_root);
-        prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (all * 1000, missing as u64));
+        prop_assert_eq!(stored(&ingested), (all + 5 * missing as i64) * 1000);
         // Older versions have nested nodes, and timestamps from a start in seconds.
         let head = json!({"functionName": "(root)", "id": 1, "hitCount": 0, "children": nodes});
         let timestamps: Vec<f64> = deltas.iter().scan(1_500_000.0 - f64::from(end), |now, delta| { *now += f64::from(*delta); Some(*now) }).collect();
         let cpu = json!({"head": head, "startTime": 0.5, "endTime": 1.5, "samples": ids, "timestamps": timestamps});
         let ingested = read("svc", "cpuprofile", cpu.to_string().into());
-        prop_assert_eq!((stored(&ingested), ingested.notes.samples_dropped), (all * 1000, missing as u64));
+        prop_assert_eq!(stored(&ingested), (all + 5 * missing as i64) * 1000);
         let heap = json!({"head": {"callFrame": frame("(root)"), "selfSize": of_root, "children": nodes}});
         prop_assert_eq!(stored(&read("svc", "heapprofile", heap.to_string().into())), all);
     }

@@ -11,17 +11,17 @@
 //!
 //! The first node is the root. Its name is ignored, and its value is that of samples without a stack.
 
+use flamestore_model::frame::synthetic;
 use flamestore_model::{Fault, FaultId, Kind};
 
 use crate::caps::{DecodeLimits, or_unlimited};
-use crate::ingested::Notes;
 use crate::stacks::{NodeId, Stacks};
 use crate::uvarint::Cursor;
 
-/// Reads a tree. Bytes after it are ignored. A value of the root is dropped and noted.
+/// Reads a tree. Bytes after it are ignored.
 ///
 /// Errors: `Unprocessable` if the tree is incomplete, `Invalid` if a name or the number of children exceeds its limit.
-pub(crate) fn read(body: &[u8], caps: &DecodeLimits, stacks: &mut Stacks, notes: &mut Notes) -> Result<(), Fault> {
+pub(crate) fn read(body: &[u8], caps: &DecodeLimits, stacks: &mut Stacks) -> Result<(), Fault> {
     let mut cursor = Cursor::new(body, "tree");
     // The nodes from the root to the current one, and the number of remaining children of each.
     let (mut callers, mut open): (Vec<NodeId>, Vec<u64>) = (Vec::new(), Vec::new());
@@ -45,12 +45,14 @@ pub(crate) fn read(body: &[u8], caps: &DecodeLimits, stacks: &mut Stacks, notes:
             )
             .as_kind(Kind::Unprocessable));
         }
-        if is_root {
-            notes.samples_dropped += u64::from(self_value > 0);
-        } else {
+        let count = i64::try_from(self_value).unwrap_or(i64::MAX);
+        if !is_root {
             let node = stacks.under(&callers, name);
-            stacks.count(node, i64::try_from(self_value).unwrap_or(i64::MAX));
+            stacks.count(node, count);
             callers.push(node);
+        } else if count > 0 {
+            let node = stacks.under(&[], synthetic::NO_STACK.as_bytes());
+            stacks.count(node, count);
         }
         is_root = false;
         open.push(children);
@@ -72,25 +74,19 @@ mod tests {
     use super::*;
 
     fn folded(body: &[u8]) -> Result<Vec<(String, i64)>, Fault> {
-        noted(body).map(|(stacks, _)| stacks)
-    }
-
-    /// Returns the stacks and the number of dropped samples.
-    fn noted(body: &[u8]) -> Result<(Vec<(String, i64)>, u64), Fault> {
-        let mut notes = Notes::default();
         let caps = DecodeLimits { max_samples: 4, max_symbol_bytes: 3, ..DecodeLimits::default() };
         let mut stacks = Stacks::new(&caps, 1);
-        read(body, &caps, &mut stacks, &mut notes)?;
-        Ok((stacks.folded(), notes.samples_dropped))
+        read(body, &caps, &mut stacks)?;
+        Ok(stacks.folded())
     }
 
     #[test]
     fn children_follow_their_parent() {
         let body = b"\x04\x00\x02\x01a\x01\x01\x01b\x02\x00\x01c\x03\x00behind";
         assert!(folded(body).is_err(), "the root's name is counted like any other");
-        let body = b"\x00\x04\x02\x01a\x01\x01\x01b\x02\x00\x01c\x03\x00behind";
+        let body = b"\x00\x00\x02\x01a\x01\x01\x01b\x02\x00\x01c\x03\x00behind";
         let stacks = [("a", 1), ("a;b", 2), ("c", 3)].map(|(s, v)| (s.to_owned(), v));
-        assert_eq!(noted(body).unwrap(), (stacks.to_vec(), 1), "the root has a value and no frame");
+        assert_eq!(folded(body).unwrap(), stacks);
     }
 
     #[test]

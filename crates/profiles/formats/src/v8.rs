@@ -7,10 +7,12 @@
 mod nested;
 
 use flamestore_model::Fault;
+use flamestore_model::frame::synthetic;
 use hashbrown::HashMap;
 use serde::Deserialize;
 use serde_json::value::RawValue;
 
+use crate::assumed::Assumed;
 use crate::caps::DecodeLimits;
 use crate::folded::Fraction;
 use crate::ingest::Lasted;
@@ -180,9 +182,16 @@ impl<'a> CpuProfile<'a> {
         is_regular.then_some(median)
     }
 
-    /// Returns the nanoseconds of each node, and the duration of the profile.
-    fn values(&self, at: &ById, options: CpuOptions, notes: &mut Notes) -> (Vec<i64>, Lasted) {
+    /// Returns the nanoseconds of each node, followed by those of unknown nodes, and the duration of the profile.
+    fn values(&self, at: &ById, options: CpuOptions, notes: &mut Notes) -> (Vec<i64>, Lasted, Assumed) {
         let period_nanos = options.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS);
+        let assumed_if = |uses_period: bool| {
+            if uses_period && options.period_nanos.is_none() {
+                Assumed::period(period_nanos)
+            } else {
+                Assumed::default()
+            }
+        };
         let start = self.start_time.0;
         let end = self.end_time.0;
         let nanos = |micros: f64| (micros * NANOS_PER_MICRO).round() as i64;
@@ -192,12 +201,13 @@ impl<'a> CpuProfile<'a> {
             let lasted = Lasted::Exactly(nanos(end - start));
             if self.nodes.iter().any(|node| node.self_time.0 > 0.0) {
                 let of_node = |node: &CpuNode<'_>| fraction.whole(node.self_time.0.max(0.0) * NANOS_PER_MILLI);
-                return (self.nodes.iter().map(of_node).collect(), lasted);
+                return (self.nodes.iter().map(of_node).collect(), lasted, Assumed::default());
             }
-            let hits = self.hits(at, notes);
+            let hits = self.hits(at);
             let all: f64 = hits.iter().map(|hits| *hits as f64).sum();
             let of_hit = if end > start { (end - start) * NANOS_PER_MICRO / all.max(1.0) } else { period_nanos as f64 };
-            return (hits.iter().map(|hits| fraction.whole(*hits as f64 * of_hit)).collect(), lasted);
+            let values = hits.iter().map(|hits| fraction.whole(*hits as f64 * of_hit)).collect();
+            return (values, lasted, assumed_if(end <= start));
         };
         // Timestamps may be of another clock than start and end.
         let has_end = !self.is_rounded && start <= *last && *last <= end;
@@ -210,7 +220,7 @@ impl<'a> CpuProfile<'a> {
             };
             (last + usual, Lasted::Exactly(nanos(last + usual - first)))
         };
-        let mut values = vec![0i64; self.nodes.len()];
+        let mut values = vec![0i64; self.nodes.len() + 1];
         let ends = samples.iter().skip(1).map(|(_, time)| *time).chain([end]);
         let period = if options.keeps_idle { None } else { self.period_if_it_rests(&samples) };
         for ((id, time), next) in samples.iter().zip(ends) {
@@ -218,12 +228,10 @@ impl<'a> CpuProfile<'a> {
             let micros = period.filter(|period| gap > MAX_PERIODS_PER_SAMPLE * period).unwrap_or(gap);
             let idle_millis = (gap - micros) * NANOS_PER_MICRO / NANOS_PER_MILLI;
             notes.idle_millis = notes.idle_millis.saturating_add(idle_millis.round() as u64);
-            match at.get(id).and_then(|at| values.get_mut(*at)) {
-                Some(value) => *value = value.saturating_add(fraction.whole(micros * NANOS_PER_MICRO)),
-                None => notes.samples_dropped += 1,
-            }
+            let value = &mut values[at.get(id).copied().unwrap_or(self.nodes.len())];
+            *value = value.saturating_add(fraction.whole(micros * NANOS_PER_MICRO));
         }
-        (values, lasted)
+        (values, lasted, assumed_if(!has_end && samples.len() == 1))
     }
 
     /// Returns the index of each node's caller.
@@ -240,15 +248,13 @@ impl<'a> CpuProfile<'a> {
         callers
     }
 
-    /// Returns the number of samples of each node.
-    fn hits(&self, at: &ById, notes: &mut Notes) -> Vec<i64> {
+    /// Returns the number of samples of each node, followed by that of unknown nodes.
+    fn hits(&self, at: &ById) -> Vec<i64> {
         let mut hits: Vec<i64> = self.nodes.iter().map(|node| node.hit_count.0.max(0.0) as i64).collect();
         if hits.iter().all(|hits| *hits == 0) {
+            hits.push(0);
             for id in &self.samples {
-                match at.get(id).and_then(|at| hits.get_mut(*at)) {
-                    Some(hits) => *hits += 1,
-                    None => notes.samples_dropped += 1,
-                }
+                hits[at.get(id).copied().unwrap_or(self.nodes.len())] += 1;
             }
         }
         hits
@@ -264,9 +270,15 @@ pub(crate) struct CpuOptions {
     pub(crate) keeps_idle: bool,
 }
 
+pub(crate) struct CpuStacks {
+    pub(crate) stacks: Stacks,
+    pub(crate) lasted: Lasted,
+    pub(crate) assumed: Assumed,
+}
+
 /// Reads a CPU profile. Values are in nanoseconds. A sample lasts until the next one, and the last one until the end of
 /// the profile, as in Chrome's DevTools. If samples have no times, the duration of the profile is divided among them.
-/// Samples of nodes that are not in the file are dropped and noted.
+/// Samples of nodes that are not in the file get the frame `[no stack]`.
 ///
 /// Errors: `Unprocessable` if the JSON is invalid or the nodes contain a cycle.
 pub(crate) fn read_cpu(
@@ -274,7 +286,7 @@ pub(crate) fn read_cpu(
     options: CpuOptions,
     caps: &DecodeLimits,
     notes: &mut Notes,
-) -> Result<(Stacks, Lasted), Fault> {
+) -> Result<CpuStacks, Fault> {
     let mut profile: CpuProfile<'_> =
         serde_json::from_slice(without_answer(body)).map_err(|e| wrong("cpuprofile", &e))?;
     let nested_callers = profile.head.map(|head| profile.flatten(head)).transpose()?;
@@ -283,7 +295,7 @@ pub(crate) fn read_cpu(
     }
     let at: ById = profile.nodes.iter().enumerate().map(|(at, node)| (node.id, at)).collect();
     let callers = nested_callers.unwrap_or_else(|| profile.callers(&at));
-    let (values, lasted) = profile.values(&at, options, notes);
+    let (values, lasted, assumed) = profile.values(&at, options, notes);
     let mut stacks = Stacks::new(caps, 1);
     let mut frames = Vec::new();
     for (leaf, value) in values.into_iter().enumerate().filter(|(_, value)| *value > 0) {
@@ -306,10 +318,14 @@ pub(crate) fn read_cpu(
             notes.idle_millis = notes.idle_millis.saturating_add((value as f64 / NANOS_PER_MILLI).ceil() as u64);
             continue;
         }
-        let node = stacks.stack(frames.iter().rev().copied());
+        let node = if frames.is_empty() {
+            stacks.under(&[], synthetic::NO_STACK.as_bytes())
+        } else {
+            stacks.stack(frames.iter().rev().copied())
+        };
         stacks.add(node, value);
     }
-    Ok((stacks, lasted))
+    Ok(CpuStacks { stacks, lasted, assumed })
 }
 
 #[derive(Deserialize)]
@@ -383,7 +399,8 @@ mod tests {
 
     fn read_with(file: &str, options: CpuOptions) -> Result<(Folded, Lasted, Notes), Fault> {
         let mut notes = Notes::default();
-        let (stacks, lasted) = read_cpu(file.as_bytes(), options, &DecodeLimits::default(), &mut notes)?;
+        let CpuStacks { stacks, lasted, .. } =
+            read_cpu(file.as_bytes(), options, &DecodeLimits::default(), &mut notes)?;
         Ok((stacks.folded(), lasted, notes))
     }
 
@@ -442,10 +459,9 @@ mod tests {
     }
 
     #[test]
-    fn a_sample_of_a_node_that_is_not_there_is_noted() {
+    fn a_sample_of_a_node_that_is_not_there_has_no_stack() {
         let file = format!(r#"{{{},"samples":[2,99],"timeDeltas":[1000,500]}}"#, nodes());
-        let (stacks, _, notes) = read_with(&file, CpuOptions::default()).unwrap();
-        assert_eq!((stacks, notes.samples_dropped), (vec![("work".to_owned(), 500_000)], 1));
+        assert_eq!(read(&file), [("[no stack]".to_owned(), 500_000), ("work".to_owned(), 500_000)]);
     }
 
     #[test]

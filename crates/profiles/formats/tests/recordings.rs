@@ -97,14 +97,14 @@ fn async_profiler_4_is_read() {
 
 #[test]
 fn jdk_recordings_with_several_chunks_and_application_events_are_read() {
-    // Two allocations have no stack, and are reported as dropped.
-    let [objects, bytes] = alloc_in_new_tlab(1136 - 1, 128_377_856 - 178_952);
-    let outside = [("alloc_outside_tlab_objects", 17 - 1), ("alloc_outside_tlab_bytes", 271_048 - 24)];
+    // Two allocations have no stack.
+    let [objects, bytes] = alloc_in_new_tlab(1136, 128_377_856);
+    let outside = [("alloc_outside_tlab_objects", 17), ("alloc_outside_tlab_bytes", 271_048)];
     // Contentions include monitors and parked threads.
     let waits = [("contentions", 617 + 225)];
     compare("jdk-17", &[&[("cpu", 12 * PERIOD), objects, bytes][..], &outside, &waits].concat());
 
-    let [objects, bytes] = alloc_in_new_tlab(999 - 1, 155_535_240 - 178_944);
+    let [objects, bytes] = alloc_in_new_tlab(999, 155_535_240);
     let outside = [("alloc_outside_tlab_objects", 22), ("alloc_outside_tlab_bytes", 69_088)];
     let waits = [("contentions", 144 + 61)];
     compare("jdk-25", &[&[("cpu", 87 * PERIOD), objects, bytes][..], &outside, &waits].concat());
@@ -137,10 +137,9 @@ fn cpu_time_samples_of_jdk_25_are_read() {
     let ingested = upload("", parts.concat()).unwrap();
     // 15 of the 87 execution samples are in that chunk. They are ignored there, because the new events contain the CPU
     // time.
-    assert_eq!(totals(&ingested).get("cpu"), Some(&((87 - 15) * PERIOD + 60_000_000)));
+    assert_eq!(totals(&ingested).get("cpu"), Some(&((87 - 15) * PERIOD + 80_000_000)));
     let notes = ingested.notes;
-    // The failed sample, and an allocation without a stack.
-    assert_eq!((notes.samples_dropped, notes.samples_lost, notes.events_unreadable), (2, 7, 0));
+    assert_eq!((notes.samples_dropped, notes.samples_lost, notes.events_unreadable), (0, 7, 0));
 }
 
 #[test]

@@ -2,12 +2,11 @@
 //! limits enable this.
 
 use flamestore_model::StoredSeries;
+use flamestore_model::frame::synthetic;
 use flamestore_model::labels::names;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{NormalizeOptions, Normalized, Spy};
 
-/// The only frame of a stripped profile. It is needed for the total of flame graphs.
-pub const STRIPPED_FRAME: &str = "[stripped]";
 /// The value of the label `__sampled__` of stripped profiles.
 pub const STRIPPED: &str = "true";
 
@@ -19,7 +18,7 @@ pub(crate) fn strip(normalized: &Normalized) -> Vec<u8> {
     for of_type in &profile.sample_types {
         writer.sample_type(profile.str(of_type.kind), profile.str(of_type.unit));
     }
-    let frame = writer.frame(STRIPPED_FRAME);
+    let frame = writer.frame(synthetic::STRIPPED);
     let mut totals = vec![0_i64; profile.sample_types.len()];
     for group in &normalized.groups {
         totals.fill(0);
@@ -97,6 +96,6 @@ mod tests {
             .collect();
         assert_eq!(sums, [(vec!["web"], &[1, 10][..]), (vec![], &[5, i64::MAX][..])]);
         let names: Vec<_> = back.profile.functions.iter().map(|f| back.profile.str(f.name)).collect();
-        assert_eq!(names, [STRIPPED_FRAME]);
+        assert_eq!(names, [synthetic::STRIPPED]);
     }
 }

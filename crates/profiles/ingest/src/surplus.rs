@@ -49,7 +49,9 @@ pub(crate) fn drop_sample_labels<'a>(
 ) {
     let exceeds = |count: usize, max: u64| max > 0 && count as u64 > max;
     let is_valid = |name: &str| !name.is_empty() && !exceeds(name.len(), limits.max_label_name_length);
-    let mut candidates: Vec<&str> = of_samples.filter(|name| labels.get(name).is_some()).collect();
+    let has_many = exceeds(labels.len(), limits.max_label_names_per_series);
+    let mut candidates: Vec<&str> =
+        of_samples.filter(|name| (has_many || !is_valid(name)) && labels.get(name).is_some()).collect();
     candidates.sort_by_key(|name| (is_valid(name), *name == names::SPAN_NAME, Reverse(*name)));
     for name in candidates {
         let is_surplus = exceeds(labels.len(), limits.max_label_names_per_series)

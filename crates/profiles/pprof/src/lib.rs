@@ -38,5 +38,5 @@ pub use profile::{
     Dropped, Function, Group, Line, Location, MISSING, Mapping, NO_MAPPING, NormalizeOptions, Normalized, Profile,
     Sample, SampleLabel, Spy, StrRef, ValueType,
 };
-pub use repair::{CUT_FRAME, NO_STACK_FRAME, Repairs, repair, with_duration};
+pub use repair::{CUT_FRAME, Repairs, repair, with_duration};
 pub use shrink::{Shrunk, shrink};

@@ -6,18 +6,14 @@ use std::fmt;
 use flamestore_codec::gzip;
 use flamestore_codec::wire::put_number;
 use flamestore_model::Fault;
+use flamestore_model::frame::synthetic;
 
 use crate::decode::MAX_MAPPINGS;
 use crate::encode::encode_profile;
 use crate::profile::{Function, Line, Location, MISSING, NO_MAPPING, Profile, StrRef};
 
 /// Replaces the frames that were removed from the middle of a deep stack, between the leaf and the root side.
-pub const CUT_FRAME: &str = flamestore_model::frame::synthetic::TRUNCATED;
-
-/// The only frame of a sample that came without a stack.
-pub const NO_STACK_FRAME: &str = "[no stack]";
-/// The name of a frame about which the profiler knows nothing.
-const UNKNOWN_FRAME: &str = "[unknown]";
+pub const CUT_FRAME: &str = synthetic::TRUNCATED;
 
 const HAS_FUNCTIONS: u8 = 1;
 
@@ -129,7 +125,7 @@ fn fill_empty_stacks(profile: &mut Profile) -> u64 {
     {
         return 0;
     }
-    let Some(frame) = add_location(profile, NO_STACK_FRAME) else { return 0 };
+    let Some(frame) = add_location(profile, synthetic::NO_STACK) else { return 0 };
     // Normalising needs the stacks in the order of their samples.
     let old = std::mem::take(&mut profile.sample_locations);
     let mut count = 0;
@@ -152,7 +148,7 @@ fn name_empty_locations(profile: &mut Profile) -> u64 {
     if !profile.locations.iter().any(is_empty) {
         return 0;
     }
-    let Some(at) = add_location(profile, UNKNOWN_FRAME) else { return 0 };
+    let Some(at) = add_location(profile, synthetic::UNKNOWN) else { return 0 };
     let unknown = profile.locations[at as usize];
     let mut count = 0;
     for location in profile.locations.iter_mut().filter(|location| is_empty(location)) {

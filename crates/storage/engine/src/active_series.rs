@@ -139,6 +139,9 @@ impl Dispensable {
 }
 
 fn remove(series: &mut StoredSeries, dropped: &mut DroppedLabels, is_dropped: impl Fn(&StoredSeries, &Label) -> bool) {
+    if !series.labels.iter().any(|label| is_dropped(series, label)) {
+        return;
+    }
     let mut rest = series.labels.to_builder();
     for label in series.labels.iter() {
         if is_dropped(series, label) {

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use flamestore_formats::Format;
+use flamestore_model::ProfileType;
+use flamestore_model::meaning::Meaning;
 use flamestore_model::measure::Measure;
 use serde_json::{Value, json};
 
@@ -58,15 +60,9 @@ impl fmt::Display for Stored {
     }
 }
 
-fn amount(profile_type: &str, total: i64) -> Option<String> {
-    let mut parts = profile_type.split(':');
-    let sample_type = parts.nth(1)?;
-    let unit = parts.next()?;
-    let value = Measure::of(unit).show(total);
-    Some(match (sample_type, unit) {
-        (_, "count") => format!("{value} {sample_type}"),
-        ("cpu", _) => format!("{value} of CPU time"),
-        ("wall", _) => format!("{value} of wall time"),
-        _ => format!("{value} of {sample_type}"),
-    })
+fn amount(id: &str, total: i64) -> Option<String> {
+    let profile_type = ProfileType::parse(id).ok()?;
+    let title = Meaning::of(&profile_type).map(|meaning| meaning.title).filter(|title| !title.is_empty());
+    let value = Measure::of(&profile_type.sample_unit).show(total);
+    Some(format!("{} {value}", title.unwrap_or(&profile_type.sample_type)))
 }

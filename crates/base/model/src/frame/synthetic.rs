@@ -8,8 +8,10 @@ pub const JVM: &str = "[JVM]";
 pub const JVM_THREADS: &str = "[runtime]";
 pub const KERNEL: &str = "[kernel]";
 pub const NATIVE_CODE: &str = "[native code]";
+pub const NO_STACK: &str = "[no stack]";
 pub const NOT_SAMPLED: &str = "[not sampled]";
 pub const START_UP: &str = "[start-up]";
+pub const STRIPPED: &str = "[stripped]";
 pub const TRUNCATED: &str = "[truncated]";
 pub const UNKNOWN: &str = "[unknown]";
 

@@ -15,21 +15,21 @@ const FIREFOX: &str = "a profile of samply or the Firefox Profiler; record with 
 const SCALENE: &str = "a report of Scalene; record with `py-spy record -f speedscope`";
 const CPROFILE: &str = "a file of Python's cProfile, which has no stacks; estimate them with \
                         `python -m flameprof --format=log`, and push its output with `--units microseconds`";
-const TRACE: &str = "a Chrome trace; record a .cpuprofile, or open it in speedscope and save it from there";
+const TRACE: &str = "a Chrome trace; record a .cpuprofile with `node --cpu-prof`";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
 const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"PERFILE2", "a recording of perf; send what `perf script` prints of it"),
-    (b"Nettrace", "a .nettrace file; convert it with `dotnet-trace convert --format Speedscope`"),
+    (b"Nettrace", "a .nettrace file"),
     (b"JAVA PROFILE 1.0", "a Java heap dump (hprof), which holds objects and no stacks of a profile"),
-    (b"MOJ", "a binary recording of austin; convert it with `mojo2austin`"),
+    (b"MOJ", "a binary recording of austin; send its text form"),
     (b"go 1.", "an execution trace of Go; fetch /debug/pprof/profile instead"),
     (b"gmon", "a recording of gprof, which has no stacks"),
     (b"Flat profile:", "a report of gprof, which has no stacks"),
     // The 64-bit numbers 0, 3 and 0.
     (
         b"\0\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
-        "a CPU profile of gperftools; convert it with `pprof -proto`",
+        "a CPU profile of gperftools; record with `perf record -g`, and send what `perf script` prints",
     ),
     (b"# callgrind format", CALLGRIND),
     (b"goroutine profile: total", GO_TEXT),
@@ -61,8 +61,8 @@ const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"PAR1", "a Parquet file"),
     (b"SQLite format 3", "an SQLite database"),
     (b"-----BEGIN ", "a key or a certificate"),
-    (b"@[", "the output of bpftrace; fold it with stackcollapse-bpftrace.pl"),
-    (b"Attaching ", "the output of bpftrace; fold it with stackcollapse-bpftrace.pl"),
+    (b"@[", "the output of bpftrace; record with `perf record -g`, and send what `perf script` prints"),
+    (b"Attaching ", "the output of bpftrace; record with `perf record -g`, and send what `perf script` prints"),
 ];
 
 /// Descriptions of text files by words in the first [`WORDS_BYTES`].

@@ -46,6 +46,10 @@ pub(super) struct Sampling {
     pub(super) has_wall_clock: bool,
     /// Whether the settings have the interval of execution samples.
     has_interval: bool,
+    /// Whether the settings or the times of samples tell the time of an execution sample.
+    pub(super) knows_execution: bool,
+    /// Whether the settings tell `wall_nanos`.
+    pub(super) knows_wall: bool,
 }
 
 impl Sampling {
@@ -62,7 +66,10 @@ impl Sampling {
                 gaps.add_sample(record.number(Slot::Thread), chunk.nanos(record.number(Slot::StartTime)));
             }
         }
-        self.execution = gaps.period_nanos(requested_nanos).map_or(self.execution, Weight::Nanos);
+        if let Some(nanos) = gaps.period_nanos(requested_nanos) {
+            self.execution = Weight::Nanos(nanos);
+            self.knows_execution = true;
+        }
     }
 }
 
@@ -118,7 +125,9 @@ impl Settings {
             _ => period_nanos,
         };
         let is_wall = event == "wall";
-        let wall_nanos = nanos(self.wall.or(self.interval.filter(|_| is_wall)), DEFAULT_WALL_NANOS);
+        let is_valid = |interval: Option<i64>| matches!(interval, Some(0..=MAX_INTERVAL_NANOS));
+        let wall = self.wall.or(self.interval.filter(|_| is_wall));
+        let wall_nanos = nanos(wall, DEFAULT_WALL_NANOS);
         let count = self.interval.filter(|count| *count > 0);
         let execution = match event.as_str() {
             "wall" => Weight::Nanos(wall_nanos),
@@ -133,6 +142,8 @@ impl Settings {
             alloc_bytes: self.alloc.filter(|bytes| *bytes > 0).unwrap_or(DEFAULT_ALLOC_BYTES),
             has_wall_clock: is_wall || self.wall.is_some(),
             has_interval: self.interval.is_some(),
+            knows_execution: is_valid(self.interval),
+            knows_wall: is_valid(wall),
         }
     }
 }

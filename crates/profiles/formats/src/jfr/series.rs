@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use flamestore_model::frame::synthetic;
 use flamestore_model::labels::names;
 use flamestore_model::senders::{THREAD_ID_LABEL, THREAD_POOL_LABEL};
 use flamestore_model::{Fault, FaultId};
@@ -9,6 +10,7 @@ use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{CUT_FRAME, Mapping, Spy};
 use hashbrown::HashMap;
 
+use crate::assumed::Assumed;
 use crate::caps::{DecodeLimits, TruncatedStack, or_unlimited, profile_too_large};
 use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes, RawProfile};
@@ -181,7 +183,7 @@ impl<'c> Recording<'c> {
         }
     }
 
-    /// Aggregates the events of a chunk. `notes` counts invalid events, samples without a stack and samples that the
+    /// Aggregates the events of a chunk. `notes` counts invalid events and samples that the
     /// profiler reported as lost. Nothing of a malformed chunk is kept.
     pub(super) fn chunk<'a>(&mut self, chunk: Chunk<'a>, notes: &mut Notes) -> Result<(), Broken> {
         chunk.events().try_for_each(|event| event.map(drop))?;
@@ -233,41 +235,38 @@ impl<'c> Recording<'c> {
         record: &mut Record<'a>,
         notes: &mut Notes,
     ) -> Result<(), Broken> {
-        let has_stack = match kind {
+        match kind {
             Event::ExecutionSample => self.execution_sample(cache, record)?,
-            Event::CpuTimeSample if record.number(Slot::Failed) != 0 => false,
             Event::CpuTimeSample => {
                 let time = cache.chunk.nanos(record.number(Slot::SamplingPeriod));
-                self.count(ProfileKind::Cpu, [time, 0], cache, record)?
+                self.count(ProfileKind::Cpu, [time, 0], cache, record)?;
             }
             Event::CpuTimeSamplesLost => {
                 notes.samples_lost += u64::try_from(record.number(Slot::LostSamples)).unwrap_or_default();
-                true
             }
             Event::WallClockSample => {
                 // Consecutive idle samples are one event, which may contain their total time. If there are many
                 // threads, each is sampled less often than once per interval.
                 let estimate = record.number(Slot::Samples).max(1).saturating_mul(self.sampling.wall_nanos);
                 let time = estimate.max(cache.chunk.nanos(record.number(Slot::TimeSpan)));
-                self.wall_clock_sample(time, cache, record)?
+                self.wall_clock_sample(time, cache, record)?;
             }
             Event::Amount(profile_kind, slot) => self.count(profile_kind, [1, record.number(slot)], cache, record)?,
             Event::Lasting(profile_kind) => {
                 let time = cache.chunk.nanos(record.number(Slot::Duration));
-                self.count(profile_kind, [1, time], cache, record)?
+                self.count(profile_kind, [1, time], cache, record)?;
             }
             Event::LiveObject => {
                 // async-profiler gives the allocation of the same object this weight.
                 let bytes = record.number(Slot::AllocationSize).max(self.sampling.alloc_bytes);
                 self.count(ProfileKind::LiveBytes, [bytes, 0], cache, record)?;
-                self.count(ProfileKind::Live, [1, 0], cache, record)?
+                self.count(ProfileKind::Live, [1, 0], cache, record)?;
             }
-        };
-        notes.samples_dropped += u64::from(!has_stack);
+        }
         Ok(())
     }
 
-    fn execution_sample(&mut self, cache: &mut ChunkCache<'_, '_>, record: &Record<'_>) -> Result<bool, Broken> {
+    fn execution_sample(&mut self, cache: &mut ChunkCache<'_, '_>, record: &Record<'_>) -> Result<(), Broken> {
         let state = cache.pools.state(record.number(Slot::State));
         // Before version 4, and with `nobatch`, async-profiler writes wall-clock samples as execution samples. Only they
         // have a state if another event is sampled, too.
@@ -276,7 +275,7 @@ impl<'c> Recording<'c> {
         }
         let (profile_kind, value) = match self.sampling.execution {
             // CPU time must not be counted twice.
-            Weight::Nanos(_) if state == "STATE_SLEEPING" || cache.has_cpu_time => return Ok(true),
+            Weight::Nanos(_) if state == "STATE_SLEEPING" || cache.has_cpu_time => return Ok(()),
             Weight::Nanos(nanos) => (ProfileKind::Cpu, nanos),
             Weight::Calls(calls) => (ProfileKind::MethodCalls, calls),
             Weight::Events(events) => (ProfileKind::PerfEvents, events),
@@ -290,7 +289,7 @@ impl<'c> Recording<'c> {
         nanos: i64,
         cache: &mut ChunkCache<'_, '_>,
         record: &Record<'_>,
-    ) -> Result<bool, Broken> {
+    ) -> Result<(), Broken> {
         if self.sampling.event == "wall" && cache.pools.state(record.number(Slot::State)) != "STATE_SLEEPING" {
             self.count(ProfileKind::Cpu, [nanos, 0], cache, record)?;
         }
@@ -309,19 +308,22 @@ impl<'c> Recording<'c> {
         covered
     }
 
-    /// Adds an event to the values of its stack. Returns false if it has no stack.
+    /// Adds an event to the values of its stack.
     fn count(
         &mut self,
         profile_kind: ProfileKind,
         values: [i64; 2],
         cache: &mut ChunkCache<'_, '_>,
         record: &Record<'_>,
-    ) -> Result<bool, Broken> {
+    ) -> Result<(), Broken> {
         if values == [0, 0] {
-            return Ok(true);
+            return Ok(());
         }
         let series = self.series(profile_kind)?;
-        let Some(stack) = self.stack(series, record.number(Slot::StackTrace), cache)? else { return Ok(false) };
+        self.series[series].is_assumed |= self.assumes_period(profile_kind, cache);
+        // No stack has the key 0.
+        let key = if record.number(Slot::Failed) == 0 { record.number(Slot::StackTrace) } else { 0 };
+        let stack = self.stack(series, key, cache)?;
         let correlation = Correlation {
             context: record.number(Slot::ContextId),
             span_id: record.number(Slot::SpanId),
@@ -346,7 +348,17 @@ impl<'c> Recording<'c> {
         if is_new {
             self.spend(SAMPLE_BYTES)?;
         }
-        Ok(true)
+        Ok(())
+    }
+
+    /// Returns whether neither the recording nor the request tells the time of a sample.
+    fn assumes_period(&self, profile_kind: ProfileKind, cache: &ChunkCache<'_, '_>) -> bool {
+        let is_known = match profile_kind {
+            ProfileKind::Cpu if self.sampling.event != "wall" => cache.has_cpu_time || self.sampling.knows_execution,
+            ProfileKind::Cpu | ProfileKind::Wall => self.sampling.knows_wall,
+            _ => true,
+        };
+        !is_known && self.period_nanos.is_none()
     }
 
     fn thread(&mut self, key: i64, cache: &mut ChunkCache<'_, '_>) -> Result<Thread, Broken> {
@@ -383,8 +395,8 @@ impl<'c> Recording<'c> {
         Ok(at)
     }
 
-    /// Returns the index of a stack in a series. Returns `None` if all its frames are unknown.
-    fn stack(&mut self, series: usize, key: i64, cache: &mut ChunkCache<'_, '_>) -> Result<Option<u32>, Broken> {
+    /// Returns the index of a stack in a series.
+    fn stack(&mut self, series: usize, key: i64, cache: &mut ChunkCache<'_, '_>) -> Result<u32, Broken> {
         if let Some(stack) = cache.stacks.get(&(series, key)) {
             return Ok(*stack);
         }
@@ -405,14 +417,12 @@ impl<'c> Recording<'c> {
             let cut = self.intern(CUT_FRAME.to_owned())?;
             self.location(series, cut, 0, &mut locations)?;
         }
+        if locations.is_empty() {
+            let name = self.intern(synthetic::NO_STACK.to_owned())?;
+            self.location(series, name, 0, &mut locations)?;
+        }
         let of_locations = 2 * std::mem::size_of::<u64>() * locations.len();
-        let (stack, is_new) = match self.series.get_mut(series).filter(|_| !locations.is_empty()) {
-            Some(series) => {
-                let (stack, is_new) = series.stack(locations);
-                (Some(stack), is_new)
-            }
-            None => (None, false),
-        };
+        let (stack, is_new) = self.series[series].stack(locations);
         cache.stacks.insert((series, key), stack);
         self.spend(if is_new { KNOWN_BYTES + STACK_BYTES + of_locations } else { KNOWN_BYTES })?;
         Ok(stack)
@@ -502,6 +512,9 @@ impl<'c> Recording<'c> {
             if series.profile_kind == ProfileKind::PerfEvents {
                 labels.push((PERF_EVENT.to_owned(), series.event.clone()));
             }
+            if series.is_assumed {
+                upload.assume(Assumed::period(DEFAULT_PERIOD_NANOS), &mut labels, out);
+            }
             let max_bytes = or_unlimited(self.caps.max_profile_bytes);
             let pools = series.largest_pools(self.caps.max_thread_pools);
             let pool_name = |pool: u32| match self.names.get(pool as usize) {
@@ -537,7 +550,7 @@ struct ChunkCache<'p, 'a> {
     has_cpu_time: bool,
     /// Index of the frame name by method key. `None` if the method is unknown.
     methods: Map<i64, Option<u32>>,
-    stacks: Map<(usize, i64), Option<u32>>,
+    stacks: Map<(usize, i64), u32>,
     threads: Map<i64, Thread>,
 }
 
@@ -551,6 +564,8 @@ fn has_event(chunk: &Chunk<'_>, types: &Types, name: &str) -> bool {
 struct Series {
     profile_kind: ProfileKind,
     event: String,
+    /// Whether samples count with the default period.
+    is_assumed: bool,
     writer: PprofWriter,
     mapping: u64,
     locations: Map<(u32, i64), u64>,
@@ -589,6 +604,7 @@ impl Series {
         Series {
             profile_kind,
             event,
+            is_assumed: false,
             writer,
             mapping,
             locations: Map::default(),

@@ -217,14 +217,17 @@ fn cpu_time_samples_replace_execution_samples() {
         [execution_sample(2, 1), cpu_time_sample(1, 0, 20), cpu_time_sample(1, 0, 45), cpu_time_sample(0, 1, 20)];
     let recording = chunk(&[events.concat(), lost]);
     let ingested = read_bytes(recording.clone()).unwrap();
-    assert_eq!(ingested.profiles.iter().map(folded).collect::<Vec<_>>(), [format!("{CPU} a/B.main;a/B.run 65000000")]);
-    assert_eq!((ingested.notes.samples_dropped, ingested.notes.samples_lost), (1, 3));
+    assert_eq!(
+        ingested.profiles.iter().map(folded).collect::<Vec<_>>(),
+        [format!("{CPU} [no stack] 20000000, a/B.main;a/B.run 65000000")]
+    );
+    assert_eq!((ingested.notes.samples_dropped, ingested.notes.samples_lost), (0, 3));
 
     let before = chunk(&[execution_sample(2, 1)]);
     let both = read_bytes([before, recording].concat()).unwrap();
     assert_eq!(
         both.profiles.iter().map(folded).collect::<Vec<_>>(),
-        [format!("{CPU} a/B.main 10000000, a/B.main;a/B.run 65000000")],
+        [format!("{CPU} [no stack] 20000000, a/B.main 10000000, a/B.main;a/B.run 65000000")],
         "a chunk without them has the samples it has"
     );
 }
@@ -330,6 +333,14 @@ fn without_settings_the_usual_distance_of_samples_is_their_time() {
     assert_eq!(read_events(&samples), [format!("{CPU} a/B.main 100000000")]);
     let with_settings = [samples.concat(), setting(EXECUTION_SAMPLE, "period", "5 ms")];
     assert_eq!(read_events(&with_settings), [format!("{CPU} a/B.main 25000000")]);
+}
+
+#[test]
+fn a_period_that_nothing_tells_is_reported_as_assumed() {
+    let assumed_hz = |events: &[Vec<u8>]| read_bytes(chunk(events)).unwrap().assumed.rate_hz;
+    assert_eq!(assumed_hz(&[execution_sample(2, 1)]), Some(100));
+    assert_eq!(assumed_hz(&[execution_sample(2, 1), setting(EXECUTION_SAMPLE, "period", "5 ms")]), None);
+    assert_eq!(assumed_hz(&[cpu_time_sample(1, 0, 20)]), None);
 }
 
 #[test]
@@ -460,16 +471,13 @@ fn a_form_without_a_recording_is_unprocessable() {
 }
 
 proptest! {
-    /// Each sample is either stored or counted in the notes.
     #[test]
-    fn lost_samples_are_counted_in_the_notes(samples in proptest::collection::vec((0..4u64, 0..2u64, 1..50u64), 0..20)) {
+    fn samples_without_a_stack_are_stored(samples in proptest::collection::vec((0..4u64, 0..2u64, 1..50u64), 0..20)) {
         let events: Vec<_> = samples.iter().map(|(stack, failed, ticks)| cpu_time_sample(*stack, *failed, *ticks)).collect();
         let ingested = read_bytes(chunk(&events)).unwrap();
         let sum: i64 = ingested.profiles.iter().map(crate::testing::sum).sum();
-        // No stack has the key 0.
-        let (good, bad): (Vec<&(u64, u64, u64)>, Vec<_>) = samples.iter().partition(|(stack, failed, _)| *stack != 0 && *failed == 0);
-        let sent: u64 = good.iter().map(|(.., ticks)| ticks * 1_000_000).sum();
-        prop_assert_eq!((sum, ingested.notes.samples_dropped), (sent as i64, bad.len() as u64));
+        let sent: u64 = samples.iter().map(|(.., ticks)| ticks * 1_000_000).sum();
+        prop_assert_eq!(sum, sent as i64);
     }
 
     #[test]

@@ -12,6 +12,7 @@ const BASE_ALIGN: u64 = 64 << 10;
 /// The size of a section or a segment whose end is unknown.
 const UNKNOWN_BYTES: u64 = 1 << 31;
 const PAGE_BYTES: u64 = 4 << 10;
+const ARM_PAGE_BYTES: u64 = 64 << 10;
 const MAX_COMMENT_BYTES: u64 = 4096;
 
 /// Maps the file offsets of a segment with code to virtual addresses.
@@ -41,16 +42,22 @@ impl Mapping {
         (self.offset, self.size) == (0, UNKNOWN_BYTES)
     }
 
+    /// Like [`Mapping::distance`], if the process runs the file from its start. `base` is the address of the file's header.
+    fn distance_from_start(&self, base: u64, mapped_bytes: u64, first_name: u64) -> Option<u64> {
+        // A segment that begins with the header can have any amount of data before its code.
+        let may_share_segment = first_name < base.saturating_add(mapped_bytes);
+        // Code that is ahead has a segment of its own, which then starts in the first page.
+        let is_certain = if self.address == base {
+            may_share_segment
+        } else {
+            !may_share_segment && page_of(first_name) == self.address
+        };
+        is_certain.then_some(self.address)
+    }
+
     /// Returns by how much addresses exceed offsets in a file without segments. `mapped` is the part of the file that a
     /// process runs, so it must fit the addresses that have names.
     fn distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
-        // A segment that begins with the header of the file can have any amount of data before its code.
-        if mapped.start == 0 {
-            // But code that is a page ahead has a segment of its own, which then starts in the first page.
-            let is_ahead = !self.address.is_multiple_of(BASE_ALIGN);
-            let starts_in_first_page = page_of(named.start) == self.address;
-            return (!is_ahead || starts_in_first_page).then_some(self.address);
-        }
         let most = named.start.checked_sub(mapped.start)? / PAGE_BYTES * PAGE_BYTES;
         let end = mapped.end.checked_add(most)?;
         // A last symbol without a size reaches to the next section, which can be beyond the mapping.
@@ -72,7 +79,12 @@ fn page_of(offset: u64) -> u64 {
 /// Returns the virtual address of an offset, if `mapped`, the part of the file around it that a process runs, fits a segment.
 /// `named` are the addresses from the first name to the last.
 pub(crate) fn address(mappings: &[Mapping], offset: u64, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
-    if let Some(guess) = mappings.iter().find(|mapping| mapping.is_guess()) {
+    let mut guesses = mappings.iter().filter(|mapping| mapping.is_guess());
+    if let Some(guess) = guesses.next() {
+        if mapped.start == 0 {
+            let base = guesses.next().map_or(guess.address - guess.address % BASE_ALIGN, |second| second.address);
+            return guess.distance_from_start(base, mapped.end, named.start)?.checked_add(offset);
+        }
         return guess.distance(mapped, named)?.checked_add(offset);
     }
     let (mapped, segments) = (page_of(mapped.start)..page_of(mapped.end), || mappings.iter().filter(|m| m.size > 0));
@@ -132,7 +144,7 @@ pub(crate) fn mappings(elf: &Elf<'_>) -> Vec<Mapping> {
 
 fn segments(elf: &Elf<'_>) -> Vec<Mapping> {
     let loads: Vec<Segment> = elf.segments.iter().filter(|segment| segment.kind == elf::PT_LOAD).copied().collect();
-    let Some(first) = loads.first() else { return guess(elf).into_iter().collect() };
+    let Some(first) = loads.first() else { return guesses(elf) };
     if loads.iter().all(|load| !load.is_code || load.file_bytes == load.memory_bytes)
         || elf.sections.iter().all(|section| !section.is_code() || section.kind != elf::SHT_NOBITS)
     {
@@ -160,24 +172,33 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
 
 /// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
 /// [`Mapping::distance`] corrects that where a profile allows it.
-fn guess(elf: &Elf<'_>) -> Option<Mapping> {
-    let lowest = elf.sections.iter().filter(|section| section.is_loaded()).map(|section| section.address).min()?;
+/// If the code seems to be ahead of its offsets, a second guess has the layout in which it is not.
+fn guesses(elf: &Elf<'_>) -> Vec<Mapping> {
     let loaded = || elf.sections.iter().filter(|section| section.is_loaded());
+    let Some(lowest) = loaded().map(|section| section.address).min() else { return Vec::new() };
     let code = loaded().filter(|section| section.is_code()).map(|section| section.address).min().unwrap_or(0);
     let before = loaded().map(|section| section.address).filter(|address| *address < code).max().unwrap_or(0);
-    let page_bytes = if elf.machine == elf::EM_AARCH64.0 { 64 << 10 } else { PAGE_BYTES };
+    let plain = Mapping { offset: 0, size: UNKNOWN_BYTES, address: lowest - lowest % BASE_ALIGN };
+    // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
+    // Without its comment, such a file is known by the order of its sections.
+    let is_mold = is_from(elf, b"mold");
+    let has_their_order = loaded().any(|section| section.name == ".eh_frame" && section.address < code);
+    if !is_mold && !has_their_order && !is_from(elf, b"LLD ") {
+        return vec![plain];
+    }
+    if elf.section(".symtab").is_none() {
+        // Other names do not fill the mapping of a process, so nothing tells the size of a page.
+        return Vec::new();
+    }
     // Code that directly follows other sections shares their segment, and code at the start of a page may follow padding.
     let may_be_padded = code.is_multiple_of(PAGE_BYTES);
-    let skips_page = !may_be_padded && code - before >= page_bytes;
-    let is_lld = is_from(elf, b"LLD ");
-    if is_lld && may_be_padded && elf.section(".symtab").is_none() && elf.section(".debug_info").is_none() {
-        // Exported symbols do not fill the mapping of a process, so nothing tells the two layouts apart.
-        return None;
+    let is_ahead = if may_be_padded { !is_mold } else { code - before >= PAGE_BYTES };
+    if !is_ahead {
+        return vec![plain];
     }
-    // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
-    let is_ahead = if is_lld { skips_page || may_be_padded } else { skips_page && is_from(elf, b"mold") };
-    let lead = if is_ahead { page_bytes } else { 0 };
-    Some(Mapping { offset: 0, size: UNKNOWN_BYTES, address: (lowest - lowest % BASE_ALIGN).checked_add(lead)? })
+    let has_large_pages = elf.machine == elf::EM_AARCH64.0 && (may_be_padded || code - before >= ARM_PAGE_BYTES);
+    let lead = if has_large_pages { ARM_PAGE_BYTES } else { PAGE_BYTES };
+    vec![Mapping { address: plain.address.saturating_add(lead), ..plain }, plain]
 }
 
 fn is_from(elf: &Elf<'_>, linker: &[u8; 4]) -> bool {
@@ -239,8 +260,11 @@ mod tests {
 
     #[test]
     fn code_that_shares_the_first_segment_is_not_taken_to_be_a_page_ahead() {
-        let guess = Mapping { offset: 0, size: UNKNOWN_BYTES, address: 0x1000 };
-        assert_eq!(guess.distance(0..0x9000, 0x1600..0x9f00), Some(0x1000));
-        assert_eq!(guess.distance(0..0x9000, 0x4600..0x8f00), None);
+        for lead in [PAGE_BYTES, ARM_PAGE_BYTES] {
+            let guesses = [lead, 0].map(|address| Mapping { offset: 0, size: UNKNOWN_BYTES, address });
+            let at = |mapped| address(&guesses, 0x700, mapped, lead + 0x600..lead + 0xf00);
+            assert_eq!(at(0..PAGE_BYTES), Some(lead + 0x700));
+            assert_eq!(at(0..lead + PAGE_BYTES), None);
+        }
     }
 }
