@@ -42,17 +42,12 @@ impl Mapping {
         (self.offset, self.size) == (0, UNKNOWN_BYTES)
     }
 
-    /// Like [`Mapping::distance`], if the process runs the file from its start. `base` is the address of the file's header.
-    fn distance_from_start(&self, base: u64, mapped_bytes: u64, first_name: u64) -> Option<u64> {
-        // A segment that begins with the header can have any amount of data before its code.
-        let may_share_segment = first_name < base.saturating_add(mapped_bytes);
+    /// Like [`Mapping::distance`], if the process runs the file from its start. `shared` is the least that it would run if
+    /// the code shared the segment of the file's header.
+    fn distance_from_start(&self, shared: Mapping, mapped_bytes: u64, first_name: u64) -> Option<u64> {
         // Code that is ahead has a segment of its own, which then starts in the first page.
-        let is_certain = if self.address == base {
-            may_share_segment
-        } else {
-            !may_share_segment && page_of(first_name) == self.address
-        };
-        is_certain.then_some(self.address)
+        let has_own_segment = mapped_bytes < shared.size && page_of(first_name) == self.address;
+        (self.address == shared.address || has_own_segment).then_some(self.address)
     }
 
     /// Returns by how much addresses exceed offsets in a file without segments. `mapped` is the part of the file that a
@@ -79,11 +74,12 @@ fn page_of(offset: u64) -> u64 {
 /// Returns the virtual address of an offset, if `mapped`, the part of the file around it that a process runs, fits a segment.
 /// `named` are the addresses from the first name to the last.
 pub(crate) fn address(mappings: &[Mapping], offset: u64, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
-    let mut guesses = mappings.iter().filter(|mapping| mapping.is_guess());
-    if let Some(guess) = guesses.next() {
+    if let Some(guess) = mappings.iter().find(|mapping| mapping.is_guess()) {
         if mapped.start == 0 {
-            let base = guesses.next().map_or(guess.address - guess.address % BASE_ALIGN, |second| second.address);
-            return guess.distance_from_start(base, mapped.end, named.start)?.checked_add(offset);
+            let base = guess.address - guess.address % BASE_ALIGN;
+            let by_names = Mapping { offset: 0, size: named.end.saturating_sub(base), address: base };
+            let stored = mappings.iter().copied().find(|mapping| mapping.size > 0 && !mapping.is_guess());
+            return guess.distance_from_start(stored.unwrap_or(by_names), mapped.end, named.start)?.checked_add(offset);
         }
         return guess.distance(mapped, named)?.checked_add(offset);
     }
@@ -172,7 +168,7 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
 
 /// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
 /// [`Mapping::distance`] corrects that where a profile allows it.
-/// If the code seems to be ahead of its offsets, a second guess has the layout in which it is not.
+/// If the code seems to be ahead of its offsets, a second mapping reaches from the header into the last section with code.
 fn guesses(elf: &Elf<'_>) -> Vec<Mapping> {
     let loaded = || elf.sections.iter().filter(|section| section.is_loaded());
     let Some(lowest) = loaded().map(|section| section.address).min() else { return Vec::new() };
@@ -198,7 +194,9 @@ fn guesses(elf: &Elf<'_>) -> Vec<Mapping> {
     }
     let has_large_pages = elf.machine == elf::EM_AARCH64.0 && (may_be_padded || code - before >= ARM_PAGE_BYTES);
     let lead = if has_large_pages { ARM_PAGE_BYTES } else { PAGE_BYTES };
-    vec![Mapping { address: plain.address.saturating_add(lead), ..plain }, plain]
+    let last_code = loaded().filter(|section| section.is_code()).map(|section| section.address).max().unwrap_or(0);
+    let shared = Mapping { size: last_code.saturating_sub(plain.address).saturating_add(1), ..plain };
+    vec![Mapping { address: plain.address.saturating_add(lead), ..plain }, shared]
 }
 
 fn is_from(elf: &Elf<'_>, linker: &[u8; 4]) -> bool {
@@ -261,7 +259,10 @@ mod tests {
     #[test]
     fn code_that_shares_the_first_segment_is_not_taken_to_be_a_page_ahead() {
         for lead in [PAGE_BYTES, ARM_PAGE_BYTES] {
-            let guesses = [lead, 0].map(|address| Mapping { offset: 0, size: UNKNOWN_BYTES, address });
+            let guesses = [
+                Mapping { offset: 0, size: UNKNOWN_BYTES, address: lead },
+                Mapping { offset: 0, size: lead + 0xf00, address: 0 },
+            ];
             let at = |mapped| address(&guesses, 0x700, mapped, lead + 0x600..lead + 0xf00);
             assert_eq!(at(0..PAGE_BYTES), Some(lead + 0x700));
             assert_eq!(at(0..lead + PAGE_BYTES), None);
