@@ -1,8 +1,7 @@
-//! Tests advice with recordings of real programs. `advice/README.md` describes them.
+//! Tests the thresholds and the presentation of advice. `senders.rs` tests its rules with real programs.
 
 use std::ops::Range;
 
-use flamestore_pprof::encode::encode_profile;
 use flamestore_tests::history::{FLAGS, Past};
 use flamestore_tests::{Client, Server};
 use serde_json::{Value, json};
@@ -10,73 +9,7 @@ use serde_json::{Value, json};
 use crate::api::mcp::{call, follow, has};
 use crate::flamectl::run;
 
-/// Each program with its rules and their callers.
-const WASTE: [(&str, &[(&str, &str)]); 4] = [
-    (
-        "go",
-        &[
-            ("garbage-collection", ""),
-            ("key-parse", "main.sign"),
-            ("logging", "main.audit"),
-            ("regex-compile", "main.validate"),
-            ("stack-trace", "main.reject"),
-            ("template-compile", "main.render"),
-            // The transport connects in a goroutine of its own.
-            ("tls-handshake", ""),
-        ],
-    ),
-    (
-        "python",
-        &[
-            ("client-creation", "link"),
-            ("key-parse", "sign"),
-            ("logging", "audit"),
-            ("regex-compile", "route"),
-            ("schema-compile", "validate"),
-            ("stack-trace", "reject"),
-            ("template-compile", "render"),
-            ("tls-handshake", "fetch_price"),
-        ],
-    ),
-    (
-        "java",
-        &[
-            ("key-parse", "com/acme/shop/Worker.sign"),
-            ("logging", "com/acme/shop/Worker.audit"),
-            ("regex-compile", "com/acme/shop/Worker.validate"),
-            ("serializer-creation", "com/acme/shop/Worker.serialize"),
-            ("stack-trace", "com/acme/shop/Worker.reject"),
-            ("tls-handshake", "com/acme/shop/Worker.fetchPrice"),
-        ],
-    ),
-    (
-        "node",
-        &[
-            ("key-parse", "./app.js:sign"),
-            ("logging", "./app.js:auditOrder"),
-            ("schema-compile", "./app.js:validate"),
-            ("template-compile", "./app.js:notify"),
-            ("template-compile", "./app.js:render"),
-            // The handshake starts in a callback of the socket.
-            ("tls-handshake", ""),
-        ],
-    ),
-];
 const MINUTES: Range<i64> = 0..30;
-
-/// Pushes a recording as the profile of each of some minutes.
-fn replay(client: &Client, past: &Past, service: &str, minutes: Range<i64>) {
-    let path = format!("{}/advice/recordings/{service}.pb.gz", env!("CARGO_MANIFEST_DIR"));
-    let mut profile = flamestore_pprof::decode(&std::fs::read(path).expect("a recording"), 0).expect("a profile");
-    for minute in minutes {
-        profile.time_nanos = past.time_ms(minute) * 1_000_000;
-        profile.duration_nanos = 60_000_000_000;
-        let path = format!("/ingest?name={service}&format=pprof");
-        let (status, text) =
-            client.post(&path, "application/octet-stream", &[], &encode_profile(&profile)).expect("an answer");
-        assert_eq!(status, 200, "{text}");
-    }
-}
 
 fn items(report: &Value) -> &[Value] {
     report["advice"].as_array().expect("a list")
@@ -88,38 +21,6 @@ fn rules_of<'a>(report: &'a Value, service: &str) -> Vec<(&'a str, &'a str)> {
         own.map(|item| (item["rule"].as_str().unwrap(), item["caller"].as_str().unwrap_or(""))).collect();
     rules.sort_unstable();
     rules
-}
-
-#[test]
-fn each_rule_is_found_in_a_real_program_and_is_gone_after_its_remedy() {
-    let server = Server::start(&FLAGS);
-    let client = server.client();
-    let past = Past::start();
-    for (language, _) in WASTE {
-        // The recordings of Node.js have fewer samples.
-        let minutes = if language == "node" { 12 } else { 3 };
-        replay(&client, &past, &format!("{language}-wasteful"), 0..minutes);
-        replay(&client, &past, &format!("{language}-remedied"), 0..minutes);
-    }
-    let fleet = past.get(&client, "advice", MINUTES, "");
-    for (language, expected) in WASTE {
-        let service = format!("{language}-wasteful");
-        assert_eq!(rules_of(&fleet, &service), expected, "{service}");
-        assert_eq!(rules_of(&past.get(&client, "advice", MINUTES, &service), &service), expected, "{service}");
-        assert_eq!(rules_of(&fleet, &format!("{language}-remedied")), [], "{language}");
-    }
-    assert_eq!((&fleet["services"], &fleet["notJudged"]), (&json!(8), &json!([])));
-    assert!(items(&fleet).is_sorted_by(|a, b| a["cost"].as_f64() >= b["cost"].as_f64()), "{fleet}");
-
-    let manual = include_str!("../docs/using/advice.md");
-    let documented =
-        manual.lines().skip_while(|line| !line.starts_with("| rule |")).skip(2).take_while(|line| !line.is_empty());
-    let mut documented: Vec<&str> = documented.filter_map(|line| line.split('`').nth(1)).collect();
-    let mut found: Vec<&str> = WASTE.iter().flat_map(|(_, rules)| rules.iter().map(|(rule, _)| *rule)).collect();
-    documented.sort_unstable();
-    found.sort_unstable();
-    found.dedup();
-    assert_eq!(found, documented);
 }
 
 /// Pushes three pods that work for half a core each. `waste` returns further stacks, in which 300 samples are 0.01 cores.

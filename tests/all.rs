@@ -18,6 +18,7 @@ mod native;
 mod open_format;
 mod record;
 mod security;
+mod senders;
 mod source;
 mod ui_build;
 mod uploads;

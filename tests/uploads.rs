@@ -14,7 +14,6 @@ mod pprof;
 mod render;
 mod requests;
 mod text;
-mod truth;
 
 /// Nanoseconds of a sample at the default rate.
 const SAMPLE: i64 = 10_000_000;

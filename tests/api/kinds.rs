@@ -1,8 +1,5 @@
 //! Tests the libraries and kinds of code in reports of costs.
 
-use std::fs;
-use std::path::Path;
-
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::Server;
 use flamestore_tests::client::Client;
@@ -56,21 +53,6 @@ fn packages_of_other_organisations_are_dependencies_unless_the_setting_includes_
             [format!("org.rare.db||{db}"), format!("de.acme.money||{money}"), "de.acme.shop||own".to_owned()];
         assert_eq!(rows(&client, "by=library"), libraries);
         assert_eq!(rows(&client, "library=org.rare.db"), [format!("org/rare/db/Cursor.next|org.rare.db|{db}")]);
-    }
-}
-
-#[test]
-fn the_most_expensive_functions_of_real_programs_are_own_code_only_in_their_own_package() {
-    let server = Server::start(&[]);
-    let client = server.client();
-    for (folder, own) in
-        [("java", "com/acme/"), ("java-2", "com/acme/"), ("java-3", "Billing"), ("node-3", "./studio.js:")]
-    {
-        let recordings = Path::new(env!("CARGO_MANIFEST_DIR")).join("recordings");
-        push(&client, folder, &fs::read(recordings.join(folder).join("base-1.folded.gz")).unwrap());
-        let functions = rows(&client, &format!("query={folder}&limit=40"));
-        let wrong: Vec<_> = functions.iter().filter(|row| row.starts_with(own) != row.ends_with("|own")).collect();
-        assert!(functions.len() == 40 && wrong.is_empty(), "{folder}: {wrong:#?}");
     }
 }
 
