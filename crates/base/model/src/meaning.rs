@@ -104,7 +104,7 @@ impl Entry {
             Unit::Count => Dimension::Count,
         };
         for (at, (meaning, patterns)) in MEANINGS.iter().zip(&*PATTERNS).enumerate() {
-            if meaning.dimension.is_some_and(|own| own != dimension) {
+            if meaning.dimension.is_some_and(|own| own != dimension) || !patterns.is_match(id.as_bytes()) {
                 continue;
             }
             let found = patterns.matches(id.as_bytes());

@@ -304,7 +304,7 @@ mod tests {
             (r#"{service="a", pod=~"b"}"#, r#"{service_name="a", pod=~"b"}"#.to_owned()),
             (&format!(r#"{id}{{a="b"}}"#), format!(r#"{{a="b", __profile_type__="{id}"}}"#)),
             (r#"process_cpu{a="b"}"#, r#"{__name__="process_cpu", a="b"}"#.to_owned()),
-            (r#"live{a="b"}"#, r#"{a="b", __profile_type__=~"(live|[^:]*:live):.*"}"#.to_owned()),
+            (r#"live{a="b"}"#, r#"{a="b", __profile_type__=~"(live|memory:live):.*"}"#.to_owned()),
             ("{}", "{}".to_owned()),
         ] {
             assert_eq!(selector(text).unwrap(), expected, "{text}");

@@ -51,6 +51,7 @@ impl Sandwich {
     /// truncated. If it does not contain the function, both halves have one node with value 0. A name
     /// that no frame has stands for all frames that it [selects](names_of).
     pub fn of(tree: &Tree, function: &str, max_nodes: usize) -> Sandwich {
+        let function = &*shown_name(function);
         let is_frame = (0..tree.names.len() as u32).any(|id| tree.names.get(id) == function);
         let joined = if is_frame { None } else { with_function(tree, function) };
         let tree = joined.as_ref().unwrap_or(tree);
@@ -84,8 +85,7 @@ impl Sandwich {
 
 /// Gives the name `function` to the frames that it selects, and removes the lines of all others.
 fn with_function(tree: &Tree, function: &str) -> Option<Tree> {
-    let shown = shown_name(function);
-    let selecting = selecting_name(&shown);
+    let selecting = selecting_name(function);
     tree.renamed(|frame| if names_of(frame).contains(&selecting) { function.into() } else { function_of(frame) })
 }
 

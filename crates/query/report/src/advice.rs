@@ -88,7 +88,10 @@ impl AdviceReport {
         let kinds = [
             ("Not judged, for too few CPU profiles", &self.not_judged),
             ("Not read, so select them", &self.skipped),
-            ("Not judged, for code of unknown origin, such as a bundle without a source map", &self.with_unknown_code),
+            (
+                "Waste may be missed in code of unknown origin, such as a bundle without a source map",
+                &self.with_unknown_code,
+            ),
         ];
         let note = |(title, services): (&str, &Vec<String>)| {
             let more = if services.len() > MAX_NAMED {

@@ -14,7 +14,8 @@ const LEAST_SHARE = 0.05;
 /** The most expensive own functions, each with the other code that it calls, and then the stacks without own code. */
 function largestOf(graph: FlameGraph, kinds: CodeOf) {
   if (graph.names.every((name) => mayBeOwn(kinds(name)?.kind))) return [];
-  const all = functionsOf(layOut(ownCode(treeOf(graph), kinds), 'name')).sort((a, b) => b.self - a.self);
+  const tree = ownCode(treeOf(graph), kinds, (kind) => kind === undefined || kind === 'own');
+  const all = functionsOf(layOut(tree, 'name')).sort((a, b) => b.self - a.self);
   const own = all.filter(({ name, self }) => self > 0 && name !== TRUNCATED && kinds(name)?.kind === 'own');
   const isNotable = own.reduce((sum, { self }) => sum + self, 0) > LEAST_SHARE * graph.total;
   return isNotable ? [...own.slice(0, MOST_FUNCTIONS), ...all.filter(({ name }) => name === OUTSIDE)] : [];

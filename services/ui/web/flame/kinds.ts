@@ -28,7 +28,7 @@ export type CodeOf = (frame: string) => Code | undefined;
 /** Stands for the stacks that have no own code. */
 export const OUTSIDE = 'outside own code';
 
-export const mayBeOwn = (kind: Kind | undefined) => kind === undefined || kind === 'own' || kind === 'unknown';
+export const mayBeOwn = (kind: Kind | undefined): boolean => kind === undefined || kind === 'own' || kind === 'unknown';
 
 export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text);
 
@@ -66,9 +66,9 @@ export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): M
  * Removes the frames of other code, and adds their values to the nearest caller that stays. Frames of an unknown kind
  * stay, except for truncated frames without an own caller. All stacks without own code become the frame `OUTSIDE`.
  */
-export function ownCode(source: Tree, codeOf: CodeOf): Tree {
+export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
   const names = [...source.names, OUTSIDE];
-  const stays = source.names.map((one) => mayBeOwn(codeOf(one)?.kind));
+  const stays = source.names.map((one) => isKept(codeOf(one)?.kind));
   const parent = [0];
   const name = [source.name[0] ?? 0];
   const children = new Map<number, number>();

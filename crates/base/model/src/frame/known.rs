@@ -75,9 +75,16 @@ pub(super) const DOTNET_COMMON: &str =
 /// Crates of Rust, and namespaces of C++.
 pub(super) const NATIVE_STANDARD: &str = "__cxxabiv1 __gnu_cxx alloc core std";
 
-pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web axum boost bytes crossbeam fmt folly futures \
-    futures_util google grpc grpc_core h2 hashbrown http hyper mio nlohmann parking_lot prost rayon rayon_core regex \
-    regex_automata reqwest rocksdb rustls serde serde_core serde_json spdlog sqlx tokio tonic tower tracing";
+pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web addr2line ahash aho_corasick anyhow arrow \
+    arrow_array async_io axum backtrace base64 bincode blake3 block_buffer boost brotli bytes chrono clap clap_builder \
+    crc32fast crossbeam crossbeam_channel crossbeam_deque crossbeam_epoch crossbeam_utils csv dashmap diesel digest \
+    flate2 fmt folly futures futures_channel futures_core futures_executor futures_util gimli google grpc grpc_core h2 \
+    hashbrown hex http http_body_util httparse hyper hyper_util indexmap itertools itoa libflate lock_api log memchr \
+    miniz_oxide mio nlohmann nom once_cell openssl opentelemetry opentelemetry_sdk parking_lot parking_lot_core \
+    parquet pprof prost pyroscope rand rand_chacha rand_core rayon rayon_core rdkafka redis regex regex_automata \
+    regex_syntax reqwest ring rocket rocksdb rustls ryu serde serde_core serde_json sha1 sha2 smallvec spdlog sqlx \
+    sqlx_core sqlx_postgres tokio tokio_postgres tokio_rustls tokio_util tonic tower tower_http tracing tracing_core \
+    tracing_subscriber url uuid warp zmij zstd";
 
 /// Binaries, without their version and extension.
 pub(super) const STANDARD_BINARIES: &str = "ld ld-linux ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ \

@@ -6,10 +6,13 @@ use super::origin::{CodeOrigin, origin};
 
 /// Returns the kind of a library that only its name shows.
 pub(super) fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
-    [(standard, StandardLibrary), (common, Dependency)]
-        .into_iter()
-        .find(|(list, _)| has(list, name))
-        .map_or(Own, |it| it.1)
+    if has(standard, name) {
+        StandardLibrary
+    } else if has(common, name) {
+        Dependency
+    } else {
+        Own
+    }
 }
 
 /// The hosts whose Go modules have an owner and a name.
@@ -25,8 +28,9 @@ pub(super) fn after<'a>(path: &'a str, folder: &str) -> Option<&'a str> {
 
 /// The library of own code is the first part of a relative path, or the folder of an absolute one.
 fn own_folder(file: &str) -> &str {
-    match file.rsplit_once('/').filter(|_| file.starts_with('/') || file.contains(":/")) {
-        Some((folder, _)) if !folder.is_empty() => after(folder, "/").unwrap_or(folder),
+    let is_absolute = file.starts_with('/') || file.contains(":/");
+    match file.rsplit_once('/') {
+        Some((folder, _)) if is_absolute && !folder.is_empty() => after(folder, "/").unwrap_or(folder),
         _ => first(file.trim_start_matches(['.', '/']), &['/', '.']),
     }
 }
@@ -53,7 +57,7 @@ pub(super) fn python(file: &str) -> CodeOrigin {
 fn in_python_library(file: &str) -> Option<&str> {
     let folders = ["/lib/python", "/lib64/python", "/lib/pypy"].iter().filter_map(|folder| after(file, folder));
     let mut versions = folders.filter(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
-    let on_windows = || after(file, "/Lib/").filter(|_| file.contains(":/"));
+    let on_windows = || if file.contains(":/") { after(file, "/Lib/") } else { None };
     versions.find_map(|rest| Some(rest.split_once('/')?.1)).or_else(on_windows)
 }
 
@@ -88,8 +92,10 @@ pub(super) fn ruby_constant(name: &str) -> Option<CodeOrigin> {
     let top = first(name, &[':', '#', '.']);
     // `Array.map` can be of any language.
     let is_method = name.contains('#') || (name.contains("::") && name.contains('.'));
-    match is_method.then(|| listed(top, known::RUBY_STANDARD, known::RUBY_COMMON))? {
-        _ if name.contains(['(', '{']) => None,
+    if !is_method || name.contains(['(', '{']) {
+        return None;
+    }
+    match listed(top, known::RUBY_STANDARD, known::RUBY_COMMON) {
         StandardLibrary => Some(origin("ruby", StandardLibrary)),
         Dependency => Some(origin(top, Dependency)),
         _ => None,

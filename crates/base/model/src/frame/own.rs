@@ -28,7 +28,7 @@ impl OwnCode<'_> {
     pub fn configured(&self, library: &str, kind: CodeKind) -> CodeKind {
         match self.includes(library) {
             Some(true) => CodeKind::Own,
-            Some(false) if kind == CodeKind::Own => CodeKind::Dependency,
+            Some(false) if matches!(kind, CodeKind::Own | CodeKind::Unknown) => CodeKind::Dependency,
             _ => kind,
         }
     }

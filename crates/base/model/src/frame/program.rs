@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::known::has;
-use super::languages::{CODE_HOSTS, first, go, is_installed_go, leading};
+use super::languages::{CODE_HOSTS, go, is_installed_go, leading};
 use super::origin::{CodeKind, Frame};
 use super::position::NamedPosition;
 
@@ -12,7 +12,8 @@ const MIN_BUNDLE_LINES: i64 = 5_000;
 /// Only a minified file has so many functions in one line.
 const MIN_MINIFIED_FUNCTIONS: usize = 12;
 /// Parts of the paths that bundlers write.
-const BUNDLE_PATHS: [&str; 5] = ["bundle.", ".min.", ".next/", ".output/", "/chunks/"];
+const BUNDLE_PATHS: [&str; 7] =
+    [".bundle.", "dist/bundle.", "build/bundle.", ".min.", ".next/", ".output/", "/chunks/"];
 /// Each frame of Go may be compared with all modules.
 const MAX_GO_MODULES: usize = 256;
 
@@ -20,8 +21,6 @@ const MAX_GO_MODULES: usize = 256;
 pub struct ProfiledProgram {
     pub(super) is_jvm: bool,
     pub(super) is_node: bool,
-    /// The crate of a function in `main.rs`.
-    main_crate: Option<String>,
     bundles: BTreeSet<String>,
     /// A file of Go's package `main`.
     go_main_file: String,
@@ -43,9 +42,6 @@ impl ProfiledProgram {
             }
             program.is_jvm |= reveals_jvm(name);
             program.is_node |= file.starts_with("node:") || name.contains("node:internal/");
-            if file == "main.rs" && !name.starts_with('<') {
-                program.main_crate = name.split_once("::").map(|(top, _)| top.to_owned());
-            }
             let Some((script, line)) = place_in_script(name, file, line) else { continue };
             let count = in_line.entry((script, line)).or_default();
             *count += 1;
@@ -70,11 +66,6 @@ impl ProfiledProgram {
         } else if self.go_modules.len() < MAX_GO_MODULES {
             self.go_modules.insert(go(name, file).library);
         }
-    }
-
-    /// The SDK for Rust sends no paths. The crates of one project mostly start with the same word.
-    pub(super) fn is_foreign_crate(&self, name: &str) -> bool {
-        self.main_crate.as_ref().is_some_and(|main| first(main, &['_']) != first(name, &['_']))
     }
 
     pub(super) fn is_bundle(&self, file: &str) -> bool {
@@ -104,9 +95,8 @@ impl Frame<'_> {
         }
         if let Some(program) = self.program
             && !program.has_go_versions
-            && let Some(main) = program.go_modules.iter().find(|other| self.is_main_module(other, service))
             && self.file.contains(module)
-            && main != module
+            && program.go_modules.iter().any(|other| self.is_main_module(other, service))
         {
             return CodeKind::Dependency;
         }
@@ -126,9 +116,11 @@ impl Frame<'_> {
             return false;
         }
         let name = module.rsplit('/').next();
+        // A service can also be named after a library, as `redis-proxy` is. A program often has an owner of its own.
+        let has_own_owner = module.split('/').nth(1) == name;
         let is_word_of_service = || service.split(['-', '_', '.', '/']).any(|word| Some(word) == name);
         [service, self.binary].iter().any(|path| path.rsplit('/').next() == name)
-            || (self.file.is_empty() && is_word_of_service())
+            || (self.file.is_empty() && has_own_owner && is_word_of_service())
     }
 }
 

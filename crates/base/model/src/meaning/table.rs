@@ -121,7 +121,7 @@ pub const BYTES_IN_USE: Meaning = Meaning {
     group: "Memory",
     description: "Memory allocated and not yet freed",
     dimension: Some(Dimension::Bytes),
-    spellings: &[plain("[^:]*:inuse_space"), variant("[^:]*:space", "space")],
+    spellings: &[plain("[^:]*:inuse_space"), variant("memory:space|[^:]*:space:bytes", "space")],
     ..GAUGE
 };
 
@@ -159,7 +159,7 @@ pub const OBJECTS_IN_USE: Meaning = Meaning {
     group: "Memory",
     description: "Objects allocated and not yet freed",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:inuse_objects"), variant("[^:]*:objects", "objects")],
+    spellings: &[plain("[^:]*:inuse_objects"), variant("memory:objects|[^:]*:objects:count:space", "objects")],
     ..GAUGE
 };
 
@@ -195,7 +195,7 @@ pub const LIVE_OBJECTS: Meaning = Meaning {
     group: "Memory",
     description: "Objects that survived garbage collection",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:live")],
+    spellings: &[plain("memory:live")],
     ..GAUGE
 };
 

@@ -28,15 +28,18 @@ const MAX_STUBS: usize = 64;
 pub(super) struct JavaCode {
     /// The routines for copies of arrays, hashes and ciphers, which the JVM generates when it starts.
     stubs: Vec<Range<u64>>,
+    /// The default collector of small containers has no threads of its own.
+    collects_in_vm_thread: bool,
 }
 
 impl JavaCode {
     pub(super) fn of(jvm: &Jvm) -> JavaCode {
+        let collects_in_vm_thread = jvm.command("VM.flags").unwrap_or_default().contains("+UseSerialGC");
         let answer = jvm.command("VM.version").unwrap_or_default();
         let version =
             answer.split_once("JDK ").and_then(|(_, rest)| rest.split(['.', '\n']).next()?.parse::<u32>().ok());
         if version.is_some_and(|version| version >= FIRST_THAT_SEES_STUBS) {
-            return JavaCode { stubs: Vec::new() };
+            return JavaCode { stubs: Vec::new(), collects_in_vm_thread };
         }
         let path = jvm.tmp(&format!("perf-{}.map", inner_pid(jvm.process.pid)));
         let is_own = !path.exists();
@@ -49,7 +52,7 @@ impl JavaCode {
         if is_own {
             let _ = fs::remove_file(path);
         }
-        JavaCode { stubs }
+        JavaCode { stubs, collects_in_vm_thread }
     }
 }
 
@@ -63,6 +66,7 @@ impl Sight for JavaCode {
 
     fn stack_of_thread(&self, name: &str) -> Option<Vec<Arc<Location>>> {
         let (frame, _) = OWN_THREADS.iter().find(|(_, names)| names.iter().any(|start| name.starts_with(start)))?;
+        let frame = if self.collects_in_vm_thread && name == "VM Thread" { frames::GARBAGE_COLLECTION } else { frame };
         Some(vec![Location::named(frame), Location::named(frames::JVM)])
     }
 }

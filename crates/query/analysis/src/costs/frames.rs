@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flamestore_contract::{Answer, FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
-use flamestore_model::frame::{function_of, selecting_name};
+use flamestore_model::frame::{function_of, is_interpreter_frame, selecting_name};
 use flamestore_model::{Fault, Matcher, Missing, TimeRange};
 use flamestore_tasks::blocking;
 
@@ -178,8 +178,12 @@ impl Session {
     ) -> Result<(Option<Plan>, bool), Fault> {
         let choice = &request.rows;
         // Summaries have no lines, and a part can have profiles of several tenants.
-        let has_line = choice.function.as_deref().map(selecting_name).is_some_and(|name| function_of(&name) != name);
-        let ([tenant], false) = (&self.limits.tenants[..], has_line) else { return Ok((None, false)) };
+        let needs_frames = choice
+            .function
+            .as_deref()
+            .map(selecting_name)
+            .is_some_and(|name| function_of(&name) != name || is_interpreter_frame(&name));
+        let ([tenant], false) = (&self.limits.tenants[..], needs_frames) else { return Ok((None, false)) };
         let mut select = parts.wanted.over(parts.range).select;
         with_visible_series(&mut select, tenant);
         let labels = Vec::from_iter(choice.label().map(str::to_owned));

@@ -172,8 +172,10 @@ impl History {
     fn matches(&self, code: CodeDecoder, sections: usize) -> Result<Vec<Matches>, Fault> {
         let mut found = vec![Matches::default(); sections];
         code(&mut |at, rows| {
-            let similar =
-                rows.iter().filter(|row| row.function.contains(&self.function) || row.function.contains(['<', '[']));
+            // Version 0.4 has a row for each address of an interpreter.
+            let similar = rows
+                .iter()
+                .filter(|row| row.function.contains(&self.function) || row.function.contains(['<', '[', '+']));
             for row in similar.filter(|row| names_of(row.function).iter().any(|name| *name == self.function)) {
                 found[at] = Matches { rows: found[at].rows + 1, amount: row.amount.total, plain_sum: row.cost.total };
             }

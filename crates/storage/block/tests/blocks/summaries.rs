@@ -92,7 +92,7 @@ async fn chosen_sections_have_their_functions_by_name_and_by_id() {
         let all = rows.zip(ids).map(|(row, (_, id, amount))| (row, id, amount.total));
         let expected = Vec::from_iter(all.filter(|(_, _, total)| library(*total as usize).ends_with('2')));
         let totals = reader.function_totals(sections).await.unwrap().decode(|library| library.ends_with('2')).unwrap();
-        assert!(!expected.is_empty() && totals.iter().map(|it| (it.row, it.id, it.total)).eq(expected));
+        assert!(!expected.is_empty() && totals.iter().map(|it| (it.row, it.id, it.amount.total)).eq(expected));
     }
 }
 
