@@ -32,7 +32,7 @@ impl<'a> Label<'a> {
 fn fault_of(row: &Value, labels: &[Label]) -> Option<String> {
     let matching = labels.iter().filter(|label| label.describes(row));
     let right: Vec<&str> = matching.flat_map(|label| label.kinds.split('|')).collect();
-    let kind = text(&row["kind"]);
+    let kind = row["kind"].as_str().unwrap_or("unknown");
     if right.contains(&kind) {
         return None;
     }

@@ -28,7 +28,7 @@ pub(crate) struct Top {
     #[arg(help = selector::HELP)]
     selector: Option<String>,
 
-    /// Profile type: cpu, wall, inuse_space, alloc_space, goroutines, mutex, block, or a full id. Default: cpu.
+    /// Profile type: cpu, wall, inuse_space, alloc_space, goroutines, mutex, block, off_cpu, or a full id. Default: cpu.
     #[arg(long = "type", value_name = "TYPE")]
     profile_type: Option<String>,
 

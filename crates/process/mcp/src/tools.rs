@@ -43,8 +43,10 @@ const fn text(name: &'static str, description: &'static str) -> Parameter {
 
 const SERVICE: Parameter = text("service", "Exact name of a service. Default: all services.");
 const LABELS: Parameter = text("labels", "Label selector, such as {region=\"eu\", pod=~\"web-.*\"}.");
-const PROFILE_TYPE: Parameter =
-    text("profile_type", "cpu (default), wall, inuse_space, alloc_space, goroutines, mutex, block, or a full type id.");
+const PROFILE_TYPE: Parameter = text(
+    "profile_type",
+    "cpu (default), wall, inuse_space, alloc_space, goroutines, mutex, block, off_cpu, or a full type id.",
+);
 const VERSION: Parameter = text("version", "Only this version of the service.");
 const NAME_FILTER: Parameter =
     text("name_filter", "Lists only names that contain this text or match this regular expression, in any case.");
