@@ -53,7 +53,7 @@ jobs:
 
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     container:
       image: rust:1.95-bookworm
       # Tests mount file systems and start containers.

@@ -74,6 +74,6 @@ export async function loadAdvice(
     judged: number(answer.judged),
     notJudged: list(answer.notJudged, string),
     skipped: list(answer.skipped, string),
-withUnknownCode: list(answer.withUnknownCode, string),
+    withUnknownCode: list(answer.withUnknownCode, string),
   };
 }

@@ -50,7 +50,7 @@ function readCost(value: unknown): Cost {
     library: string(row.library),
     file: string(row.file),
     kind: row.kind === null ? 'unknown' : string(row.kind),
- isKindInferred: row.isKindInferred === true,
+    isKindInferred: row.isKindInferred === true,
     self: number(row.self),
     total: number(row.total),
     earlierTotal: number(fields(row.earlier).total),

@@ -95,7 +95,8 @@ function describeGaps({ items, matched, notJudged, skipped, withUnknownCode }: A
   return [
     matched > items.length && `The ${items.length} most expensive of ${matched} are listed.`,
     notJudged.length > 0 && `Too little data for ${listServices(notJudged)}.`,
-    withUnknownCode.length > 0 && `Waste may be missed in code of unknown origin, such as a bundle without a source map: ${listServices(withUnknownCode)}.`,
+    withUnknownCode.length > 0 &&
+      `Waste may be missed in code of unknown origin, such as a bundle without a source map: ${listServices(withUnknownCode)}.`,
     skipped.length > 0 && `Not read: ${listServices(skipped)}. Open a service for its advice.`,
   ]
     .filter(Boolean)

@@ -81,7 +81,11 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
           <span class="with-kind">
             <KindMark kind={kind} />
             {KINDS[kind]}
-{isKindInferred && <span class="quiet" title={INFERRED}>(inferred)</span>}
+            {isKindInferred && (
+              <span class="quiet" title={INFERRED}>
+                (inferred)
+              </span>
+            )}
           </span>
         ),
     },

@@ -33,7 +33,11 @@ export function OwnCode({ graph, kinds, unit }: { graph: FlameGraph; kinds: Code
     <section class="brief" aria-label="Own code">
       <h3>
         Own code <span class="quiet">with the libraries that it calls</span>
-{rows.some(({ name }) => kinds(name)?.isKindInferred) && <span class="quiet" title={INFERRED}>{" (inferred)"}</span>}
+        {rows.some(({ name }) => kinds(name)?.isKindInferred) && (
+          <span class="quiet" title={INFERRED}>
+            {' (inferred)'}
+          </span>
+        )}
       </h3>
       <ul>
         {rows.map(({ name, self }) => (

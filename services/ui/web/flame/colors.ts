@@ -54,8 +54,20 @@ function ofPackage(name: string, scheme: Scheme): Color {
 
 /** Hue, saturation and lightness. Own code is the strongest, and the runtime is grey. */
 const OF_KINDS: Record<Scheme, Record<Kind, readonly [number, number, number]>> = {
-  light: { own: [254, 85, 80], dependency: [174, 48, 68], 'standard-library': [84, 38, 79], runtime: [220, 10, 77], unknown: [36, 45, 78] },
-  dark: { own: [254, 80, 76], dependency: [174, 38, 54], 'standard-library': [84, 22, 62], runtime: [220, 8, 56], unknown: [36, 28, 60] },
+  light: {
+    own: [254, 85, 80],
+    dependency: [174, 48, 68],
+    'standard-library': [84, 38, 79],
+    runtime: [220, 10, 77],
+    unknown: [36, 45, 78],
+  },
+  dark: {
+    own: [254, 80, 76],
+    dependency: [174, 38, 54],
+    'standard-library': [84, 22, 62],
+    runtime: [220, 8, 56],
+    unknown: [36, 28, 60],
+  },
 };
 
 /** `shade` is from -1 to 1. */

@@ -12,7 +12,8 @@ export const KINDS = {
 } as const;
 export type Kind = keyof typeof KINDS;
 
-export const INFERRED = 'The sizes and names of the packages decide which are own code. The setting own_code overrides that.';
+export const INFERRED =
+  'The sizes and names of the packages decide which are own code. The setting own_code overrides that.';
 
 /** The origin of a function. Library and file are empty if they are unknown. */
 export interface Code {

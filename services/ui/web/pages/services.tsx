@@ -1,9 +1,9 @@
-import { LeftOutNotes } from '../components/left-out';
 import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
 import { FleetAdvice, NoAdvice, useAdvice } from '../components/advice';
 import { LabelFilter } from '../components/filters';
+import { LeftOutNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { isQuery, openQuery } from '../components/query-text';

@@ -1,7 +1,7 @@
 /** The canonical form of a query, `type{name="value", …}`, which the controls edit. The server reads all other texts. */
 
-import table from './types.json' with { type: 'json' };
 import { formatDuration } from './time';
+import table from './types.json' with { type: 'json' };
 
 export type Operator = '=' | '!=' | '=~' | '!~';
 export const OPERATORS: readonly Operator[] = ['=', '!=', '=~', '!~'];

@@ -63,7 +63,11 @@ export async function loadOverview(
       : await resolveType(client, id + selector, range, signal);
     const selection = { ...typeFields(type), selector, range };
     const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
-    return { type: answer.type, leftOut, series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])) };
+    return {
+      type: answer.type,
+      leftOut,
+      series: new Map(answer.groups.map((one) => [one.labels.service_name ?? '', one])),
+    };
   };
   // A longer range would be compared with itself, for the most part.
   const comparable = end - start <= DAY;
