@@ -42,6 +42,7 @@ paths:
         - { $ref: "#/components/parameters/until" }
         - { name: sampleRate, in: query, schema: { type: number, default: 100 }, description: "Samples per second." }
         - { name: units, in: query, schema: { type: string }, description: "What is counted, if the name has no type." }
+        - { name: markAssumed, in: query, schema: { type: boolean, default: false }, description: "Marks a guessed rate or duration also if the upload has both from and until." }
         - { name: spyName, in: query, schema: { type: string }, description: "Name of the profiler." }
         - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:
@@ -150,8 +151,9 @@ paths:
         | `advice[].isEstimate` | the profiles are [estimates](quantities.md#estimates), or only a part of the range was read |
         | `advice[].query`, `stacksWith`, `link` | the profiles of the service, the functions that the stacks contain, and their page in the UI |
         | `fromMs`, `untilMs` | the range that was read |
-        | `services`, `judged`, `matched` | the number of services with CPU time, that of those which are in neither list below, and that of the items before `limit` |
+        | `services`, `judged`, `matched` | the number of services with CPU time, that of those which are in none of the lists below, and that of the items before `limit` |
         | `notJudged` | the services with too few profiles, and those that send no CPU time |
+        | `withUnknownCode` | the services with so much code of [unknown origin](frames.md#unknown-origin) that waste may be missed |
         | `skipped` | the services that have such functions, beyond the 30 with the most or too large to read. Select them to get their advice |
 
         For a large fleet, the ends of the range are [estimated as for costs](compaction.md#estimates-for-large-fleets). Of a long range, the server reads the stacks of only
@@ -268,6 +270,7 @@ paths:
         |---|---|
         | `profileType`, `unit`, `quantity` | `quantity` is `rate` (the unit per second) or `level` (a gauge) |
         | `left`, `right` | the plain `sum`, the `value` of all instances together, `cost`, `instances` and `coverage`. `estimated` is `true` if the side includes an [estimate](quantities.md#estimates), and otherwise absent |
+        | `left.marks`, `right.marks` | as the `marks` of `/api/v1/costs` |
         | `change`, `noise` | the relative change of the cost (`null` if a side is empty), and the size up to which it is noise |
         | `common` | the change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together |
         | `breakdown` | the amounts that add up, as below; absent if a side is empty |
@@ -335,11 +338,13 @@ paths:
         |---|---|
         | `unit`, `total`, `earlierTotal` | the cost of the whole selection, in the range and in the earlier range |
         | `seconds` | the length of time over which the costs are means. A cost times `seconds` is its amount |
+        | `marks` | [why the figures are inexact](quantities.md#marks); absent if there are none. Each has `id`, `title`, `text` and `namesType`, which says that the title is a better name for the figure than that of its profile type |
         | `measuredTotal` | the measured part of `total`; absent if nothing is estimated |
         | `isShortRun`, `rows[].isShortRun` | the selection or the row is a [short run](quantities.md), so show its amount. Never set for gauges |
         | `rows[].isEstimate` | the cost includes an estimate |
         | `rows[].self`, `rows[].total` | the cost of the stacks that end in the code of the row, and of those that contain it. A stack counts once for each row |
-        | `rows[].name`, `library`, `kind` | `name` is empty for frames without a known library, and for series without the label |
+        | `rows[].name`, `library`, `kind` | `name` is empty for frames without a known library, and for series without the label. `kind` is `runtime`, `standard-library`, `dependency` or `own`, or `null` for [unknown origin](frames.md#unknown-origin). A library has one row for each kind |
+        | `rows[].isKindInferred` | the frames have no paths, so [the sizes and names of packages](frames.md#own-code) have decided the kind |
         | `rows[].file` | the name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows |
         | `rows[].earlier` | `self` and `total` in the earlier range |
         | `profilesFromMs` | before this time, only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain |
@@ -1760,6 +1765,8 @@ components:
       description: The profiles are synced to disk, and with `ingester.log_copy=sync` copied to the bucket. A retry gets the same response.
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
+        X-Flamestore-Totals: { description: "From `/ingest`: the stored sum of each profile type, as `type=value,type=value`.", schema: { type: string } }
+        X-Flamestore-Assumed: { description: "From `/ingest`: `duration`, a rate such as `rate=100`, or both, if the server has guessed them.", schema: { type: string } }
         X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
     Error:
       description: >-
