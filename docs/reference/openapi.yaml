@@ -2317,6 +2317,13 @@ components:
       type: object
       properties:
         profileTypes: { type: array, items: { $ref: "#/components/schemas/types.v1.ProfileType" } }
+    querier.v1.QuantityMark:
+      type: object
+      properties:
+        id: { type: string }
+        title: { type: string }
+        namesType: { type: boolean }
+        text: { type: string }
     querier.v1.QuantityPoint:
       type: object
       properties:
@@ -2352,6 +2359,7 @@ components:
         rangeMean: { type: number }
         rangeSeconds: { type: number }
         isShortRun: { type: boolean }
+        marks: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantityMark" } }
     querier.v1.QueryImpact:
       type: object
       properties:
