@@ -15,6 +15,29 @@ info:
     With `auth.file`, requests need a credential. ../operations/security.md has the role of each route.
 
     `x-aliases` lists other paths with the same operations.
+
+    ### Headers of query responses
+
+    A partial response has these headers, and a complete one has none of them:
+
+    | header, or gRPC metadata | content |
+    |---|---|
+    | `X-Flamestore-Partial: true` | the response is incomplete |
+    | `X-Flamestore-Missing` | what is missing, for people, such as `a block; ingester NAME`. After eight names, it has the number of the others |
+    | `X-Flamestore-Missing-Kinds` | the kinds of these, for programs, such as `block, process` |
+
+    `X-Flamestore-Query-Stats` has these counts:
+
+    | name | number of |
+    |---|---|
+    | `blocks` | blocks that were queried; a response that consists of several queries counts them for each |
+    | `cached-blocks` | of these, blocks whose partial result was cached |
+    | `tables`, `cached-tables` | footers, series lists and symbols of blocks that were needed; of these, those in memory |
+    | `pages`, `cached-pages` | pages that were looked up in the disk cache; of these, valid ones that it had |
+    | `requests` | read requests to the bucket, or reads in a directory |
+    | `bytes` | bytes that these requests returned |
+
+    If two queries need the same data at the same time, it is read once and counted for the first one.
 servers:
   - url: http://localhost:4040
 security: [{}, { tenant: [] }, { token: [] }, { password: [] }, { certificate: [] }, { session: [] }]
@@ -1252,6 +1275,22 @@ paths:
         With `"weighted": true`, `SelectMergeStacktraces` weights each profile by its amount in the range. The response then has `quantity`, with `kind`
         and `summary`. A value times `scale` is its mean, and times `scalePerInstance` its cost for each instance. The total is exact. `weightError` is
         the largest part of it that may be in wrong stacks. That is normally below 0.01, and more if the range is only a few profiles long.
+
+        ### Function tables
+
+        To get a flame graph and its table from one merge, ask for the flame graph, and set `maxFunctions` to the number of rows. The response then has both
+        `flamegraph` and `functions`. While a cluster still has a querier or a query-frontend of version 0.4, it may lack `functions`.
+
+        `maxNodes` limits the list to the functions with the largest totals. The default is that of flame graphs (`max_flamegraph_nodes_default`).
+        The list is sorted by self value.
+
+        ### Callers and callees
+
+        `PROFILE_FORMAT_SANDWICH` returns two halves, `callers` and `callees`.
+
+        - `maxNodes` is the size of each half. A half has at most 90 levels; deeper frames are in `other`.
+        - In the halves, a stack counts once for each call of the function. In `total` it counts once.
+        - If the function does not occur, the halves have no value.
       requestBody:
         required: true
         content:
@@ -1358,6 +1397,12 @@ paths:
       operationId: QuerierService_Diff
       tags: [query]
       summary: Compare two selections
+      description: |
+        `PROFILE_FORMAT_FUNCTIONS` joins both sides by function name.
+        The functions with the largest share of either side are first. Set `format` and `maxNodes` beside `left` and `right`. If they are missing,
+        the format of the left side and the larger `maxNodes` apply.
+
+        With `PROFILE_FORMAT_SANDWICH`, the response has `sandwich: {left, right}`. Set `sandwichFunction` beside `left` and `right`, or in `left`.
       requestBody:
         required: true
         content:
@@ -1842,7 +1887,7 @@ components:
         allocations: { type: number }
         effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } }, description: "Work of the runtime, such as garbage collection, that grew together with the function. Each entry has `work` and `cost`." }
         version: { type: string, description: Only if a deploy brought the regression. }
-        previousVersion: { type: string }
+        previousVersion: { type: string, description: "Like `version`, present only if a deploy brought the regression." }
         versionLabel: { type: string }
         sinceMs: { type: integer }
         endedMs: { type: integer }
@@ -2006,7 +2051,7 @@ components:
         hours: { type: integer, format: int64 }
         inexactHours: { type: integer, format: int64, description: Hours that may also lose data that does not match. }
         services: { type: array, maxItems: 100, items: { type: string } }
-        hasMoreServices: { type: boolean }
+        hasMoreServices: { type: boolean, description: "There are more than the 100 that `services` can list." }
     Members:
       type: object
       properties:
