@@ -367,7 +367,7 @@ paths:
         | `rows[].isEstimate` | the cost includes an estimate |
         | `rows[].self`, `rows[].total` | the cost of the stacks that end in the code of the row, and of those that contain it. A stack counts once for each row |
         | `rows[].name`, `library`, `kind` | `name` is empty for frames without a known library, and for series without the label. `kind` is `runtime`, `standard-library`, `dependency` or `own`, or `null` for [unknown origin](frames.md#unknown-origin). A library has one row for each kind |
-        | `rows[].isKindInferred` | the frames have no paths, so [the sizes and names of packages](frames.md#own-code) have decided the kind |
+        | `rows[].isKindInferred` | the frames may have no full paths, so [the sizes and names of packages](frames.md#own-code) have decided the kind |
         | `rows[].file` | the name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows |
         | `rows[].earlier` | `self` and `total` in the earlier range |
         | `profilesFromMs` | before this time, only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain |

@@ -149,7 +149,7 @@ fn files_with_too_many_stacks_keep_their_total() {
     let folded = (0..1000).map(|at| format!("main;work{at} 1\n"));
     for (service, lines) in [("perf", Vec::from_iter(perf)), ("folded", Vec::from_iter(folded))] {
         let ran = run_at(&url, &["push", "-", "--service", service], lines.concat().as_bytes());
-        assert!(ran.text().contains("left out: frames and labels of the lightest stacks"), "{ran:?}");
+        assert!(ran.text().contains("left out: some of the lightest stacks"), "{ran:?}");
         let stacks = run(&server, &["query", service, "-o", "collapsed"]);
         let values = stacks.text().lines().map(|line| line.rsplit_once(' ').unwrap().1.parse::<i64>().unwrap());
         assert_eq!(values.sum::<i64>(), 10_000_000_000, "{service}");

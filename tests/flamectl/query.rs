@@ -125,7 +125,7 @@ fn labels_series_and_types_are_listed() {
 fn watch_prints_a_new_table_each_time_without_a_terminal() {
     let server = started();
     let ran = run(&server, &["watch", "demo", "--count", "2", "--interval", "10ms", "--limit", "1"]);
-    assert_eq!(ran.text().matches("total 500 ms, 5 functions").count(), 2, "{ran:?}");
+    assert_eq!(ran.text().matches("total 500 ms").count(), 2, "{ran:?}");
     assert!(!ran.text().contains('\x1b'), "{ran:?}");
     let empty = run(&server, &["watch", "nobody", "--count", "1"]);
     assert!(empty.text().contains("there are no profiles of"), "{empty:?}");

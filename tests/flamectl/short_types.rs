@@ -124,6 +124,17 @@ fn ebpf_beside_another_profiler_of_the_same_type_is_marked() {
 }
 
 #[test]
+fn costs_say_if_the_first_data_is_within_the_earlier_range() {
+    let fleet = Fleet::start();
+    let marks = || get(&fleet, "/api/v1/costs?compare=30m&", "job", 40..70)["marks"].to_string();
+    push(&fleet, "job", GO_CPU, 35..40, "work", CORE);
+    push(&fleet, "job", GO_CPU, 65..70, "work", CORE);
+    assert!(marks().contains("unequal-times"));
+    push(&fleet, "older", GO_CPU, 0..1, "work", CORE);
+    assert!(!marks().contains("unequal-times"));
+}
+
+#[test]
 fn costs_follow_a_change_of_the_profiler() {
     let fleet = Fleet::start();
     push(&fleet, "moved", GO_CPU, 0..10, "work", 4 * CORE);

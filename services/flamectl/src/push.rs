@@ -37,7 +37,7 @@ const MAX_FILE_BYTES: u64 = 1 << 30;
 ///
 /// Prints a line for each file when the server has stored it on disk. If a file is rejected, the others are sent
 /// nevertheless, and the exit code is that of the first rejected file.
-#[derive(Debug, Args)]
+#[derive(Debug, Clone, Args)]
 pub(crate) struct Push {
     /// Files, plain or gzipped. `-` is the standard input.
     #[arg(required = true, value_name = "FILE")]
@@ -137,7 +137,7 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
     Ok(first_failure.unwrap_or(Exit::Done))
 }
 
-/// Sends a file. If it exceeds the limits of a profile, its lightest stacks are shortened.
+/// Sends a file. If it exceeds the limits of a profile, its lightest stacks are resampled.
 fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     let name = sender.file;
     let unreadable = |error: io::Error| Failure::file(name, &error);
@@ -147,7 +147,11 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     input.by_ref().take(START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
     let format = args.format.format(name, &bytes)?;
     let is_gzip = is_gzip(&bytes);
-    let request = request::build(args, name, format, is_gzip, times::now_nanos())?;
+    let mut args = args.clone();
+    if args.spy_name.is_none() && is_of_py_spy(format, &bytes) {
+        args.spy_name = Some("pyspy".to_owned());
+    }
+    let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
     let has_more = bytes.len() as u64 == START_BYTES;
     let kept = if has_more && format == Format::PerfScript {
         let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
@@ -166,6 +170,16 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
     Ok(Stored { format, file_bytes: u64::MAX - input.limit(), kept })
+}
+
+/// The server marks the CPU time of py-spy as approximate, if it knows the sender.
+fn is_of_py_spy(format: Format, start: &[u8]) -> bool {
+    let has = |text: &[u8]| start.windows(text.len()).any(|part| part == text);
+    match format {
+        Format::Folded => has(b"<module> (") || has(b" (threading.py:"),
+        Format::Speedscope => has(b"\"py-spy@"),
+        _ => false,
+    }
 }
 
 fn open(name: &str) -> io::Result<Box<dyn Read>> {

@@ -14,22 +14,31 @@ use std::borrow::Cow;
 
 pub use known::RuntimeWork;
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
-pub use own::{OwnCode, may_be_foreign};
+pub use own::{OwnCode, may_be_foreign, may_lack_path};
 pub use position::{
     NamedPosition, function_of, is_interpreter_frame, java_file, shown_name, unnamed_binary, without_position,
 };
 pub use program::ProfiledProgram;
 
-/// Returns the names that select a frame: its own with and without a mark for inlining, that in a graph, that of its
+/// Returns the names that select a frame: its own with and without a mark for inlining or a line, that in a graph, that of its
 /// function with and without the file, that without generic arguments, and that without the signature too.
-pub fn names_of(frame: &str) -> [Cow<'_, str>; 7] {
+pub fn names_of(frame: &str) -> [Cow<'_, str>; 8] {
     let short = without_position(frame);
     let plain = without_generics(short);
     let bare = match &plain {
         Cow::Borrowed(plain) => Cow::Borrowed(without_signature(plain)),
         Cow::Owned(plain) => Cow::Owned(without_signature(plain).to_owned()),
     };
-    [frame.into(), without_inline_mark(frame).into(), shown_name(frame), function_of(frame), short.into(), plain, bare]
+    [
+        frame.into(),
+        without_inline_mark(frame).into(),
+        position::without_line(frame),
+        shown_name(frame),
+        function_of(frame),
+        short.into(),
+        plain,
+        bare,
+    ]
 }
 
 /// Converts a name that a user gives to one of the [names](names_of) of its frames.

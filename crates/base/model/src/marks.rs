@@ -98,8 +98,15 @@ impl Mark {
         text: "A service has profiles of eBPF or OpenTelemetry and of another profiler. Work that both have seen counts \
                twice. Select one of them by the label otel.scope.name.",
     };
+    pub const UNEQUAL_TIMES: Mark = Mark {
+        bit: 11,
+        id: "unequal-times",
+        title: "Unequal times",
+        names_type: false,
+        text: "The earlier costs are means over a time of another length, so a job can seem to have changed.",
+    };
 
-    pub const ALL: [Mark; 11] = [
+    pub const ALL: [Mark; 12] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::LONG_PROFILE,
@@ -111,6 +118,7 @@ impl Mark {
         Mark::PART_OF_RANGE,
         Mark::ROUGH_DIVISION,
         Mark::TWO_PROFILERS,
+        Mark::UNEQUAL_TIMES,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

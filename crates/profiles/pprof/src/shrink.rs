@@ -1,4 +1,4 @@
-//! Adds up profiles, and shortens their lightest stacks until few enough remain. The totals stay exact.
+//! Adds up profiles, and resamples their lightest stacks until few enough remain. The total stays exact.
 
 use std::collections::BTreeMap;
 
@@ -9,14 +9,17 @@ use crate::encode::{EncodedLabel, PprofWriter};
 use crate::profile::{Location, Profile};
 use crate::repair::CUT_FRAME;
 
+/// Its multiples spread evenly between 0 and 1, without a period that stacks could share.
+const GOLDEN_RATIO: f64 = 0.618_033_988_749_895;
+
 pub struct Shrunk {
     /// Not compressed.
     pub pprof: Vec<u8>,
-    /// Whether samples have lost frames and labels.
-    pub is_shortened: bool,
+    /// Whether some stacks also stand for others.
+    pub is_resampled: bool,
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Key<'a> {
     /// The root is first.
     stack: Vec<u64>,
@@ -25,7 +28,7 @@ struct Key<'a> {
 
 type Rows<'a> = BTreeMap<Key<'a>, Vec<i64>>;
 
-/// Returns the sum of profiles with the same types, in at most `max_samples` samples, which must be 4 or more. It has the
+/// Returns the sum of profiles with the same types, in at most `max_samples` samples, at least two for each type. It has the
 /// times of the first one.
 pub fn shrink(profiles: &[&Profile], max_samples: usize) -> Shrunk {
     // This writer only gives equal locations of all profiles the same id.
@@ -46,9 +49,9 @@ pub fn shrink(profiles: &[&Profile], max_samples: usize) -> Shrunk {
             add(&mut rows, Key { stack, labels }, profile.values_of(row));
         }
     }
-    let is_shortened = rows.len() > max_samples;
-    if is_shortened {
-        rows = shorten(rows, max_samples, cut);
+    let is_resampled = rows.len() > max_samples;
+    if is_resampled {
+        rows = resample(&rows, max_samples);
     }
 
     let mut writer = profiles.first().copied().map_or_else(PprofWriter::new, writer_like);
@@ -64,7 +67,7 @@ pub fn shrink(profiles: &[&Profile], max_samples: usize) -> Shrunk {
         let labels: Vec<_> = key.labels.iter().map(|&(key, text)| EncodedLabel::Text { key, text }).collect();
         writer.sample(&stack, &values, &labels);
     }
-    Shrunk { pprof: writer.finish(), is_shortened }
+    Shrunk { pprof: writer.finish(), is_resampled }
 }
 
 /// Negative values count as 0, as they do in any upload.
@@ -75,88 +78,59 @@ fn add<'a>(rows: &mut Rows<'a>, key: Key<'a>, values: &[i64]) {
     }
 }
 
-/// Half of the result is for the heaviest stacks. The others keep their heaviest callers, followed by `cut`. A quarter is for
-/// those that also keep their leaf, and a quarter for the rest.
-fn shorten(rows: Rows<'_>, max_samples: usize, cut: u64) -> Rows<'_> {
-    let mut heavy = heaviest_first(rows);
-    let light = heavy.split_off(max_samples / 2);
-    let depths = depths_of_callers(&light, max_samples / 4);
-    let mut with_leaves = Rows::new();
-    for (row, depth) in light.into_iter().zip(depths) {
-        let mut stack = row.key.stack;
-        let leaf = stack.pop().unwrap_or(cut);
-        if depth < stack.len() {
-            stack.truncate(depth);
-            push_frame(&mut stack, cut, cut);
+/// Keeps the heavy stacks. Each run of light ones becomes one of them, chosen in proportion to their values. That favours no
+/// function, and callers stay nearly exact because the stacks are sorted.
+fn resample<'a>(rows: &Rows<'a>, max_samples: usize) -> Rows<'a> {
+    let columns = rows.values().next().map_or(0, Vec::len);
+    let mut result = Rows::new();
+    // A stack must get no value in a column in which it has none.
+    for column in 0..columns {
+        let values = Vec::from_iter(rows.iter().map(|(key, values)| (key, values[column])));
+        let min_value = least_value(values.iter().map(|(_, value)| *value).collect(), max_samples / columns);
+        let (mut kept, light): (Vec<_>, Vec<_>) = values.into_iter().partition(|(_, value)| *value >= min_value);
+        let mut start = 0;
+        let mut sum = 0_i64;
+        for (at, (_, value)) in light.iter().enumerate() {
+            sum = sum.saturating_add(*value);
+            if sum >= min_value || at + 1 == light.len() {
+                let position = (kept.len() as f64 * GOLDEN_RATIO).fract() * sum as f64;
+                kept.extend(key_at(&light[start..=at], position as i64).map(|key| (key, sum)));
+                start = at + 1;
+                sum = 0;
+            }
         }
-        push_frame(&mut stack, leaf, cut);
-        add(&mut with_leaves, Key { stack, labels: Vec::new() }, &row.values);
-    }
-    let mut result: Rows<'_> = heavy.into_iter().map(|row| (row.key, row.values)).collect();
-    for (rank, mut row) in heaviest_first(with_leaves).into_iter().enumerate() {
-        if rank >= max_samples / 4 {
-            row.key.stack.pop();
-            push_frame(&mut row.key.stack, cut, cut);
+        for (key, value) in kept {
+            result.entry(key.clone()).or_insert_with(|| vec![0; columns])[column] = value;
         }
-        add(&mut result, row.key, &row.values);
     }
     result
 }
 
-/// A stack that is shortened again does not repeat `cut`.
-fn push_frame(stack: &mut Vec<u64>, frame: u64, cut: u64) {
-    if frame != cut || stack.last() != Some(&cut) {
-        stack.push(frame);
-    }
-}
-
-struct WeightedRow<'a> {
-    key: Key<'a>,
-    values: Vec<i64>,
-    /// The sum of its shares of all columns.
-    weight: f64,
-}
-
-fn heaviest_first(rows: Rows<'_>) -> Vec<WeightedRow<'_>> {
-    let mut totals = vec![0.0_f64; rows.values().next().map_or(0, Vec::len)];
-    for values in rows.values() {
-        for (total, value) in totals.iter_mut().zip(values) {
-            *total += *value as f64;
+/// Returns the value that each sample needs, so that there are at most `count`.
+fn least_value(mut values: Vec<i64>, mut count: usize) -> i64 {
+    values.sort_unstable();
+    let mut rest = values.iter().fold(0_i64, |sum, value| sum.saturating_add(*value));
+    loop {
+        let least = (rest / count.max(1) as i64).saturating_add(1);
+        match values.pop() {
+            Some(heaviest) if heaviest >= least && count > 1 => {
+                rest -= heaviest;
+                count -= 1;
+            }
+            _ => return least,
         }
     }
-    let mut weighted = Vec::with_capacity(rows.len());
-    for (key, values) in rows {
-        let weight = values.iter().zip(&totals).map(|(value, total)| *value as f64 / total.max(1.0)).sum();
-        weighted.push(WeightedRow { key, values, weight });
-    }
-    weighted.sort_by(|a, b| b.weight.total_cmp(&a.weight));
-    weighted
 }
 
-/// Returns for each row how many of its callers are among the heaviest `max_nodes` of the call tree, including its root.
-fn depths_of_callers(rows: &[WeightedRow<'_>], max_nodes: usize) -> Vec<usize> {
-    let mut children: HashMap<(usize, u64), usize, RandomState> = HashMap::default();
-    let mut weights = vec![f64::INFINITY];
-    let mut paths: Vec<Vec<usize>> = Vec::with_capacity(rows.len());
-    for row in rows {
-        let mut path = Vec::with_capacity(row.key.stack.len());
-        let mut node = 0;
-        for frame in &row.key.stack[..row.key.stack.len().saturating_sub(1)] {
-            node = *children.entry((node, *frame)).or_insert_with(|| {
-                weights.push(0.0);
-                weights.len() - 1
-            });
-            weights[node] += row.weight;
-            path.push(node);
+/// Returns the row at a position, if each row is as long as its value.
+fn key_at<K: Copy>(rows: &[(K, i64)], mut position: i64) -> Option<K> {
+    for (key, value) in rows {
+        if position < *value {
+            return Some(*key);
         }
-        paths.push(path);
+        position -= value;
     }
-    let mut kept: Vec<usize> = (0..weights.len()).collect();
-    // The sort is stable, so a caller stays before a callee of the same weight.
-    kept.sort_by(|a, b| weights[*b].total_cmp(&weights[*a]));
-    kept.truncate(max_nodes);
-    kept.sort_unstable();
-    paths.iter().map(|path| path.partition_point(|node| kept.binary_search(node).is_ok())).collect()
+    None
 }
 
 fn writer_like(profile: &Profile) -> PprofWriter {

@@ -38,6 +38,8 @@ use table::Table;
 const MAX_MERGES: usize = 5_000;
 /// A report is marked if a larger share of its total may be in wrong rows.
 const MAX_MISPLACED_SHARE: f64 = 0.02;
+/// It is also marked if the known time of one range is less than this share of the other one.
+const MIN_SHORTER_SHARE: f64 = 0.9;
 const WEEK_NANOS: i64 = 7 * DAY_NANOS;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -164,6 +166,11 @@ impl Session {
         if let Some(range) = ranges.get(1) {
             let (earlier, more) = self.cost_parts(&requests[0], Side::Earlier, *range, Some(&report.unit)).await?;
             report.earlier_total = Some(earlier.total);
+            report.marks |= earlier.marks;
+            let shorter = earlier.seconds.min(report.seconds);
+            if shorter > 0.0 && shorter < MIN_SHORTER_SHARE * earlier.seconds.max(report.seconds) {
+                report.marks.insert(Mark::UNEQUAL_TIMES);
+            }
             parts.extend(more);
         }
         let measured = Measured { report, parts: parts.into_iter().map(Arc::new).collect() };

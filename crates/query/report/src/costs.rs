@@ -68,7 +68,7 @@ pub struct CostRow {
     /// The kind of a function or a library.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "unknown_as_null")]
     pub kind: Option<CodeKind>,
-    /// The frames have no paths, so the sizes and the names of the packages have decided the kind.
+    /// The frames may have no full paths, so the sizes and the names of the packages have decided the kind.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_kind_inferred: bool,
     #[serde(flatten)]

@@ -41,6 +41,8 @@ pub(crate) struct ActiveSeries {
     /// The number of these with each of [`DISPENSABLE`].
     with_dispensable: [u64; 2],
     values: Values,
+    /// The number of series with sample labels. They never cause a refusal.
+    with_sample_labels: u64,
 }
 
 #[derive(Debug, Default)]
@@ -58,7 +60,7 @@ impl ActiveSeries {
     /// Registers the series of one profile, all of them or none.
     ///
     /// # Errors
-    /// `Limited` if there would be more than `max` series.
+    /// `Limited` if there would be more than `max` series without sample labels.
     pub(crate) fn admit(
         &mut self,
         stored: &mut [StoredSeries],
@@ -90,7 +92,7 @@ impl ActiveSeries {
             }
             new = self.unknown(stored);
         }
-        if exceeds(new.len(), max) {
+        if exceeds(new.len(), max.saturating_add(self.with_sample_labels)) {
             let found =
                 format_args!("maximum active series: there are {have}, and the profile brings {} more", new.len());
             return Err(Fault::over(FaultId::TooManySeries, found, max).again_after(RETRY_AFTER_SECS));
@@ -98,6 +100,8 @@ impl ActiveSeries {
         for (group, count) in DISPENSABLE.iter().zip(&mut self.with_dispensable) {
             *count += group.count(&new);
         }
+        let labelled = new.iter().filter(|(_, labels)| labels.iter().any(|label| sample_labels.contains(label)));
+        self.with_sample_labels += labelled.count() as u64;
         self.known.extend(new.iter().map(|(fingerprint, _)| *fingerprint));
         if !new.is_empty() {
             let values = self.values.new_in(stored, sample_labels);
@@ -211,12 +215,16 @@ mod tests {
     }
 
     #[test]
-    fn ever_new_names_leave_the_reserve_to_other_series() {
+    fn ever_new_names_leave_the_whole_limit_to_other_series() {
         let mut active = ActiveSeries::default();
         for number in 0..200 {
             assert_eq!(lost(&mut active, "a", &[(&format!("tag{number}"), "x")]).is_empty(), number < 90);
         }
         assert_eq!(active.len(), 91);
         assert!(lost(&mut active, "a", &[("tag0", "x")]).is_empty());
+        for service in 1..100 {
+            assert!(lost(&mut active, &service.to_string(), &[]).is_empty());
+        }
+        assert!(active.admit(&mut series("pod", &["x"]), &SampleLabels::default(), Some(100)).is_err());
     }
 }

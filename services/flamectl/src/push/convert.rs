@@ -30,7 +30,7 @@ pub(super) struct Converted {
     pub(super) profiles: BTreeMap<Series, Profile>,
     pub(super) notes: Notes,
     pub(super) assumed: Assumed,
-    pub(super) is_shortened: bool,
+    pub(super) is_resampled: bool,
 }
 
 impl Converted {
@@ -87,7 +87,7 @@ impl Converted {
             let series = Series { labels: raw.labels.to_vec(), sample_types };
             if let Some(earlier) = self.profiles.remove(&series) {
                 let sum = shrink(&[&earlier, &profile], MAX_HELD_SAMPLES);
-                self.is_shortened |= sum.is_shortened;
+                self.is_resampled |= sum.is_resampled;
                 profile = decode(&sum.pprof)?;
             }
             self.profiles.insert(series, profile);

@@ -19,7 +19,7 @@ use crate::failure::Failure;
 
 /// A profile with fewer stacks would be of little use, so the refusal of the server stands.
 const MIN_SAMPLES: usize = 100;
-const SHORTENED: &str = "frames and labels of the lightest stacks, which now have [truncated] (totals are exact)";
+const RESAMPLED: &str = "some of the lightest stacks (the total is exact, and small functions are estimates)";
 
 pub(super) struct Sender<'a> {
     pub(super) client: &'a Client,
@@ -64,8 +64,8 @@ impl Sender<'_> {
             all.totals.extend(kept.totals);
             add_left_out(&mut all, &kept.left_out);
         }
-        if converted.is_shortened {
-            add_left_out(&mut all, SHORTENED);
+        if converted.is_resampled {
+            add_left_out(&mut all, RESAMPLED);
         }
         Ok(Kept { profiles: Some(profiles), ..all })
     }
@@ -103,8 +103,8 @@ fn send_shrunk(profile: &Profile, send: impl Fn(Vec<u8>) -> Result<Kept, Failure
         let shrunk = shrink(&[profile], max_samples);
         match send(shrunk.pprof) {
             Err(failure) if is_too_large(&failure) && max_samples / 2 >= MIN_SAMPLES => max_samples /= 2,
-            Ok(mut kept) if shrunk.is_shortened => {
-                add_left_out(&mut kept, SHORTENED);
+            Ok(mut kept) if shrunk.is_resampled => {
+                add_left_out(&mut kept, RESAMPLED);
                 return Ok(kept);
             }
             result => return result,

@@ -90,7 +90,7 @@ export function Totals({ rows, overview }: { rows: readonly Row[]; overview: Ove
     ...types.map((type) => ({
       type,
       title: type.title,
-      summaries: rows.flatMap((row) => (row.type === type && row.today?.summary) || []),
+      summaries: rows.flatMap((row) => row.columns.get(type) ?? []),
     })),
     {
       type: overview.memoryType,
@@ -150,7 +150,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
     },
     // Each type has a column, because the values of two types have no common order.
     ...types.map((type, i): Column<Row> => {
-      const summaryOf = (row: Row) => (row.type === type ? row.today?.summary : undefined);
+      const summaryOf = (row: Row) => row.columns.get(type);
       const unit = listedUnit(rows.map(summaryOf), type);
       return {
         id: i === 0 ? 'cost' : `cost${i}`,

@@ -19,6 +19,8 @@ export interface ServiceRow {
   service: string;
   type: ProfileType;
   today: Series | undefined;
+  /** Its value in the column of each type. */
+  columns: Map<ProfileType, SeriesSummary | undefined>;
   /** The same range a day earlier. */
   yesterday: SeriesSummary | undefined;
   trend: Trend;
@@ -98,7 +100,16 @@ export async function loadOverview(
       const before = earlier?.get(service)?.summary;
       const yesterday = before && !isSparse(before, range) ? before : undefined;
       const trend = trendOf(today, yesterday, Math.min(now, end));
-      rows.set(service, { service, type, today, yesterday, trend, memory: memory.series.get(service)?.summary });
+      const columns = new Map(answers.map((one) => [one.type, one.series.get(service)?.summary]));
+      rows.set(service, {
+        service,
+        type,
+        today,
+        columns,
+        yesterday,
+        trend,
+        memory: memory.series.get(service)?.summary,
+      });
     }
   }
   const types = [...new Set([...rows.values()].map(({ type }) => type))].sort(compareTypes);

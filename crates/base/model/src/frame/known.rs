@@ -29,13 +29,19 @@ pub(super) const PYTHON_STANDARD: &str = "_collections_abc _compression _markupb
     zipfile zipimport zoneinfo";
 
 /// These lists are used only if a frame has no path that shows where its code was installed.
-pub(super) const PYTHON_COMMON: &str = "PIL aiohttp aiosqlite alembic anyio asgiref asyncpg attr attrs billiard boto3 \
-    botocore bs4 celery charset_normalizer click cryptography cv2 dateutil django elasticsearch fastapi flask gevent \
-    google greenlet grpc gunicorn h11 h2 httpcore httptools httpx idna jinja2 jsonschema jwt kombu lxml markdown \
-    markupsafe marshmallow matplotlib numpy opentelemetry pandas prometheus_client psycopg psycopg2 pyarrow pydantic \
-    pydantic_core pygments pymongo pymysql pyroscope pytz redis requests rest_framework scipy sentry_sdk six sklearn \
-    sniffio sqlalchemy starlette structlog tensorflow torch tornado transformers twisted typing_extensions urllib3 \
-    uvicorn uvloop websockets werkzeug yaml";
+pub(super) const PYTHON_COMMON: &str = "PIL aiobotocore aiofiles aiohttp aiokafka aiosqlite airflow alembic amqp anyio \
+    apscheduler arrow asgiref asyncpg attr attrs authlib azure babel billiard bleach boto3 botocore bs4 bson \
+    cachetools cattrs celery cffi chardet charset_normalizer click confluent_kafka cryptography cv2 dask dateutil \
+    django dns docutils docx dramatiq elasticsearch et_xmlfile eventlet falcon fastapi flask fsspec gevent google \
+    graphene graphql greenlet grpc gunicorn h11 h2 html5lib httpcore httptools httpx hypercorn idna itsdangerous jax \
+    jinja2 jmespath joblib jsonschema jwt kafka keras kombu kubernetes langchain langchain_core loguru lxml mako \
+    markdown markupsafe marshmallow matplotlib more_itertools msgpack networkx nltk numba numpy openai openpyxl \
+    opentelemetry packaging pandas paramiko peewee pendulum pika pkg_resources pluggy polars prometheus_client psutil \
+    psycopg psycopg2 pyarrow pydantic pydantic_core pygments pymongo pymysql pyparsing pypdf pyroscope pyspark pytz \
+    redis regex reportlab requests rest_framework rich rq ruamel s3transfer sanic scipy scrapy sentry_sdk shapely \
+    simplejson six sklearn sniffio soupsieve spacy sqlalchemy sqlparse starlette statsmodels strawberry structlog \
+    sympy tenacity tensorflow torch tornado tqdm transformers trio twisted typer typing_extensions urllib3 uvicorn \
+    uvloop waitress weasyprint websockets werkzeug wrapt xarray xgboost xlsxwriter yaml yarl";
 
 /// The files and folders of Ruby's standard library. Its SDK removes the path before them.
 pub(super) const RUBY_STANDARD_FILES: &str = "base64 benchmark bigdecimal bundled_gems bundler cgi csv date delegate \
@@ -111,7 +117,7 @@ pub(super) const LIBC_STARTS: &str = "_IO_ __GI_ __clone __futex_ __libc_ __lll_
     __memset __pthread_ __strchr __strcmp __strlen _dl_ _int_free _int_malloc pthread_";
 
 pub(super) const LIBC_FUNCTIONS: &str =
-    "calloc cfree clone3 epoll_wait malloc memcmp memcpy memmove memset realloc start_thread";
+    "_start calloc cfree clone3 epoll_wait malloc memcmp memcpy memmove memset realloc start_thread";
 
 /// Parts of the paths of its source files.
 pub(super) const LIBC_FILES: [&str; 4] = ["/sysdeps/", "./libio/", "./nptl/", "/malloc/malloc.c"];

@@ -105,6 +105,7 @@ impl Frame<'_> {
             Own if is_in_jvm && is_bare && self.name.contains("::") && !is_of_java_perf_map(self.name) => {
                 origin("libjvm.so", Runtime)
             }
+            Own if is_in_node && is_bare && self.name.starts_with("node::") => of_binary("node"),
             // Every function of a script has a file.
             Unknown if is_in_node && is_bare && found.library.is_empty() => origin("v8", Runtime),
             // The standard library of C is not that of Java.
@@ -239,6 +240,9 @@ impl Frame<'_> {
         if RuntimeWork::of(name).is_some() || name == "(program)" {
             return origin(if binary.library.is_empty() { "runtime".to_owned() } else { binary.library }, Runtime);
         }
+        if self.binary.is_empty() && (name.starts_with("operator new") || name.starts_with("operator delete")) {
+            return of_binary("libstdc++.so");
+        }
         let before = name.split_once("::").map_or("", |(before, _)| before);
         if has(known::RUST_PRIMITIVES, before.trim_matches(['<', '>'])) {
             return origin("core", StandardLibrary);
@@ -319,7 +323,7 @@ fn file_in_name(name: &str) -> &str {
 }
 
 fn is_of_libc(name: &str, file: &str) -> bool {
-    has(known::LIBC_FUNCTIONS, name)
+    has(known::LIBC_FUNCTIONS, name.trim_end_matches("@plt"))
         || has_start_of(known::LIBC_STARTS, name)
         || name.contains("@GLIBC")
         || file == "malloc.c"

@@ -6,6 +6,7 @@
 use super::known::has;
 use super::languages::jvm;
 use super::origin::CodeKind;
+use super::position::NamedPosition;
 
 /// Many libraries have a package with such a name, so it does not identify a service.
 const USUAL_PARTS: &str = "admin auth base cache client common config core data engine event events http model query \
@@ -39,7 +40,7 @@ impl OwnCode<'_> {
     }
 
     /// Returns the verdict of the longest prefix of a library, if there is one.
-    fn includes(&self, library: &str) -> Option<bool> {
+    pub fn includes(&self, library: &str) -> Option<bool> {
         let entries = self.prefixes.iter().filter(|entry| !entry.is_empty() && !library.is_empty());
         let verdicts = entries.map(|entry| entry.strip_prefix('-').map_or((&**entry, true), |prefix| (prefix, false)));
         let matching = verdicts.filter(|(prefix, _)| library.starts_with(prefix));
@@ -82,6 +83,14 @@ impl OwnCode<'_> {
 /// Returns whether [`OwnCode::foreign`] can return a library. A name of one part can also be a folder or a binary.
 pub fn may_be_foreign(library: &str) -> bool {
     library.contains(['.', '\\']) && is_package(library)
+}
+
+/// Returns whether a function may be own code only because no list knows its package, crate or namespace.
+pub fn may_lack_path(function: &str, library: &str) -> bool {
+    match NamedPosition::parse(function) {
+        Some(NamedPosition { file, .. }) => file.ends_with(".py") && file.starts_with(&format!("{library}/")),
+        None => function.contains(&format!("{library}::")),
+    }
 }
 
 fn is_package(library: &str) -> bool {

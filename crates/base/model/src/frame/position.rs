@@ -8,6 +8,7 @@ use super::known::is_interpreter;
 const SOURCES: [&str; 12] = ["py", "pyx", "rb", "erb", "rake", "php", "js", "mjs", "cjs", "jsx", "ts", "tsx"];
 /// Newer SDKs for Node.js write the line and the column after this.
 const ANONYMOUS: &str = ":(anonymous:L#";
+const V8_TIERS: [char; 4] = ['*', '~', '^', '+'];
 
 /// A frame whose name has its file or its line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -53,7 +54,7 @@ impl<'a> NamedPosition<'a> {
         let of_perf_map = || {
             let (function, at) =
                 name.strip_prefix("JS:").or_else(|| name.strip_prefix("LazyCompile:"))?.rsplit_once(' ')?;
-            of(function.trim_start_matches(['*', '~', '^', '+']), at)
+            of(function.trim_start_matches(V8_TIERS), at)
         };
         let with_colons = || {
             let (rest, line) = with_line(name.rsplit_once("_[").map_or(name, |(name, _)| name)).unwrap_or((name, 0));
@@ -75,7 +76,10 @@ impl<'a> NamedPosition<'a> {
 pub fn shown_name(name: &str) -> Cow<'_, str> {
     match unnamed_binary(name) {
         Some(binary) if is_interpreter(binary) => format!("[{binary}]").into(),
-        _ => without_tier(name).into(),
+        _ => match name.strip_prefix("JS:").and_then(|rest| rest.strip_prefix(V8_TIERS)) {
+            Some(rest) => format!("JS:{}", without_tier(rest)).into(),
+            None => without_tier(name).into(),
+        },
     }
 }
 
@@ -92,6 +96,13 @@ pub(super) fn without_tier(name: &str) -> &str {
 /// Returns the function of a frame: its [shown name](shown_name) without the line. The file stays, because it tells
 /// functions apart.
 pub fn function_of(name: &str) -> Cow<'_, str> {
+    match without_line(name) {
+        Cow::Borrowed(name) => shown_name(name),
+        Cow::Owned(name) => shown_name(&name).into_owned().into(),
+    }
+}
+
+pub(super) fn without_line(name: &str) -> Cow<'_, str> {
     if let Some((file, _)) = name.split_once(ANONYMOUS) {
         return format!("{file}:(anonymous)").into();
     }
@@ -101,7 +112,7 @@ pub fn function_of(name: &str) -> Cow<'_, str> {
             let start = line_text.as_ptr().addr() - name.as_ptr().addr();
             [&name[..start], &name[start + line_text.len()..]].concat().into()
         }
-        None => shown_name(name),
+        None => name.into(),
     }
 }
 
@@ -207,7 +218,7 @@ mod tests {
             ("com/shop/Cart.add_[i]", "com/shop/Cart.add"),
             (":Zlib:0", ":Zlib"),
             ("price (/app/shop.js:12:20)", "price (/app/shop.js)"),
-            ("JS:*price /app/shop.js:12:20", "JS:*price /app/shop.js"),
+            ("JS:*price /app/shop.js:12:20", "JS:price /app/shop.js"),
             ("com/shop/Cart.add:12_[j]", "com/shop/Cart.add"),
         ] {
             assert_eq!((function_of(name), function_of(function)), (function.into(), function.into()));

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::known::has;
+use super::known::{has, has_start_of};
 use super::languages::{CODE_HOSTS, go, is_installed_go, leading};
 use super::origin::{CodeKind, Frame};
 use super::position::NamedPosition;
@@ -73,9 +73,8 @@ impl ProfiledProgram {
     }
 }
 
-/// Returns whether a name is in the package that every Java program uses.
 fn reveals_jvm(name: &str) -> bool {
-    name.starts_with("java/lang/") || name.starts_with("java.lang.") || name.contains(" java.lang.")
+    has_start_of("java/ java.lang. java.util. jdk/ sun/ libjvm.so", name) || name.contains(" java.lang.")
 }
 
 /// Returns the file and the line of a JavaScript function that is in no installed package.

@@ -1,4 +1,4 @@
-//! Tests of profiles that are shortened to a number of samples.
+//! Tests of profiles that are resampled to a number of samples.
 
 use flamestore_pprof::{decode, shrink};
 use proptest::prelude::*;
@@ -20,4 +20,14 @@ proptest! {
         let heavy = twice.values.iter().position(|value| *value == 2000).unwrap();
         prop_assert_eq!(stack(&twice, heavy as u32), "a;b;heavy");
     }
+}
+
+#[test]
+fn a_function_of_only_light_stacks_keeps_its_share() {
+    let lines = Vec::from_iter((0..4000).flat_map(|at| [format!("route{at};copy 1"), format!("route{at};parse 3")]));
+    let profile = folded("cpu", &Vec::from_iter(lines.iter().map(String::as_str)));
+    let shrunk = decode(&shrink(&[&profile], 1000).pprof, 0).unwrap();
+    let of_copy = (0..).zip(&shrunk.values).filter(|(row, _)| stack(&shrunk, *row).ends_with("copy"));
+    let sum: i64 = of_copy.map(|(_, value)| value).sum();
+    assert!((3800..4200).contains(&sum), "{sum}");
 }
