@@ -13,6 +13,7 @@ use std::io::Write;
 use std::process::Command;
 use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
+use std::time::Duration;
 
 use crate::perf::node::Owner;
 use crate::perf::stream::Record;
@@ -42,6 +43,8 @@ const MAX_LEAD_NANOS: i64 = 300_000_000;
 /// The pages of the buffer of each core. The second size is for users who may lock little memory.
 const PAGES: [u32; 2] = [128, 32];
 const NO_LOCKED_MEMORY: &str = "mapping pages";
+/// The time that a large process may take to free its memory.
+const MAX_EXIT: Duration = Duration::from_secs(2);
 /// Records wait here while a file is read or an interval is named.
 const MAX_WAITING_RECORDS: usize = 256;
 
@@ -176,7 +179,10 @@ impl Profiler for Perf {
     }
 
     fn take(&mut self, is_last: bool) -> Result<Taken, Problem> {
-        let has_failed = !is_last && !self.tool.is_running();
+        // perf ends by itself while its last process is still exiting.
+        let is_running = self.tool.is_running();
+        let is_last = is_last || (!is_running && wait_for(MAX_EXIT, || !self.tree.is_alive()));
+        let has_failed = !is_last && !is_running;
         if is_last {
             // A profiler that is still starting may give its process back.
             wait_for(PATIENCE, || self.tree.claimed().is_empty());
