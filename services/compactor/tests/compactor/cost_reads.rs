@@ -129,8 +129,8 @@ fn advice_reads_the_names_of_its_functions_once() {
         // This fills the block cache, so that the next two requests differ only in their functions.
         counted(&world, costs(without_waste, START_MS, END_MS)).await;
         let of_services = counted(&world, by_service).await.pages;
-        // Each summary has a page of libraries, ids and totals. Only the first one needs the four columns of names.
-        assert_eq!(counted(&world, advice(without_waste)).await.pages - of_services, HOURS as u64 * 3 + 4);
+        // Each summary has a page of libraries, ids, self values and totals. Only the first one needs the four columns of names.
+        assert_eq!(counted(&world, advice(without_waste)).await.pages - of_services, HOURS as u64 * 4 + 4);
     });
 }
 
