@@ -49,7 +49,7 @@ func declareTruth(flags *flag.FlagSet) func(*bench) {
 		if *length < time.Minute || !(*cores > 0) {
 			abortf("-duration must be at least a minute, and -cores positive")
 		}
-		apps := installApps(b, *runtimes, *cache)
+		apps := installApps(b, *runtimes, besideSources("truth"), cmp.Or(*cache, defaultCache("truth")))
 		from := b.clock.now().Add(-truthMargin).Truncate(time.Second)
 		s, logs := b.newServer(b.target, from, withCompaction), b.folder()
 		b.say("# %d services for %v each; %v", len(*runtimes)*len(*chosen), *length, s)
@@ -60,7 +60,7 @@ func declareTruth(flags *flag.FlagSet) func(*bench) {
 			for _, situation := range *chosen {
 				for _, r := range group {
 					w := &webService{runtime: r, situation: situation, cores: *cores, server: s, clock: b.clock,
-						client: newClient(""), appDir: filepath.Join(apps, r.folder), logDir: logs}
+						client: newClient(""), appDir: filepath.Join(apps, r.folder), logDir: logs, readingInterval: cpuReadingInterval}
 					w.Service, w.Runtime, w.Situation = r.name+"-"+situation.name, r.name, situation.name
 					services = append(services, w)
 					playing.Go(func() {
@@ -109,20 +109,25 @@ func choiceFlag[T any](flags *flag.FlagSet, name string, all []T, nameOf func(T)
 	return &chosen
 }
 
+// besideSources finds files that cannot be embedded, such as another Go module.
+func besideSources(path string) string {
+	_, thisFile, _, _ := runtime.Caller(0)
+	return filepath.Join(filepath.Dir(thisFile), path)
+}
+
+func defaultCache(name string) string {
+	return filepath.Join(cmp.Or(os.Getenv("FLAMESTORE_CACHE"), filepath.Join(must(os.UserCacheDir()), "flamestore")), name)
+}
+
 // installApps returns the folder that has the applications.
-func installApps(b *bench, runtimes []webRuntime, cache string) string {
-	if cache == "" {
-		cache = filepath.Join(cmp.Or(os.Getenv("FLAMESTORE_CACHE"), filepath.Join(must(os.UserCacheDir()), "flamestore")), "truth")
-	}
+func installApps(b *bench, runtimes []webRuntime, sources, cache string) string {
 	// An installation replaces its folder, so it stays out of the caller's own files.
 	apps := must(filepath.Abs(filepath.Join(cache, "apps")))
-	// The sources cannot be embedded, because one is a Go module.
-	_, thisFile, _, _ := runtime.Caller(0)
 	installed := map[string]bool{}
 	for _, r := range runtimes {
 		if !installed[r.folder] {
 			b.say("installing %s", filepath.Join(apps, r.folder))
-			r.installInto(apps, filepath.Join(filepath.Dir(thisFile), "truth"))
+			r.installInto(apps, sources)
 			installed[r.folder] = true
 		}
 	}

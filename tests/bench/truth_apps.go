@@ -34,20 +34,26 @@ type webApp struct {
 	reader, spies sync.WaitGroup
 }
 
-// startApp returns when the application listens.
-func (w *webService) startApp(workers int) *webApp {
-	b, port := w.server.bench, freePorts(1)[0]
-	a := &webApp{service: w, proxy: newRecordingProxy(w.server, w.Service), stopping: make(chan struct{})}
-	words := w.runtime.command(w.appDir, port, workers)
+func (w *webService) command(words []string, proxy *recordingProxy) *exec.Cmd {
 	command := exec.Command(words[0], words[1:]...)
 	// The variables of the caller could change the settings of an SDK.
-	command.Dir, command.Env = w.appDir, []string{"PORT=" + port, "HOME=" + w.appDir, "NODE_ENV=production"}
+	command.Env = append([]string{"HOME=" + w.appDir, "NODE_ENV=production"}, w.env...)
+	command.Dir = w.appDir
 	if !w.runtime.underPySpy {
-		command.Env = append(command.Env, "PYROSCOPE_APPLICATION_NAME="+w.Service, "PYROSCOPE_SERVER_ADDRESS="+a.proxy.URL, "PYROSCOPE_FORMAT=jfr")
+		command.Env = append(command.Env, "PYROSCOPE_APPLICATION_NAME="+w.Service, "PYROSCOPE_SERVER_ADDRESS="+proxy.URL, "PYROSCOPE_FORMAT=jfr")
 	}
 	if w.situation.withMemory {
 		command.Env = append(command.Env, "PROFILE_MEMORY=1")
 	}
+	return command
+}
+
+// startApp returns when the application listens.
+func (w *webService) startApp(workers int) *webApp {
+	b, port := w.server.bench, freePorts(1)[0]
+	a := &webApp{service: w, proxy: newRecordingProxy(w.server, w.Service), stopping: make(chan struct{})}
+	command := w.command(w.runtime.command(w.appDir, port, workers), a.proxy)
+	command.Env = append(command.Env, "PORT="+port)
 	a.main = startProcess(w.Service, "http://127.0.0.1:"+port, w.file(".log"), command)
 	b.onClose(a.terminate)
 
@@ -108,7 +114,7 @@ func (a *webApp) readCPU() {
 	clock := a.service.server.bench.clock
 	read := func() { a.readings = append(a.readings, cpuReading{clock.now(), a.cpu()}) }
 	for attempt(read) == nil && !a.main.hasExited() {
-		clock.sleep(cpuReadingInterval)
+		clock.sleep(a.service.readingInterval)
 	}
 }
 

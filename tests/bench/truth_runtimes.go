@@ -32,13 +32,13 @@ var webRuntimes = []webRuntime{
 		install: [][]string{{"go", "build", "-trimpath", "-buildvcs=false", "-o", "shop", "."}},
 		command: func(dir, _ string, _ int) []string { return []string{filepath.Join(dir, "shop")} },
 	},
-	{name: "python", folder: "python", install: installPython, command: gunicornCommand, forksWorkers: true},
+	{name: "python", folder: "python", install: installPython, command: gunicornCommand("webshop"), forksWorkers: true},
 	{
 		name: "node", folder: "node", timeIsEnd: true,
 		install: [][]string{{"npm", "ci", "--no-audit", "--no-fund"}},
 		command: func(string, string, int) []string { return []string{"node", "shop.js"} },
 	},
-	{name: "pyspy", folder: "python", install: installPython, command: gunicornCommand, forksWorkers: true, underPySpy: true},
+	{name: "pyspy", folder: "python", install: installPython, command: gunicornCommand("webshop"), forksWorkers: true, underPySpy: true},
 	{
 		name: "java", folder: "java", command: javaCommand,
 		install: [][]string{
@@ -48,9 +48,11 @@ var webRuntimes = []webRuntime{
 	},
 }
 
-func gunicornCommand(dir, port string, workers int) []string {
-	return []string{filepath.Join(dir, "venv/bin/gunicorn"), "--bind=127.0.0.1:" + port, fmt.Sprint("--workers=", workers),
-		"--no-control-socket", "webshop:app"}
+func gunicornCommand(module string) func(dir, port string, workers int) []string {
+	return func(dir, port string, workers int) []string {
+		return []string{filepath.Join(dir, "venv/bin/gunicorn"), "--bind=127.0.0.1:" + port, fmt.Sprint("--workers=", workers),
+			"--no-control-socket", module + ":app"}
+	}
 }
 
 // javaCommand hides the user and the folders of the machine, because a JFR file has all system properties.

@@ -57,6 +57,9 @@ type webService struct {
 	runtime   webRuntime
 	situation situation
 	cores     float64
+	env       []string
+	// readingInterval is the time between two readings of the CPU time.
+	readingInterval time.Duration
 
 	server         *server
 	clock          clock
