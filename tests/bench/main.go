@@ -35,6 +35,7 @@ var scenarios = []scenario{
 	{"symbols", "the conversion of debug information, and queries with addresses against names", declareSymbols},
 	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},
 	{"stage", "records real applications with staged faults, for the scorecard", declareStage},
+	{"scorecard", "findings, comparisons and gates for recorded incidents and harmless events", declareScorecard},
 	{"discovery", "one distributor that follows 20,000 pods and scrapes 1,000, in 512 MiB", declareDiscovery},
 	{"ebpf", "the exports of the eBPF profilers of 50 nodes, in 1 GiB", declareEBPF},
 	{"service-page", "cold requests of the page of a service with hundreds of pods, for up to a week", declareServicePage},

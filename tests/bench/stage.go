@@ -67,7 +67,7 @@ func stagedRuntimes() (runtimes []webRuntime) {
 func declareStage(flags *flag.FlagSet) func(*bench) {
 	runtimes := choiceFlag(flags, "runtimes", stagedRuntimes(), func(r webRuntime) string { return r.name })
 	plans := choiceFlag(flags, "pods", podPlans, func(p podPlan) string { return p.name })
-	phase := flags.Duration("phase", 10*time.Minute, "the length of each of the three phases; shorter ones are for trials")
+	phase := flags.Duration("phase", stagedPhase, "the length of each of the three phases; shorter ones are for trials")
 	cache := flags.String("cache", "", "install the applications in this `folder` (default scorecard in $FLAMESTORE_CACHE)")
 	recording := flags.String("record", "", "save the uploads and pods.json in this `folder`")
 	return func(b *bench) {
@@ -136,7 +136,7 @@ func playPods(clock clock, pods []*stagedPod) {
 func savePods(dir string, pods []*stagedPod) {
 	measured := map[string]measuredPod{}
 	for _, p := range pods {
-		writeUploads(filepath.Join(dir, p.Service+".jsonl.gz"), p.uploads)
+		packUploads(filepath.Join(dir, p.Service+".jsonl.xz"), p.uploads)
 		p.report(attempt(func() {
 			sent, _ := sentCPU(p.runtime, p.uploads, p.file(".jfr"))
 			p.measured.SentMs = sent.Milliseconds()

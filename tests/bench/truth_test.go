@@ -22,12 +22,7 @@ func TestTheRecordedUploadsHaveTheRecordedSums(t *testing.T) {
 		if m.Runtime == "java" {
 			continue
 		}
-		var uploads []recordedUpload
-		for line := range strings.Lines(string(inflated(must(os.ReadFile(filepath.Join(dir, m.Service+".jsonl.gz")))))) {
-			var u recordedUpload
-			check(json.Unmarshal([]byte(line), &u))
-			uploads = append(uploads, u)
-		}
+		uploads := parseUploads(inflated(must(os.ReadFile(filepath.Join(dir, m.Service+".jsonl.gz")))))
 		cpu, span := sentCPU(webRuntime{timeIsEnd: m.Runtime == "node"}, uploads, "")
 		if math.Abs(cpu.Seconds()-m.SentSeconds) > 1e-6 || span.from.UnixMilli() != m.FromMs || span.until.UnixMilli() != m.UntilMs {
 			t.Errorf("got %v from %v until %v, want %+v", cpu, span.from, span.until, m)

@@ -105,7 +105,7 @@ func sentCPU(r webRuntime, uploads []recordedUpload, scratchFile string) (cpu ti
 				if !slices.Contains(p.sampleTypes, cpuTime) {
 					continue
 				}
-				start := time.Unix(0, int64(parseMessage(file, new(error)).number(9)))
+				start := time.Unix(0, int64(parseMessage(file, new(error)).number(pprofTimeField)))
 				if r.timeIsEnd {
 					start = start.Add(-p.duration)
 				}
@@ -122,28 +122,51 @@ func sentCPU(r webRuntime, uploads []recordedUpload, scratchFile string) (cpu ti
 
 // files returns the uncompressed profiles of a request.
 func (u recordedUpload) files() (files [][]byte) {
+	u.withFiles(func(file []byte) []byte {
+		files = append(files, file)
+		return nil
+	})
+	return files
+}
+
+func (u recordedUpload) isPush() bool { return strings.HasSuffix(u.Path, "/Push") }
+
+// withFiles returns an uncompressed request, in which each profile is replaced. The function gets it uncompressed.
+func (u recordedUpload) withFiles(change func([]byte) []byte) recordedUpload {
 	body := inflated(u.Body)
+	u.Headers = map[string]string{"Content-Type": u.Headers["Content-Type"]}
 	mediaType, parameters, _ := mime.ParseMediaType(u.Headers["Content-Type"])
 	switch {
-	case strings.HasSuffix(u.Path, "/Push"):
-		var err error
-		for _, series := range parseMessage(body, &err).messages(1) {
-			for _, sample := range series.messages(2) {
-				files = append(files, inflated(sample.last(1).data))
-			}
-		}
-		check(err)
+	case u.isPush():
+		u.Body = replaceFields(body, 1, func(series []byte) []byte {
+			return replaceFields(series, 2, func(sample []byte) []byte {
+				return replaceFields(sample, 1, func(file []byte) []byte { return change(inflated(file)) })
+			})
+		})
 	case mediaType == "multipart/form-data":
-		parts := multipart.NewReader(bytes.NewReader(body), parameters["boundary"])
-		for part, err := parts.NextPart(); err != io.EOF; part, err = parts.NextPart() {
-			if check(err); part.FormName() == "profile" || part.FormName() == "jfr" {
-				files = append(files, inflated(must(io.ReadAll(part))))
-			}
-		}
+		u.Body = replaceFormFiles(body, parameters["boundary"], change)
 	default:
-		files = append(files, body)
+		u.Body = change(body)
 	}
-	return files
+	return u
+}
+
+func replaceFormFiles(body []byte, boundary string, change func([]byte) []byte) []byte {
+	var changed bytes.Buffer
+	form := multipart.NewWriter(&changed)
+	check(form.SetBoundary(boundary))
+	parts := multipart.NewReader(bytes.NewReader(body), boundary)
+	for part, err := parts.NextPart(); err != io.EOF; part, err = parts.NextPart() {
+		check(err)
+		content := must(io.ReadAll(part))
+		if part.FormName() == "profile" || part.FormName() == "jfr" {
+			content = change(inflated(content))
+			part.Header.Del("Content-Length")
+		}
+		must(must(form.CreatePart(part.Header)).Write(content))
+	}
+	check(form.Close())
+	return changed.Bytes()
 }
 
 func inflated(b []byte) []byte {
@@ -193,16 +216,31 @@ func executionSamples(chunks []byte, scratchFile string) int {
 	return must(strconv.Atoi(string(found[1])))
 }
 
-// writeUploads writes gzipped JSON lines, in the order of arrival.
 func writeUploads(path string, uploads []recordedUpload) {
 	var file bytes.Buffer
 	compressor := must(gzip.NewWriterLevel(&file, gzip.BestCompression))
-	lines := json.NewEncoder(compressor)
+	must(compressor.Write(uploadLines(uploads)))
+	check(compressor.Close())
+	check(os.WriteFile(path, file.Bytes(), 0o644))
+}
+
+// uploadLines returns JSON lines, in the order of arrival.
+func uploadLines(uploads []recordedUpload) []byte {
+	var text bytes.Buffer
+	lines := json.NewEncoder(&text)
 	lines.SetEscapeHTML(false)
 	byArrival := func(a, b recordedUpload) int { return a.arrived.Compare(b.arrived) }
 	for _, u := range slices.SortedStableFunc(slices.Values(uploads), byArrival) {
 		check(lines.Encode(u))
 	}
-	check(compressor.Close())
-	check(os.WriteFile(path, file.Bytes(), 0o644))
+	return text.Bytes()
+}
+
+func parseUploads(lines []byte) (uploads []recordedUpload) {
+	for line := range bytes.Lines(lines) {
+		var u recordedUpload
+		check(json.Unmarshal(line, &u))
+		uploads = append(uploads, u)
+	}
+	return uploads
 }

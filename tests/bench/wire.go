@@ -150,3 +150,16 @@ func (m message) numbers(id int) (all []uint64) {
 	}
 	return all
 }
+
+// replaceFields changes each field with an id, in a message whose fields are all strings or messages.
+func replaceFields(b []byte, id int, change func([]byte) []byte) (changed []byte) {
+	var err error
+	for _, f := range parseMessage(b, &err).fields {
+		if f.id == id {
+			f.data = change(f.data)
+		}
+		changed = putBytes(changed, f.id, f.data)
+	}
+	check(err)
+	return changed
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"cmp"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+)
+
+// A replay has four slots of the length of a phase. The event begins with the last one.
+const (
+	stagedPhase = 10 * time.Minute
+	eventSlot   = 3
+)
+
+// A stagedEvent is an entry of truth.json. The README of the recordings explains the fields.
+type stagedEvent struct {
+	Name, Type, Endpoint string
+	IsJob                bool
+	Causes               map[string]string
+	MinChangePercent     float64
+	Checks               []string
+	Pods                 []replayedPods
+}
+
+func (e stagedEvent) isIncident() bool { return len(e.Causes) > 0 }
+
+type replayedPods struct {
+	Recordings []string
+	Phases     []int
+	At         int
+	Version    string
+}
+
+// stagedRecordings keeps each file that it has read.
+type stagedRecordings struct {
+	dir     string
+	events  []stagedEvent
+	pods    map[string]measuredPod
+	uploads map[string][]recordedUpload
+}
+
+func openStagedRecordings(dir string) *stagedRecordings {
+	r := &stagedRecordings{dir: dir, uploads: map[string][]recordedUpload{}}
+	check(json.Unmarshal(must(os.ReadFile(filepath.Join(dir, "truth.json"))), &r.events))
+	check(json.Unmarshal(must(os.ReadFile(filepath.Join(dir, "pods.json"))), &r.pods))
+	return r
+}
+
+// cut returns the uploads of consecutive phases of a pod, moved so that they begin at the given time.
+// An upload belongs to the phase that has most of its interval.
+func (r *stagedRecordings) cut(name string, phases []int, begin time.Time) (uploads []recordedUpload) {
+	if r.uploads[name] == nil {
+		r.uploads[name] = unpackUploads(filepath.Join(r.dir, name+".jsonl.xz"))
+	}
+	start := time.UnixMilli(r.pods[name].StartMs)
+	shift := begin.Sub(start) - time.Duration(phases[0])*stagedPhase
+	for _, u := range r.uploads[name] {
+		phase := int((u.end().Sub(start) - stagedUploadInterval/2) / stagedPhase)
+		if slices.Contains(phases, min(phase, len(r.pods[name].Phases)-1)) {
+			uploads = append(uploads, u.shifted(shift))
+		}
+	}
+	return uploads
+}
+
+func (r *stagedRecordings) replay(t trial) {
+	count := 0
+	for _, pods := range t.Pods {
+		for _, recording := range pods.Recordings {
+			count++
+			for _, u := range r.cut(t.runtime+"-"+recording, pods.Phases, t.slot(pods.At)) {
+				u = u.relabelled(t.service(), fmt.Sprint("shop-", count), pods.Version)
+				must(t.server.send("distributor", u.Path, u.Headers["Content-Type"], u.Body))
+			}
+		}
+	}
+}
+
+// measuredEffect describes the event by the figures of the kernel and of the client.
+func (r *stagedRecordings) measuredEffect(t trial) string {
+	_, path, _ := strings.Cut(t.Endpoint, " ")
+	var cpu, resident, latency, requests [eventSlot + 1]float64
+	for _, pods := range t.Pods {
+		for _, recording := range pods.Recordings {
+			for i, number := range pods.Phases {
+				phase := r.pods[t.runtime+"-"+recording].Phases[number]
+				cpu[pods.At+i] += float64(phase.KernelMs) / 1e3
+				resident[pods.At+i] += float64(phase.ResidentMiB)
+				latency[pods.At+i] += float64(phase.LatencyUs[path]) / 1e3
+				requests[pods.At+i] += float64(phase.Requests[path])
+			}
+		}
+	}
+	const before, after = eventSlot - 1, eventSlot
+	switch t.Type {
+	case "cpu":
+		return fmt.Sprintf("CPU %.1f → %.1f s", cpu[before], cpu[after])
+	case "inuse_space":
+		return fmt.Sprintf("resident %.0f → %.0f MiB", resident[before], resident[after])
+	default:
+		return fmt.Sprintf("latency %.0f → %.0f ms", latency[before]/requests[before], latency[after]/requests[after])
+	}
+}
+
+func declareScorecard(flags *flag.FlagSet) func(*bench) {
+	flamectl := flags.String("flamectl", "", "the `program` that runs the gates (default flamectl beside -binary)")
+	dir := flags.String("recordings", besideSources("../recordings/scorecard"), "the `folder` of the recordings and their truth")
+	only := flags.String("only", "", "judge only the services whose name has this `text`, such as go- or leak")
+	return func(b *bench) {
+		recordings := openStagedRecordings(*dir)
+		origin := b.dataEnd(b.target).Add(-(eventSlot + 2) * stagedPhase)
+		s := b.newServer(b.target, origin, withoutCompaction)
+		program := cmp.Or(*flamectl, filepath.Join(filepath.Dir(b.binary), "flamectl"))
+		head := []string{"service", "measured"}
+		for _, j := range judges {
+			head = append(head, j.name)
+		}
+		b.say("%s", tableHead(head...))
+
+		var results []trialResult
+		for _, event := range recordings.events {
+			for _, r := range stagedRuntimes() {
+				t := trial{stagedEvent: event, runtime: r.name, origin: origin, server: s, flamectl: program}
+				if !strings.Contains(t.service(), *only) || event.isIncident() && t.cause() == "" {
+					continue
+				}
+				recordings.replay(t)
+				result := t.judge()
+				results = append(results, result)
+				b.say("%s", tableRow(append([]string{t.service(), recordings.measuredEffect(t)}, result.cells()...)...))
+			}
+		}
+		if len(results) == 0 {
+			abortf("no service has %q in its name", *only)
+		}
+		reportScore(b, results)
+	}
+}

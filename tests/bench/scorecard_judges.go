@@ -1,0 +1,230 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"os/exec"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	// A comparison leaves out the start of the pods, and the uploads that reach into the next phase.
+	comparedFrom  = 2 * time.Minute
+	comparedUntil = stagedPhase - stagedUploadInterval/2
+	// gateDuration replaces the default of --min-duration, which is longer than a phase.
+	gateDuration = "8m"
+
+	exitRegression    = 1
+	exitTooLittleData = 10
+)
+
+var signedPercentage = regexp.MustCompile(`([+-][\d.]+|\b0\.0) ?%`)
+
+var judges = []struct {
+	name  string
+	judge func(trial) judgement
+}{
+	{"findings", trial.judgeFindings},
+	{"compare", trial.judgeComparison},
+	{"headline", trial.judgeHeadline},
+	{"growth", trial.judgeGrowth},
+	{"diff-gate", trial.judgeDiffGate},
+	{"rollout-gate", trial.judgeRolloutGate},
+}
+
+// A trial is an event in one runtime, which is replayed as a service of its own.
+type trial struct {
+	stagedEvent
+	runtime  string
+	origin   time.Time
+	server   *server
+	flamectl string
+}
+
+func (t trial) service() string { return t.runtime + "-" + t.Name }
+
+func (t trial) cause() string { return t.Causes[t.runtime] }
+
+func (t trial) slot(n int) time.Time { return t.origin.Add(time.Duration(n) * stagedPhase) }
+
+func (t trial) selector() string { return fmt.Sprintf("{service_name=%q}", t.service()) }
+
+func (t trial) judge() trialResult {
+	result := trialResult{isIncident: t.isIncident(), byCheck: map[string]judgement{}}
+	for _, j := range judges {
+		if slices.Contains(t.Checks, j.name) {
+			result.byCheck[j.name] = j.judge(t)
+		}
+	}
+	if len(result.byCheck) != len(t.Checks) {
+		abortf("%s has an unknown check among %v", t.Name, t.Checks)
+	}
+	return result
+}
+
+// A verdictRow is a finding, a cause of a comparison, or a function that grows.
+type verdictRow map[string]any
+
+// names reports whether a text of the row, or its first caller, has the name. Folded functions do not count.
+func (r verdictRow) names(name string) bool {
+	for field, value := range r {
+		if text, _ := value.(string); field != "related" && strings.Contains(text, name) {
+			return true
+		}
+	}
+	if callers, _ := r["callers"].([]any); len(callers) > 0 {
+		first, _ := callers[0].(map[string]any)
+		return verdictRow(first).names(name)
+	}
+	return false
+}
+
+// judgeRows wants the cause of an incident in the first row, and no row for a harmless event.
+func (t trial) judgeRows(rows []verdictRow, nameField string) judgement {
+	if len(rows) == 0 {
+		if t.isIncident() {
+			return judgement{gradeMiss, "nothing"}
+		}
+		return judgement{grade: gradeRight}
+	}
+	first := rows[0]
+	name := fmt.Sprint(first[nameField])
+	switch {
+	case !t.isIncident():
+		return judgement{gradeFalseAlarm, name}
+	case first["kind"] == "faster":
+		return judgement{gradeWrongDirection, name + " is faster"}
+	case first.names(t.cause()), t.Endpoint != "" && first.names(t.Endpoint):
+		return judgement{gradeRight, name}
+	default:
+		return judgement{gradeMiss, name}
+	}
+}
+
+func (t trial) get(route string, answer any) {
+	values := url.Values{"query": {t.selector()}, "from": {unixText(t.origin)}, "until": {unixText(t.slot(eventSlot + 1))}}
+	check(json.Unmarshal(must(t.server.client.get(t.server.urlOf("query-frontend")+route+"?"+values.Encode())), answer))
+}
+
+func unixText(t time.Time) string { return fmt.Sprint(t.Unix()) }
+
+func (t trial) judgeFindings() judgement {
+	var report struct {
+		Regressions []verdictRow
+		Services    []struct{ Status string }
+	}
+	t.get("/api/v1/regressions", &report)
+	isExamined := slices.Contains(report.Services, struct{ Status string }{"examined"})
+	if !t.isIncident() && !isExamined && len(report.Regressions) == 0 {
+		return judgement{grade: gradeNotJudged}
+	}
+	return t.judgeRows(report.Regressions, "function")
+}
+
+func (t trial) judgeGrowth() judgement {
+	var report struct{ Rows []verdictRow }
+	t.get("/api/v1/growth", &report)
+	return t.judgeRows(slices.DeleteFunc(report.Rows, func(r verdictRow) bool { return r["isSteady"] != true }), "name")
+}
+
+// compared returns the time of a side of a comparison.
+func (t trial) compared(slot int) timeSpan {
+	if t.IsJob {
+		return timeSpan{from: t.slot(slot).Add(-time.Minute), until: t.slot(slot).Add(time.Minute)}
+	}
+	return timeSpan{from: t.slot(slot).Add(comparedFrom), until: t.slot(slot).Add(comparedUntil)}
+}
+
+func (t trial) side(slot int) map[string]any {
+	span := t.compared(slot)
+	return map[string]any{"profileTypeID": t.Type, "labelSelector": t.selector(), "start": span.from.UnixMilli(), "end": span.until.UnixMilli()}
+}
+
+func (t trial) judgeComparison() judgement {
+	request := must(json.Marshal(map[string]any{"left": t.side(eventSlot - 1), "right": t.side(eventSlot)}))
+	answer := must(t.server.send("query-frontend", "/api/v1/compare", typeJSON, request))
+	var report struct{ Rows []verdictRow }
+	check(json.Unmarshal(must(answer.body()), &report))
+	var causes []verdictRow
+	for _, row := range report.Rows {
+		if row["kind"] == "slower" || row["kind"] == "faster" && t.isIncident() {
+			causes = append(causes, row)
+		}
+	}
+	return t.judgeRows(causes, "name")
+}
+
+// judgeHeadline reads the first change that a user of flamectl sees.
+func (t trial) judgeHeadline() judgement {
+	output, _ := t.diff()
+	found := signedPercentage.FindStringSubmatch(output)
+	if found == nil {
+		return t.withoutVerdict("no percentage")
+	}
+	if must(strconv.ParseFloat(found[1], 64)) < t.MinChangePercent {
+		return judgement{gradeWrongDirection, found[0]}
+	}
+	return judgement{gradeRight, found[0]}
+}
+
+func (t trial) judgeDiffGate() judgement {
+	_, code := t.diff("--fail-if", "regression>5%")
+	return t.judgeExit(code)
+}
+
+func (t trial) judgeRolloutGate() judgement {
+	args := []string{"regressions", "--service", t.service(), "--fail", "--min-share", "2%",
+		"--from", unixText(t.origin), "--until", unixText(t.slot(eventSlot + 1))}
+	if version := t.Pods[len(t.Pods)-1].Version; version != t.Pods[0].Version {
+		args = append(args, "--version", version, "--min-duration", gateDuration)
+	}
+	_, code := t.run(args...)
+	return t.judgeExit(code)
+}
+
+func (t trial) judgeExit(code int) judgement {
+	switch {
+	case code == exitTooLittleData:
+		return t.withoutVerdict("(too little data)")
+	case (code == exitRegression) == t.isIncident():
+		return judgement{grade: gradeRight}
+	case t.isIncident():
+		return judgement{gradeMiss, "passes"}
+	default:
+		return judgement{gradeFalseAlarm, "fails"}
+	}
+}
+
+func (t trial) withoutVerdict(reason string) judgement {
+	if t.isIncident() {
+		return judgement{gradeMiss, reason}
+	}
+	return judgement{gradeNotJudged, reason}
+}
+
+func (t trial) diff(more ...string) (output string, code int) {
+	left := t.compared(eventSlot - 1)
+	right := t.compared(eventSlot)
+	return t.run(append([]string{"diff", t.selector(), "--type", t.Type,
+		"--left-from", unixText(left.from), "--left-until", unixText(left.until),
+		"--right-from", unixText(right.from), "--right-until", unixText(right.until)}, more...)...)
+}
+
+func (t trial) run(args ...string) (output string, code int) {
+	command := exec.Command(t.flamectl, args...)
+	command.Env = []string{"FLAMESTORE_URL=" + t.server.urlOf("query-frontend")}
+	if t.server.tenant != "" {
+		command.Env = append(command.Env, "FLAMESTORE_TENANT="+t.server.tenant)
+	}
+	text, err := command.CombinedOutput()
+	code = command.ProcessState.ExitCode()
+	if code != 0 && code != exitRegression && code != exitTooLittleData {
+		abortf("%s: %w\n%s", command, err, text)
+	}
+	return string(text), code
+}

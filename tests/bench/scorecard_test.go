@@ -1,0 +1,72 @@
+package main
+
+import (
+	"encoding/json"
+	"io"
+	"slices"
+	"testing"
+	"time"
+)
+
+func TestThePhasesOfAReplayHaveEachRecordedSampleOnce(t *testing.T) {
+	recordings := openStagedRecordings("../recordings/scorecard")
+	for _, name := range []string{"go-carrier", "python-base-1", "node-base-1"} {
+		var total time.Duration
+		for phase := range recordings.pods[name].Phases {
+			uploads := recordings.cut(name, []int{phase}, testEnd)
+			for i, u := range uploads {
+				uploads[i] = u.relabelled("shop", "shop-1", "1.0")
+			}
+			cpu, span := sentCPU(webRuntime{timeIsEnd: name == "node-base-1"}, uploads, "")
+			total += cpu
+			if max(span.from.Sub(testEnd).Abs(), span.until.Sub(testEnd.Add(stagedPhase)).Abs()) > stagedUploadInterval {
+				t.Errorf("phase %d of %s is from %v until %v", phase, name, span.from, span.until)
+			}
+		}
+		if want := recordings.pods[name].SentMs; total.Milliseconds() != want {
+			t.Errorf("%s: got %v, want %d ms", name, total, want)
+		}
+	}
+}
+
+func TestOnlyTheFirstRowCanNameTheCause(t *testing.T) {
+	incident := trial{runtime: "go", stagedEvent: stagedEvent{Causes: map[string]string{"go": "main.load"}, Endpoint: "GET /list"}}
+	for text, want := range map[string]grade{
+		`[]`:                      gradeMiss,
+		`[{"name": "main.load"}]`: gradeRight,
+		`[{"name": "main.load", "kind": "faster"}]`:                   gradeWrongDirection,
+		`[{"name": "sql.Query", "callers": [{"name": "main.load"}]}]`: gradeRight,
+		`[{"name": "serve", "summary": "in GET /list"}]`:              gradeRight,
+		`[{"name": "serve", "folded": ["main.load"]}]`:                gradeMiss,
+		`[{"name": "serve"}, {"name": "main.load"}]`:                  gradeMiss,
+	} {
+		var rows []verdictRow
+		check(json.Unmarshal([]byte(text), &rows))
+		if got := incident.judgeRows(rows, "name").grade; got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
+func TestTheScoreAllowsOneMissInTenAndNothingElse(t *testing.T) {
+	result := func(isIncident bool, g grade) trialResult {
+		return trialResult{isIncident: isIncident, byCheck: map[string]judgement{"findings": {grade: gradeRight}, "compare": {grade: g}}}
+	}
+	for _, c := range []struct {
+		right int
+		other trialResult
+		fails bool
+	}{
+		{9, result(true, gradeMiss), false},
+		{8, result(true, gradeMiss), true},
+		{9, result(true, gradeWrongDirection), true},
+		{9, result(false, gradeFalseAlarm), true},
+		{9, result(false, gradeNotJudged), false},
+	} {
+		b := &bench{out: io.Discard}
+		reportScore(b, append(slices.Repeat([]trialResult{result(true, gradeRight)}, c.right), c.other))
+		if b.failed.Load() != c.fails {
+			t.Errorf("%+v", c)
+		}
+	}
+}
