@@ -25,10 +25,18 @@ type stagedEvent struct {
 	Causes               map[string]string
 	MinChangePercent     float64
 	Checks               []string
+	Unconfirmed          []string
 	Pods                 []replayedPods
 }
 
 func (e stagedEvent) isIncident() bool { return len(e.Causes) > 0 }
+
+func (e stagedEvent) isStagedIn(runtime string) bool {
+	if e.isIncident() && e.Causes[runtime] == "" {
+		return false
+	}
+	return !slices.Contains(e.Unconfirmed, runtime)
+}
 
 type replayedPods struct {
 	Recordings []string
@@ -127,7 +135,7 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 		for _, event := range recordings.events {
 			for _, r := range stagedRuntimes() {
 				t := trial{stagedEvent: event, runtime: r.name, origin: origin, server: s, flamectl: program}
-				if !strings.Contains(t.service(), *only) || event.isIncident() && t.cause() == "" {
+				if !strings.Contains(t.service(), *only) || !event.isStagedIn(r.name) {
 					continue
 				}
 				recordings.replay(t)
