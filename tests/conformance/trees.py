@@ -16,7 +16,7 @@ class Node:
     name: str
     values: list[int] = field(default_factory=list)
     children: list["Node"] = field(default_factory=list)
-    # Where the bar of a flame graph lies on each side.
+    # The position of the bar on each side of a flame graph.
     extents: list[range] = field(default_factory=list)
 
     def contains(self, child: "Node") -> bool:

@@ -1,4 +1,4 @@
-//! What the operating system can record.
+//! Checks that the operating system supports a target.
 //!
 //! The profilers of processes compile on any Unix, but they read `/proc` and run perf. So other systems than Linux refuse their
 //! targets here, and only scrape URLs.

@@ -1,4 +1,4 @@
-//! What all frames of a profile together say about the program: its runtime, its main module and its bundles.
+//! Detects the runtime, the main module and the bundles of a program from all frames of its profile.
 
 use std::collections::{BTreeMap, BTreeSet};
 

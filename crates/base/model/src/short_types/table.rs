@@ -94,7 +94,7 @@ pub fn table_for_ui() -> impl Serialize {
     }
 }
 
-/// What the types of one profiler have in common. The best profiler is the smallest.
+/// The key that groups types by their profiler. The best profiler sorts first.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Profiler {
     entry: Entry,
