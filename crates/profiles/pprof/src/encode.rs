@@ -97,6 +97,20 @@ impl PprofWriter {
         put_number(&mut self.rest, 14, u64::from(kind));
     }
 
+    /// Returns the id of a mapping with only a file name, for code that is already symbolized.
+    pub fn symbolized_mapping(&mut self, filename: &str) -> u64 {
+        let mapping = Mapping {
+            memory_start: 0,
+            memory_limit: 0,
+            file_offset: 0,
+            filename: Default::default(),
+            build_id: Default::default(),
+            flags: 1,
+        };
+        let filename = self.string(filename);
+        self.mapping(&mapping, filename, 0)
+    }
+
     /// Interns a mapping and returns its id. `filename` and `build_id` are string ids of this writer and replace the
     /// fields of `mapping`.
     pub fn mapping(&mut self, mapping: &Mapping, filename: u32, build_id: u32) -> u64 {

@@ -260,15 +260,6 @@ fn locations(profile: &Profile) -> Vec<Arc<Location>> {
     profile.locations.iter().map(location).collect()
 }
 
-/// Writes the mapping of code that has its names already.
-fn write_binary(path: &str, out: &mut PprofWriter) -> u64 {
-    let none = StrRef::default();
-    let mapping =
-        Mapping { memory_start: 0, memory_limit: 0, file_offset: 0, filename: none, build_id: none, flags: 1 };
-    let path = out.string(path);
-    out.mapping(&mapping, path, 0)
-}
-
 fn write(location: &Location, out: &mut PprofWriter) -> u64 {
     match location {
         Location::Named { frames, binary } => {
@@ -278,7 +269,7 @@ fn write(location: &Location, out: &mut PprofWriter) -> u64 {
                 (out.function(name, name, file, frame.start_line), frame.line)
             };
             let lines: Vec<_> = frames.iter().map(line).collect();
-            let mapping = binary.as_ref().map_or(0, |binary| write_binary(binary, out));
+            let mapping = binary.as_ref().map_or(0, |binary| out.symbolized_mapping(binary));
             out.location(mapping, 0, &lines, false)
         }
         Location::Address { address, start, limit, offset, file, build_id } => {

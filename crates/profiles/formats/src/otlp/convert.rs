@@ -357,7 +357,8 @@ impl<'d, 'a> Builder<'d, 'a> {
         let frame_type = self.frame_type(&location.attributes)?;
         let mut mapping = self.mapping(location.mapping, frame_type == KERNEL_FRAME)?;
         if mapping == 0 && !frame_type.is_empty() {
-            mapping = self.mapping_of_type(&frame_type);
+            // pprof has no frame types, so the type becomes a mapping, such as `[jvm]`.
+            mapping = self.writer.symbolized_mapping(&format!("[{frame_type}]"));
         }
         let mut lines = Vec::with_capacity(location.lines.len());
         for (function, line) in &location.lines {
@@ -377,20 +378,6 @@ impl<'d, 'a> Builder<'d, 'a> {
             }
         }
         Ok(Cow::default())
-    }
-
-    /// pprof has no frame types. A frame without a binary gets a mapping with its type in brackets, such as `[jvm]`.
-    fn mapping_of_type(&mut self, frame_type: &str) -> u64 {
-        let filename = self.writer.string(&format!("[{frame_type}]"));
-        let mapping = flamestore_pprof::Mapping {
-            memory_start: 0,
-            memory_limit: 0,
-            file_offset: 0,
-            filename: Default::default(),
-            build_id: Default::default(),
-            flags: 1,
-        };
-        self.writer.mapping(&mapping, filename, 0)
     }
 
     fn function(&mut self, index: u64) -> Result<u64, Fault> {
