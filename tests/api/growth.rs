@@ -2,6 +2,7 @@
 
 use flamestore_tests::Server;
 use flamestore_tests::history::{FLAGS, Past};
+use serde_json::json;
 
 const MIB: i64 = 1 << 20;
 
@@ -23,7 +24,7 @@ fn a_restart_does_not_hide_a_leak() {
     past.push_each(&client, "restarted.inuse_space", "", 0..120, stacks);
     past.push_each(&client, "replaced.inuse_space", "version=1", 0..60, stacks);
     past.push_each(&client, "replaced.inuse_space", "version=2", 60..120, stacks);
-    for service in ["restarted", "replaced"] {
+    for (service, processes) in [("restarted", 6), ("replaced", 4)] {
         let report = past.get(&client, "growth", 0..120, service);
         let rows = report["rows"].as_array().unwrap();
         assert_eq!(
@@ -32,7 +33,7 @@ fn a_restart_does_not_hide_a_leak() {
         );
         assert!((rows[0]["perHour"].as_f64().unwrap() / MIB as f64 - 60.0).abs() < 3.0, "{report}");
         assert_eq!(Vec::from_iter(rows.iter().map(|row| row["isSteady"] == true)), [true, false, false], "{report}");
-        assert_eq!(report["processes"], 6, "{report}");
+        assert_eq!(report["processes"], processes, "{report}");
     }
     past.push_each(&client, "deployed.inuse_space", "version=1", 0..60, |_| stacks(0));
     past.push_each(&client, "deployed.inuse_space", "version=2", 60..120, stacks);
@@ -50,15 +51,32 @@ fn a_restart_does_not_hide_a_leak() {
 }
 
 #[test]
-fn instances_that_are_not_read_are_counted() {
+fn the_one_pod_that_leaks_is_named_and_a_few_samples_are_no_leak() {
     let server = Server::start(&FLAGS);
     let client = server.client();
     let past = Past::start();
-    for pod in 0..12 {
-        past.push_each(&client, "wide.inuse_space", &format!("pod=p{pod}"), 0..30, |_| format!("main;load {MIB}"));
+    for pod in 0..6 {
+        let pace = if pod == 4 { 10 * MIB } else { MIB / 10 };
+        let stacks = |minute: i64| format!("main.load {}\nmain.remember {}", 100 * MIB, (minute + 1) * pace);
+        past.push_each(&client, "wide.inuse_space", &format!("pod=p{pod}"), 0..50, stacks);
     }
-    let report = past.get(&client, "growth", 0..30, "wide");
-    assert!(report["processes"] == 8 && report["unreadInstances"] == 4, "{report}");
+    let report = past.get(&client, "growth", 0..50, "wide");
+    assert!(report["instances"] == 6 && report["unreadInstances"] == 3, "{report}");
+    assert!(report["rows"][0]["processes"] == 1 && report["rows"][0]["instanceNames"] == json!(["p4"]), "{report}");
+    let report = past.get(&client, "regressions", 0..50, "wide");
+    assert_eq!(report["regressions"][0]["instanceNames"], json!(["p4"]), "{report}");
+}
+
+#[test]
+fn a_profiler_that_cannot_see_a_leak_gives_no_all_clear() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push_each(&client, "jvm.inuse_space", "pyroscope_spy=javaspy", 0..10, |_| format!("App.main {MIB}"));
+    let report = past.get(&client, "growth", 0..10, "jvm");
+    assert!(report["notJudged"].is_string(), "{report}");
+    let report = past.get(&client, "regressions", 0..10, "jvm");
+    assert!(report["services"][0]["reason"].as_str().unwrap().contains("cannot see a leak"), "{report}");
 }
 
 #[test]

@@ -36,14 +36,14 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// List the functions that got slower, or fail a rollout because of them.
 ///
 /// A Flamestore server compares new versions with old ones, finds changes without a deploy, and finds memory that keeps
-/// growing. It reads the time before the range as the baseline.
+/// growing and longer waiting for locks. It reads the time before the range as the baseline.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Regressions {
     #[command(subcommand)]
     action: Option<Action>,
 
-    /// Labels such as {namespace="shop"}, with or without a profile type. Default: CPU and memory in use of all services.
+    /// Labels such as {namespace="shop"}, with or without a profile type. Default: CPU, memory in use and locks of all services.
     selector: Option<String>,
 
     /// Only this service.
@@ -54,7 +54,7 @@ pub(crate) struct Regressions {
     #[arg(long, value_name = "VERSION")]
     version: Option<String>,
 
-    /// Only functions whose share grew by at least this many percentage points, such as `2%`. Growing memory is always listed.
+    /// Only functions whose share grew by at least this many percentage points, such as `2%`. Growing memory and locks are always listed.
     #[arg(long, value_name = "PERCENT", default_value = "0", value_parser = parse_share)]
     min_share: f64,
 
@@ -64,6 +64,10 @@ pub(crate) struct Regressions {
     /// Exit with 1 if there is a regression, and with 10 if there is too little data to tell.
     #[arg(long)]
     fail: bool,
+
+    /// Longer waiting for a lock fails too. Otherwise it is only listed, unless the selector names its type.
+    #[arg(long, requires = "fail")]
+    fail_on_locks: bool,
 
     /// A version that has run for less time cannot pass.
     #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = times::parse_duration)]
@@ -111,7 +115,11 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
     if let Some(Action::Accept(args)) = &args.action {
         return accept(client, args);
     }
-    let gate = args.fail.then_some(Gate { version: args.version.as_deref(), min_duration: args.min_duration });
+    let gate = args.fail.then_some(Gate {
+        version: args.version.as_deref(),
+        min_duration: args.min_duration,
+        counts_locks: args.fail_on_locks,
+    });
     let selector = selector(args)?;
     let from_ms = args.range.read(times::now_nanos())?.from_ms;
     let clock = SystemClock::default();
@@ -167,19 +175,24 @@ fn fetch(
         .finish();
     let text = client.get(&format!("{PATH}?{query}"))?;
     let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
-    report.regressions.retain(|one| {
-        (args.version.is_none() || one.version == args.version)
-            && (one.kind == RegressionKind::Growth || one.after.share - one.before.share >= args.min_share)
-    });
+    report.regressions.retain(|one| is_selected(one, args));
+    report.lock_regressions.retain(|one| is_selected(one, args));
     Ok(report)
+}
+
+fn is_selected(one: &Regression, args: &Regressions) -> bool {
+    let is_amount = one.kind == RegressionKind::Growth || one.waiting.is_some();
+    (args.version.is_none() || one.version == args.version)
+        && (is_amount || one.after.share - one.before.share >= args.min_share)
 }
 
 fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {
     let mut out = Output::open_painted(None)?;
     match form {
         Form::Table => {
+            let report = report.clone().with_locks();
             let commits = commits::urls(client, &report.regressions);
-            table::write(&mut out, report, client.url(), &commits, Paint::for_stdout(color))?;
+            table::write(&mut out, &report, client.url(), &commits, Paint::for_stdout(color))?;
         }
         Form::Json => write_json(&mut out, &json!(report))?,
     }

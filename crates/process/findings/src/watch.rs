@@ -43,7 +43,7 @@ pub struct Watch {
     locks: EditLocks,
     alertmanagers: Alertmanagers,
     screens: Mutex<BTreeMap<TenantId, Screens>>,
-    /// The last known findings of the tenants of this process. They are reported while the bucket fails, too.
+    /// The last known findings that alert, for the tenants of this process. They are reported while the bucket fails, too.
     known: Mutex<BTreeMap<TenantId, Arc<[Tracked]>>>,
     changed: Notify,
 }
@@ -78,7 +78,7 @@ impl Watch {
     }
 
     fn remember(&self, tenant: &TenantId, findings: &Findings) {
-        self.known.lock().insert(tenant.clone(), findings.tracked.as_slice().into());
+        self.known.lock().insert(tenant.clone(), findings.alerting(self.context.config.regressions.alert_on_locks));
     }
 
     /// Reports independently of the evaluation, so that a slow or failing one lets no alert expire.
@@ -105,7 +105,7 @@ impl Watch {
             // The evaluation logs failures of the bucket.
             let Ok(findings) = self.document(tenant).read::<Findings>().await else { continue };
             if let Some(now) = self.known.lock().get_mut(tenant).filter(|now| Arc::ptr_eq(now, before)) {
-                *now = findings.tracked.into();
+                *now = findings.alerting(self.context.config.regressions.alert_on_locks);
             }
         }
     }

@@ -102,11 +102,13 @@ fn sample_type(id: &str) -> String {
 fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
     let growth = regression.growth_per_hour.map(|growth| format!(" ({}/h)", regression.increase(growth)));
     let share = |estimate: &ShareEstimate| format!("{}±{:.1}", percentage(estimate.share), estimate.error * 100.0);
+    let [before, after] =
+        regression.waiting_cells().unwrap_or_else(|| [&regression.before, &regression.after].map(share));
     vec![
         regression.state.word().to_owned(),
         regression.increase(regression.cost) + &growth.unwrap_or_default(),
-        share(&regression.before),
-        share(&regression.after),
+        before,
+        after,
         format!("{}/{}", regression.instances.affected, regression.instances.total),
         rfc3339(regression.since_ms),
         names::word(&sample_type(&regression.profile_type)),

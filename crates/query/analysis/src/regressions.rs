@@ -81,12 +81,23 @@ impl Session {
         let (status, reason) = match detection.sufficiency {
             _ if self.lacks_data() => (CheckStatus::Partial, Some("some profiles could not be read")),
             _ if partial => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
+            _ if history.misses_leaks && regressions.is_empty() => {
+                (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
+            }
             Sufficiency::Enough => (CheckStatus::Examined, None),
             Sufficiency::NoData => (CheckStatus::Insufficient, Some("there are no profiles in the range")),
             Sufficiency::TooShort => (CheckStatus::Insufficient, Some("the history is too short for a baseline")),
             Sufficiency::TooFewSamples => (CheckStatus::Insufficient, Some("the profiles have too few samples")),
         };
         let services = vec![subject.check(status, reason.map(str::to_owned))];
-        Ok(RegressionReport { from_ms, until_ms, regressions, services, deploys, partial })
+        Ok(RegressionReport {
+            from_ms,
+            until_ms,
+            regressions,
+            services,
+            deploys,
+            partial,
+            ..RegressionReport::default()
+        })
     }
 }

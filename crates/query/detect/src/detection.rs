@@ -3,7 +3,7 @@
 use flamestore_compare::Sides;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
-use flamestore_report::regressions::{RuntimeEffect, ShareEstimate};
+use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
 
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
@@ -14,7 +14,7 @@ use crate::reader::Reader;
 use crate::screen::Screen;
 use crate::statistics::median;
 use crate::window::Windows;
-use crate::{DAY, HOUR, deploys, growth, steps};
+use crate::{DAY, HOUR, deploys, growth, locks, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
 pub const BASELINE_MS: i64 = 26 * HOUR;
@@ -86,6 +86,15 @@ pub struct Detected {
     pub cost: f64,
     /// The growth of the level of one instance.
     pub growth_per_hour: Option<f64>,
+    /// Set for a lock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<Waiting>,
+    /// The library call that has most of a leak or of the waiting.
+    #[serde(skip)]
+    pub callee: Option<String>,
+    /// Empty unless it is confined to a few instances.
+    #[serde(skip)]
+    pub instance_names: Vec<String>,
     pub affected_instances: u32,
     pub instances: u32,
     /// The sides of a comparison that shows it.
@@ -158,6 +167,7 @@ pub async fn detect<H: History>(
     };
     let mut reader = Reader::new(history, measure, max_bytes);
     let (found, sufficiency) = match measure.quantity {
+        QuantityKind::Rate if measure.is_lock_time => locks::regressions(&mut reader, &fleet).await?,
         QuantityKind::Rate => of_rate(&mut reader, &fleet).await?,
         QuantityKind::Level => growth::regressions(&mut reader, &fleet).await?,
     };

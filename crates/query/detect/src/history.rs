@@ -28,6 +28,25 @@ pub trait History: Sync {
         step_ms: i64,
     ) -> impl Future<Output = Result<Vec<VersionSeries>, Self::Error>> + Send;
 
+    /// Returns the name and the timeline of each instance, or none if no label names them. The versions may be joined.
+    /// A store should answer with one read.
+    fn instance_timelines(
+        &self,
+        scope: &HistoryScope,
+        step_ms: i64,
+    ) -> impl Future<Output = Result<InstanceTimelines, Self::Error>> + Send {
+        async move {
+            let spans = self.instances(std::slice::from_ref(scope)).await?.concat();
+            let mut timelines = Vec::new();
+            for span in spans {
+                let instance = HistoryScope { instance: Some(span.name.clone()), ..scope.clone() };
+                let series = self.timeline(&instance, step_ms).await?;
+                timelines.push((span.name, series));
+            }
+            Ok(timelines)
+        }
+    }
+
     /// Returns the instances of each scope, or none if no label names them.
     fn instances(
         &self,
@@ -42,6 +61,8 @@ pub trait History: Sync {
         each: impl FnMut(Tree) + Send,
     ) -> impl Future<Output = Result<(), Self::Error>> + Send;
 }
+
+pub type InstanceTimelines = Vec<(String, Vec<VersionSeries>)>;
 
 /// A part of a history. `None` selects all versions or instances, and an empty name those without the label.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
@@ -95,6 +116,22 @@ pub struct LoadPoint {
     pub instances: f64,
 }
 
+impl LoadPoint {
+    pub(crate) fn per_instance(&self) -> f64 {
+        self.value / self.instances
+    }
+}
+
+/// Returns the highest value of one instance at each time.
+pub(crate) fn highest<'a>(points: impl Iterator<Item = &'a LoadPoint>) -> Vec<LoadPoint> {
+    let mut values: BTreeMap<i64, f64> = BTreeMap::new();
+    for point in points.filter(|point| point.instances > 0.0) {
+        let value = values.entry(point.time_ms).or_default();
+        *value = point.per_instance().max(*value);
+    }
+    values.into_iter().map(|(time_ms, value)| LoadPoint { time_ms, value, instances: 1.0 }).collect()
+}
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct InstanceSpan {
     pub name: String,
@@ -111,4 +148,6 @@ pub struct ValueMeaning {
     pub unit_seconds: Option<f64>,
     /// The size of the unit, if the values are bytes.
     pub unit_bytes: Option<f64>,
+    /// The values are times of waiting for locks, which are compared as amounts.
+    pub is_lock_time: bool,
 }

@@ -1,19 +1,20 @@
-//! The levels of the functions of a process, or of a service, over time.
+//! The levels of the holders in a process, or in a service, over time.
 
-use std::sync::Arc;
+use flamestore_flamegraph::Tree;
 
-use crate::cell::{Cell, Key};
+use crate::MINUTE;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::reader::Reader;
+use crate::holders::{Holders, Owners};
+use crate::reader::by_function;
 
-/// The number of cells that a time is divided into.
+/// Maximum number of cells that a time is divided into.
 const CELLS: i64 = 20;
 
-#[derive(Debug, Clone)]
+#[derive(Debug)]
 pub(crate) struct Level {
     pub(crate) scope: HistoryScope,
-    pub(crate) cell: Arc<Cell>,
+    pub(crate) holders: Holders,
     /// The level of an instance.
     pub(crate) value: f64,
     /// The middle of its data, which a gap moves.
@@ -24,37 +25,63 @@ pub(crate) struct Level {
 #[derive(Debug)]
 pub(crate) struct Levels(pub(crate) Vec<Level>);
 
+/// Returns the shortest time that has both a point and a profile. One profile can fill several points.
+pub(crate) fn resolution(timeline: &Fleet) -> i64 {
+    timeline.step.max(timeline.profile_ms / MINUTE * MINUTE)
+}
+
 impl Levels {
     pub(crate) async fn read<H: History>(
-        reader: &mut Reader<'_, H>,
+        history: &H,
+        owners: &Owners<'_>,
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<Levels, H::Error> {
-        Levels::read_parts(reader, timeline, scope.parts(CELLS)).await
+        let step = resolution(timeline);
+        let steps = scope.length() / step;
+        let count = steps.min(CELLS);
+        let limit = |n: i64| scope.from_ms + steps * n / count * step;
+        let parts: Vec<HistoryScope> = (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect();
+        Levels::read_parts(history, owners, timeline, &parts).await
     }
 
     pub(crate) async fn read_parts<H: History>(
-        reader: &mut Reader<'_, H>,
+        history: &H,
+        owners: &Owners<'_>,
         timeline: &Fleet,
-        parts: Vec<HistoryScope>,
+        parts: &[HistoryScope],
     ) -> Result<Levels, H::Error> {
-        let mut levels = Vec::new();
-        for (scope, cell) in reader.cells(parts).await? {
-            let load = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms);
-            if load.per_instance() > 0.0 {
-                levels.push(Level { scope, cell, value: load.per_instance(), centre_ms: load.centre_ms });
-            }
-        }
+        let mut levels: Vec<Level> = Vec::new();
+        let mut scopes = parts.iter();
+        let add = |tree: Tree| levels.extend(scopes.next().and_then(|scope| Level::of(tree, owners, timeline, scope)));
+        history.trees(parts, add).await?;
         Ok(Levels(levels))
     }
 
-    /// Returns the time and the level of some keys in each cell.
-    pub(crate) fn of(&self, keys: &[Key]) -> Vec<(f64, f64)> {
-        self.0.iter().map(|level| (level.centre_ms, level.cell.share(keys).value * level.value)).collect()
+    /// Returns the time and the level of a holder in each cell.
+    pub(crate) fn of(&self, function: &str) -> Vec<(f64, f64)> {
+        self.0.iter().map(|level| (level.centre_ms, level.holders.amount(function))).collect()
     }
 
     /// Returns the level of all other stacks in each cell.
-    pub(crate) fn without(&self, keys: &[Key]) -> Vec<f64> {
-        self.0.iter().map(|level| (1.0 - level.cell.share(keys).value) * level.value).collect()
+    pub(crate) fn without(&self, functions: &[&str]) -> Vec<f64> {
+        let held = |level: &Level| functions.iter().map(|function| level.holders.amount(function)).sum::<f64>();
+        self.0.iter().map(|level| (level.value - held(level)).round().max(0.0)).collect()
+    }
+}
+
+impl Level {
+    fn of(tree: Tree, owners: &Owners<'_>, timeline: &Fleet, scope: &HistoryScope) -> Option<Level> {
+        let load = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms);
+        let value = load.per_instance();
+        if value <= 0.0 || tree.total() <= 0 {
+            return None;
+        }
+        // The middle by value would make a fast growth look slower.
+        let is_complete = load.covered_ms >= scope.length() as f64;
+        let centre_ms = if is_complete { (scope.from_ms + scope.until_ms) as f64 / 2.0 } else { load.centre_ms };
+        let tree = by_function(tree);
+        let holders = Holders::of(&tree, tree.self_values(), value, owners);
+        Some(Level { scope: scope.clone(), holders, value, centre_ms })
     }
 }

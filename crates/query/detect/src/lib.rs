@@ -8,8 +8,9 @@
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
 //! - `place` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
-//! - `growth` finds levels that keep growing, and `onset` the time at which they began to.
-//! - [`slopes`] measures the growth of each function within processes, for people who look at one service.
+//! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
+//!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
+//! - `locks` finds longer waiting for locks. `holders` names the functions of leaks and locks.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
 mod affected;
@@ -20,12 +21,17 @@ mod contrast;
 mod course;
 mod deploys;
 mod detection;
+mod extent;
 mod fleet;
 mod grid;
 mod growth;
+mod growth_report;
 mod history;
+mod holders;
+mod leaks;
 mod levels;
 mod lives;
+mod locks;
 mod onset;
 mod place;
 mod ramp;
@@ -33,7 +39,6 @@ mod reader;
 mod recheck;
 mod restarts;
 mod screen;
-mod slopes;
 mod statistics;
 mod steps;
 mod window;
@@ -42,10 +47,10 @@ pub use allocations::{Allocator, allocator};
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
-pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
+pub use growth_report::growth_report;
+pub use history::{History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
-pub use slopes::slopes;
 
 const MINUTE: i64 = 60_000;
 const HOUR: i64 = 60 * MINUTE;

@@ -1,104 +1,291 @@
-//! Chooses processes that together cover the time of each version.
+//! Ranks all instances by the growth of their totals, and chooses the processes whose stacks are read.
 
-use crate::fleet::Fleet;
-use crate::history::{History, HistoryScope};
-use crate::restarts::{crashes, restarts};
+use std::sync::Arc;
+
+use crate::fleet::{Fleet, floor_to, usual_length};
+use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
+use crate::levels::resolution;
+use crate::ramp::Trend;
+use crate::restarts::{restarts, sudden_falls};
 use crate::{HOUR, MINUTE};
 
 /// A shorter life cannot tell a leak from warming up.
 pub(crate) const MIN_LIFE: i64 = 2 * HOUR;
-/// A leak that is [fast](crate::growth::may_be_fast) needs only this time.
+/// A fast leak needs only this time. It has added this part of the level of its process, and this many bytes.
 pub(crate) const MIN_FAST_LIFE: i64 = 25 * MINUTE;
-/// A life of this length can show a leak that is known from another one.
-const MIN_TRACED_LIFE: i64 = HOUR / 2;
+const MIN_FAST_GROWTH: f64 = 0.4;
+const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
 /// Maximum number of runs in which the previous life is searched.
 const MAX_SEARCHED_RUNS: usize = 4;
-/// Maximum number of lives. The latest ones are kept.
+/// Maximum number of lives that cover the time, the latest first, and that of the steepest instances beside them.
 const MAX_LIVES: usize = 10;
+const FURTHER_INSTANCES: usize = 2;
+/// Maximum number of points by which an instance is ranked.
+const RANKED_POINTS: i64 = 200;
 
-/// The time of an instance between two restarts. Without a label for instances, it is that of all of them.
-#[derive(Debug, Clone)]
-pub(crate) struct Life {
+/// The evidence that a search asks for.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Demands {
+    /// The length of a life, unless it grows fast.
+    pub(crate) min_life: i64,
+    /// A sudden fall below this part of the level is a restart.
+    pub(crate) max_remaining: f64,
+    /// The growth, as a part of the level of the process.
+    pub(crate) min_growth: f64,
+    /// The growth must outlast a warm-up, and load must not explain it.
+    pub(crate) is_for_alerts: bool,
+}
+
+impl Demands {
+    pub(crate) const FINDING: Demands =
+        Demands { min_life: MIN_LIFE, max_remaining: 0.5, min_growth: 0.05, is_for_alerts: true };
+    /// A person who looks at one service also wants to see a growth that is still short or small.
+    pub(crate) const REPORT: Demands =
+        Demands { min_life: 7 * MINUTE, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false };
+    /// A short life can show a leak that is known from another one.
+    const TRACE: Demands = Demands { min_life: HOUR / 2, ..Demands::FINDING };
+
+    fn admits(self, scope: &HistoryScope, rise: Rise) -> bool {
+        scope.length() >= self.min_life || (rise.is_fast && scope.length() >= MIN_FAST_LIFE)
+    }
+}
+
+/// An instance within one run. Without a label for instances, it stands for all of them.
+#[derive(Debug)]
+pub(crate) struct Instance {
     /// The index of its run in the fleet.
     pub(crate) run: usize,
     pub(crate) scope: HistoryScope,
-    pub(crate) timeline: std::sync::Arc<Fleet>,
+    pub(crate) trend: Trend,
+    rise: Rise,
 }
 
-/// Returns the lives by their start.
-pub(crate) async fn lives<H: History>(history: &H, fleet: &Fleet, min_life: i64) -> Result<Vec<Life>, H::Error> {
-    let mut runs: Vec<usize> = (0..fleet.runs.len()).collect();
-    runs.retain(|run| fleet.runs[*run].until_ms - fleet.runs[*run].from_ms >= min_life);
-    runs.sort_by_key(|run| -fleet.runs[*run].until_ms);
-    let mut lives = Vec::new();
-    for run in runs.into_iter().take(MAX_LIVES) {
-        let whole = fleet.runs[run].scope(fleet.whole.from_ms, fleet.whole.until_ms);
-        for scope in cover(history, whole, min_life).await? {
-            if lives.len() >= MAX_LIVES {
-                break;
-            }
-            lives.extend(split(history, run, scope, min_life).await?);
+/// The time of an instance between two restarts.
+#[derive(Debug, Clone)]
+pub(crate) struct Life {
+    pub(crate) run: usize,
+    pub(crate) scope: HistoryScope,
+    pub(crate) timeline: Arc<Fleet>,
+    /// Its total may have a fast leak.
+    pub(crate) is_fast: bool,
+    /// It starts with a fall of the level, which is only taken for a restart.
+    pub(crate) follows_fall: bool,
+}
+
+/// The lasting growth of a total.
+#[derive(Debug, Clone, Copy, Default)]
+struct Rise {
+    is_fast: bool,
+    amount: f64,
+}
+
+impl Rise {
+    /// Each end of a life adds the smaller gain between its thirds, so a step or a warm-up adds nothing.
+    fn of(timeline: &Fleet, life: &HistoryScope, measure: ValueMeaning) -> Rise {
+        let mut rise = Rise::default();
+        for end in ends(life, true) {
+            let level =
+                |part: &HistoryScope| timeline.load(&timeline.whole, part.from_ms, part.until_ms).per_instance();
+            let levels: Vec<f64> = end.parts(3).iter().map(level).filter(|level| *level > 0.0).collect();
+            let [early, middle, late] = levels[..] else { continue };
+            rise.amount += (middle - early).min(late - middle);
+            rise.is_fast |= end.length() <= MIN_LIFE && late - middle >= fast_growth(early, measure) / 6.0;
         }
+        rise
     }
-    lives.truncate(MAX_LIVES);
-    lives.sort_by_key(|life| life.scope.from_ms);
-    Ok(lives)
 }
 
-/// Returns a process that ran just before another one, up to the start of that.
-pub(crate) async fn previous<H: History>(history: &H, fleet: &Fleet, life: &Life) -> Result<Option<Life>, H::Error> {
-    let mut run = life.run;
-    for _ in 0..MAX_SEARCHED_RUNS {
-        let scope = fleet.runs[run].scope(fleet.whole.from_ms, life.scope.from_ms);
-        if scope.length() >= MIN_TRACED_LIFE {
-            for instance in cover(history, scope, MIN_TRACED_LIFE).await? {
-                let lives = split(history, run, instance, MIN_TRACED_LIFE).await?;
-                if !lives.is_empty() {
-                    return Ok(lives.into_iter().next());
+/// Returns the growth from which a leak in a process of some level is fast.
+pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
+    measure.unit_bytes.map_or(f64::INFINITY, |bytes| (MIN_FAST_BYTES / bytes).max(MIN_FAST_GROWTH * level))
+}
+
+/// Returns a life, and then ever shorter ends of it. A recent leak is too small a part of the whole.
+pub(crate) fn ends(life: &HistoryScope, is_fast: bool) -> Vec<HistoryScope> {
+    let short_enough = if is_fast { 3 * MIN_FAST_LIFE } else { 4 * MIN_LIFE };
+    let mut ends = vec![life.clone()];
+    let mut length = life.length();
+    while length > short_enough {
+        length = floor_to(length * 2 / 5, MINUTE);
+        ends.push(life.during(life.until_ms - length, life.until_ms));
+    }
+    ends
+}
+
+/// Reads totals, and no stacks.
+pub(crate) struct Ranker<'a, H> {
+    pub(crate) history: &'a H,
+    pub(crate) measure: ValueMeaning,
+    pub(crate) fleet: &'a Fleet,
+    pub(crate) demands: Demands,
+}
+
+impl<H: History> Ranker<'_, H> {
+    /// Returns the instances of the latest runs, the steepest first.
+    pub(crate) async fn rank(&self) -> Result<Vec<Instance>, H::Error> {
+        let mut instances = Vec::new();
+        for run in self.latest_runs() {
+            instances.extend(self.rank_run(run, self.fleet.whole.until_ms).await?);
+        }
+        sort(&mut instances);
+        Ok(instances)
+    }
+
+    /// Returns the lives of the steepest instance at each time of each run, and of a few more, by their start.
+    pub(crate) async fn choose(&self, ranked: &[Instance]) -> Result<Vec<Life>, H::Error> {
+        let mut lives: Vec<Life> = Vec::new();
+        let mut further = self.admitted(ranked);
+        for run in self.latest_runs() {
+            for instance in self.cover(ranked, run) {
+                if lives.len() < MAX_LIVES {
+                    lives.extend(self.lives_of(instance).await?);
+                    further.retain(|other| other.scope != instance.scope);
                 }
             }
         }
-        let Some(older) = fleet.predecessor(&fleet.runs[run]) else { break };
-        run = older;
+        lives.truncate(MAX_LIVES);
+        further.truncate(FURTHER_INSTANCES);
+        for instance in further {
+            // The latest life can be too young to show a leak.
+            lives.extend(self.lives_of(instance).await?.into_iter().take(2));
+        }
+        lives.sort_by_key(|life| life.scope.from_ms);
+        Ok(lives)
     }
-    Ok(None)
+
+    /// Returns a process that ran just before another one, up to the start of that.
+    pub(crate) async fn previous(&self, life: &Life) -> Result<Option<Life>, H::Error> {
+        let tracer =
+            Ranker { history: self.history, measure: self.measure, fleet: self.fleet, demands: Demands::TRACE };
+        let mut run = life.run;
+        for _ in 0..MAX_SEARCHED_RUNS {
+            if life.scope.from_ms - self.fleet.runs[run].from_ms >= tracer.demands.min_life {
+                let ranked = tracer.rank_run(run, life.scope.from_ms).await?;
+                for instance in tracer.cover(&ranked, run) {
+                    let lives = tracer.lives_of(instance).await?;
+                    if !lives.is_empty() {
+                        return Ok(lives.into_iter().next());
+                    }
+                }
+            }
+            let Some(older) = self.fleet.predecessor(&self.fleet.runs[run]) else { break };
+            run = older;
+        }
+        Ok(None)
+    }
+
+    fn shortest_life(&self) -> i64 {
+        self.demands.min_life.min(MIN_FAST_LIFE)
+    }
+
+    fn latest_runs(&self) -> Vec<usize> {
+        let all = &self.fleet.runs;
+        let mut runs: Vec<usize> = (0..all.len()).collect();
+        runs.retain(|run| all[*run].until_ms - all[*run].from_ms >= self.shortest_life());
+        runs.sort_by_key(|run| -all[*run].until_ms);
+        runs.truncate(MAX_LIVES);
+        runs
+    }
+
+    async fn rank_run(&self, run: usize, until_ms: i64) -> Result<Vec<Instance>, H::Error> {
+        let whole = self.fleet.runs[run].scope(self.fleet.whole.from_ms, until_ms);
+        let step = usual_length(whole.length(), RANKED_POINTS);
+        let aligned = whole.during(floor_to(whole.from_ms, step), whole.until_ms);
+        let mut instances = Vec::new();
+        for (name, series) in self.history.instance_timelines(&aligned, step).await? {
+            if let Some(timeline) = Fleet::of(series, step, whole.until_ms) {
+                instances.push(self.instance(run, &HistoryScope { instance: Some(name), ..whole.clone() }, &timeline));
+            }
+        }
+        if instances.is_empty()
+            && let Some(timeline) = Fleet::read(self.history, &whole).await?
+        {
+            instances.push(self.instance(run, &whole, &timeline));
+        }
+        sort(&mut instances);
+        Ok(instances)
+    }
+
+    fn instance(&self, run: usize, scope: &HistoryScope, timeline: &Fleet) -> Instance {
+        let mut trend = Trend::default();
+        let mut rise = Rise::default();
+        for life in self.split(scope, timeline) {
+            let of_life = Rise::of(timeline, &life, self.measure);
+            rise.is_fast |= of_life.is_fast;
+            rise.amount += of_life.amount;
+            let points = timeline.whole.points.iter().filter(|it| (life.from_ms..life.until_ms).contains(&it.time_ms));
+            trend.add(Trend::of(points.map(|point| (point.time_ms as f64, point.per_instance()))));
+        }
+        let scope = scope.during(scope.from_ms.max(timeline.whole.from_ms), timeline.whole.until_ms);
+        Instance { run, scope, trend, rise }
+    }
+
+    fn admitted<'r>(&self, ranked: &'r [Instance]) -> Vec<&'r Instance> {
+        ranked.iter().filter(|instance| self.demands.admits(&instance.scope, instance.rise)).collect()
+    }
+
+    /// Returns the steepest instance at each time of a run, the latest first.
+    fn cover<'r>(&self, ranked: &'r [Instance], run: usize) -> Vec<&'r Instance> {
+        let mut left = self.admitted(ranked);
+        left.retain(|instance| instance.run == run);
+        let mut chosen = Vec::new();
+        let mut until_ms = i64::MAX;
+        while chosen.len() < MAX_LIVES {
+            let Some(latest_ms) = left.iter().map(|it| it.scope.until_ms.min(until_ms)).max() else { break };
+            let Some(steepest) = left.iter().copied().find(|it| it.scope.until_ms + HOUR / 4 >= latest_ms) else {
+                break;
+            };
+            chosen.push(steepest);
+            until_ms = steepest.scope.from_ms;
+            left.retain(|instance| instance.scope.from_ms + self.shortest_life() <= until_ms);
+        }
+        chosen
+    }
+
+    /// Returns the lives of an instance, the latest first. Its timeline is read again in finer steps.
+    async fn lives_of(&self, instance: &Instance) -> Result<Vec<Life>, H::Error> {
+        let Some(timeline) = Fleet::read(self.history, &instance.scope).await? else { return Ok(Vec::new()) };
+        let timeline = Arc::new(timeline);
+        let start_ms = instance.scope.from_ms.max(timeline.whole.from_ms);
+        let mut lives = Vec::new();
+        for scope in self.split(&instance.scope, &timeline).into_iter().rev() {
+            let rise = Rise::of(&timeline, &scope, self.measure);
+            if self.demands.admits(&scope, rise) {
+                let follows_fall = scope.from_ms > start_ms;
+                lives.push(Life {
+                    run: instance.run,
+                    scope,
+                    timeline: timeline.clone(),
+                    is_fast: rise.is_fast,
+                    follows_fall,
+                });
+            }
+        }
+        Ok(lives)
+    }
+
+    /// Returns the times between the restarts of an instance.
+    fn split(&self, scope: &HistoryScope, timeline: &Fleet) -> Vec<HistoryScope> {
+        let step = resolution(timeline);
+        let points = &timeline.whole.points;
+        let profiles: Vec<LoadPoint> = points.iter().step_by((step / timeline.step) as usize).copied().collect();
+        let mut falls = restarts(points, timeline.step);
+        falls.extend(sudden_falls(&profiles, self.demands.max_remaining, self.shortest_life()));
+        falls.sort_unstable();
+        let mut lives = Vec::new();
+        let mut from_ms = scope.from_ms.max(timeline.whole.from_ms);
+        for fall_ms in falls {
+            // The time of a restart is not exact, and the points beside it can have both processes.
+            let margin = ((fall_ms - from_ms) / 8).min(5 * MINUTE).max(step);
+            lives.push(scope.during(from_ms, fall_ms - margin));
+            from_ms = fall_ms + step;
+        }
+        lives.push(scope.during(from_ms, timeline.whole.until_ms));
+        lives.retain(|life| life.length() > 0);
+        lives
+    }
 }
 
-/// Returns the lives of an instance, the latest first.
-async fn split<H: History>(history: &H, run: usize, scope: HistoryScope, min_life: i64) -> Result<Vec<Life>, H::Error> {
-    let Some(timeline) = Fleet::read(history, &scope).await? else { return Ok(Vec::new()) };
-    let timeline = std::sync::Arc::new(timeline);
-    let points = &timeline.whole.points;
-    let mut limits = [vec![scope.from_ms], restarts(points, timeline.step), vec![scope.until_ms]].concat();
-    if min_life == MIN_FAST_LIFE {
-        limits.extend(crashes(points, min_life));
-        limits.sort_unstable();
-    }
-    let life = |part: &[i64]| {
-        // The time of a restart is not exact.
-        let until_ms = if part[1] < scope.until_ms { part[1] - (2 * timeline.step).max(5 * MINUTE) } else { part[1] };
-        Life { run, scope: scope.during(part[0], until_ms), timeline: timeline.clone() }
-    };
-    Ok(limits.windows(2).rev().filter(|part| part[1] - part[0] >= min_life).map(life).collect())
-}
-
-/// Returns few instances that cover a scope, the latest first.
-async fn cover<H: History>(history: &H, scope: HistoryScope, min_life: i64) -> Result<Vec<HistoryScope>, H::Error> {
-    let mut spans = history.instances(std::slice::from_ref(&scope)).await?.concat();
-    if spans.is_empty() {
-        return Ok(vec![scope]);
-    }
-    spans.retain(|span| span.last_ms - span.first_ms >= min_life);
-    let mut chosen = Vec::new();
-    let mut until_ms = scope.until_ms;
-    while chosen.len() < MAX_LIVES {
-        spans.retain(|span| span.first_ms + min_life <= until_ms);
-        let Some(latest_ms) = spans.iter().map(|span| span.last_ms.min(until_ms)).max() else { break };
-        let reaching = spans.iter().filter(|span| span.last_ms + HOUR / 4 >= latest_ms);
-        let Some(oldest) = reaching.min_by_key(|span| (span.first_ms, &span.name)) else { break };
-        let time = scope.during(oldest.first_ms.max(scope.from_ms), oldest.last_ms.min(scope.until_ms));
-        chosen.push(HistoryScope { instance: Some(oldest.name.clone()), ..time });
-        until_ms = oldest.first_ms;
-    }
-    Ok(chosen)
+fn sort(instances: &mut [Instance]) {
+    instances.sort_by(|a, b| b.rise.is_fast.cmp(&a.rise.is_fast).then(b.rise.amount.total_cmp(&a.rise.amount)));
 }

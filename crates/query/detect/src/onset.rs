@@ -4,11 +4,11 @@
 //! therefore reads only the hours around it. It knows the stacks and about their pace, so it also sees a growth that is
 //! too short or too small to be a finding itself.
 
-use crate::cell::Key;
 use crate::history::History;
+use crate::holders::Owners;
+use crate::leaks::Leak;
 use crate::levels::Levels;
 use crate::lives::Life;
-use crate::reader::Reader;
 use crate::statistics::median;
 use crate::{HOUR, MINUTE};
 
@@ -35,13 +35,13 @@ pub(crate) enum Onset {
     Absent,
 }
 
-/// Returns when some keys began to grow with about a slope. The search goes back from about a time. Returns `None` if
+/// Returns when a known leak began in a life. The search goes back from about a time. Returns `None` if
 /// there is too little data.
 pub(crate) async fn onset<H: History>(
-    reader: &mut Reader<'_, H>,
+    history: &H,
+    owners: &Owners<'_>,
     life: &Life,
-    keys: &[Key],
-    slope: f64,
+    leak: &Leak,
     around_ms: i64,
 ) -> Result<Option<Onset>, H::Error> {
     let (scope, mut growing_ms) = (&life.scope, None);
@@ -49,8 +49,8 @@ pub(crate) async fn onset<H: History>(
     let mut from_ms = (around_ms - length / 2).min(scope.until_ms - length).max(scope.from_ms);
     for _ in 0..MAX_WINDOWS {
         let window = scope.during(from_ms, scope.until_ms.min(from_ms + length));
-        let levels = Levels::read(reader, &life.timeline, &window).await?;
-        match fit(&levels.of(keys), &levels.without(keys), slope) {
+        let levels = Levels::read(history, owners, &life.timeline, &window).await?;
+        match fit(&levels.of(&leak.function), &levels.without(&[leak.function.as_str()]), leak.ramp.slope) {
             Some(Onset::Earlier) if from_ms > scope.from_ms => growing_ms = Some(from_ms),
             Some(Onset::Absent) | None if growing_ms.is_some() => return Ok(growing_ms.map(Onset::At)),
             found => return Ok(found),

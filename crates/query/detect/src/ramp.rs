@@ -25,6 +25,10 @@ pub(crate) struct Ramp {
 }
 
 impl Ramp {
+    pub(crate) fn has_enough(points: usize) -> bool {
+        points > MIN_POINTS
+    }
+
     /// Returns `None` unless the level keeps growing. Each point is a time and a level. The part that does not grow is
     /// either constant, or follows the load, which is the level of the other functions.
     pub(crate) fn fit(points: &[(f64, f64)], load: &[f64]) -> Option<Ramp> {
@@ -67,13 +71,46 @@ impl Ramp {
     }
 }
 
+/// The common slope of several least-squares lines, each with its own intercept.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Trend {
+    squares: f64,
+    products: f64,
+}
+
+impl Trend {
+    pub(crate) fn of(points: impl Iterator<Item = (f64, f64)> + Clone) -> Trend {
+        Trend::around(centre(points.clone()), points)
+    }
+
+    fn around((mean_x, mean_y): (f64, f64), points: impl Iterator<Item = (f64, f64)>) -> Trend {
+        let mut trend = Trend::default();
+        for (x, y) in points {
+            trend.squares += (x - mean_x) * (x - mean_x);
+            trend.products += (x - mean_x) * (y - mean_y);
+        }
+        trend
+    }
+
+    pub(crate) fn add(&mut self, other: Trend) {
+        self.squares += other.squares;
+        self.products += other.products;
+    }
+
+    pub(crate) fn slope(self) -> f64 {
+        if self.squares > 0.0 { self.products / self.squares } else { 0.0 }
+    }
+}
+
+fn centre(points: impl Iterator<Item = (f64, f64)>) -> (f64, f64) {
+    let (count, x, y) = points.fold((0.0, 0.0, 0.0), |sum, (x, y)| (sum.0 + 1.0, sum.1 + x, sum.2 + y));
+    (x / count, y / count)
+}
+
 /// Returns the intercept and the slope of the least-squares line.
 fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
-    let (count, x, y) = points.clone().fold((0.0, 0.0, 0.0), |sum, (x, y)| (sum.0 + 1.0, sum.1 + x, sum.2 + y));
-    let (x, y) = (x / count, y / count);
-    let centred = points.map(|point| (point.0 - x, point.1 - y));
-    let (xx, xy) = centred.fold((0.0, 0.0), |(xx, xy), (x, y)| (xx + x * x, xy + x * y));
-    let slope = if xx > 0.0 { xy / xx } else { 0.0 };
+    let (x, y) = centre(points.clone());
+    let slope = Trend::around((x, y), points).slope();
     (y - slope * x, slope)
 }
 

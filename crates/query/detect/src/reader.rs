@@ -105,7 +105,7 @@ pub(crate) async fn cell_of<H: History>(
     Ok(cells_of(history, measure, &[scope]).await?.pop().unwrap_or_default())
 }
 
-pub(crate) fn some_instances(scope: &HistoryScope, mut all: Vec<InstanceSpan>, limit: usize) -> Vec<HistoryScope> {
+fn some_instances(scope: &HistoryScope, mut all: Vec<InstanceSpan>, limit: usize) -> Vec<HistoryScope> {
     let longest = all.iter().map(|span| span.last_ms - span.first_ms).max().unwrap_or(0);
     all.retain(|span| 2 * (span.last_ms - span.first_ms) >= longest);
     all.sort_by(|a, b| a.name.cmp(&b.name));

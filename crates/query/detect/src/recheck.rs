@@ -12,7 +12,7 @@ use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::lives::MIN_LIFE;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{HOUR, MINUTE, canary};
+use crate::{HOUR, MINUTE, canary, locks};
 
 /// The time that is read, and at least that of some profiles: two show that a version has ended, and the last can be missing.
 const RECENT: i64 = 15 * MINUTE;
@@ -53,6 +53,12 @@ pub async fn recheck<H: History>(
     let own = running.iter().find(|run| is_version(run, &known.version));
     let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
     let Some(run) = own.or(newest) else { return Ok(Recheck::Unknown) };
+    if let Some(waiting) = known.waiting {
+        // A finding without a version can be in another run than the newest.
+        let found_in = running.iter().copied().find(|run| is_version(run, &known.regressed.version)).unwrap_or(*run);
+        let holds = locks::still_waits(history, &fleet, found_in, known, waiting).await?;
+        return Ok(if holds { Recheck::Holds } else { Recheck::Ended });
+    }
     if known.function == ALL_FUNCTIONS {
         let cost = |run: &&Run| fleet.load(run, recent.from_ms, until_ms).per_instance();
         let old = running.iter().find(|run| is_version(run, &known.previous_version));

@@ -18,8 +18,7 @@ const PROFILE_INTERVAL: i64 = 5 * MINUTE;
 /// The median of the absolute difference of two standard normal values.
 const MEDIAN_DIFFERENCE: f64 = 0.954;
 
-/// A sudden fall has this part of the level, and this many times the usual step. That many points on each side lie apart.
-const MIN_FALL: f64 = 0.03;
+/// A sudden fall has this many times the usual step. That many points on each side lie apart.
 const MIN_FALL_STEPS: f64 = 3.0;
 const FALL_POINTS: usize = 3;
 
@@ -57,32 +56,24 @@ pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
     kept.into_iter().map(|at| points[at].time_ms).collect()
 }
 
-/// Returns the times at which a level falls at once and stays low for some points. Unlike [`restarts`], it needs only minutes of
-/// data, but it also finds large collections of garbage.
-pub(crate) fn sudden_falls(points: &[LoadPoint]) -> Vec<i64> {
-    let levels: Vec<f64> = points.iter().map(|point| point.value / point.instances).collect();
+/// Returns the times at which a level falls at once below a part of itself, and stays low for some points. Unlike [`restarts`],
+/// it needs only minutes of data. Falls that are less than `min_life` apart are taken for collections of garbage.
+pub(crate) fn sudden_falls(points: &[LoadPoint], max_remaining: f64, min_life: i64) -> Vec<i64> {
+    let levels: Vec<f64> = points.iter().map(LoadPoint::per_instance).collect();
     let usual_step = median(levels.windows(2).map(|pair| (pair[1] - pair[0]).abs())).unwrap_or(0.0);
-    let is_fall = |at: &usize| {
-        let lowest_before = levels[at.saturating_sub(FALL_POINTS)..*at].iter().copied().fold(f64::INFINITY, f64::min);
-        let highest_after = levels[*at..].iter().take(FALL_POINTS).copied().fold(0.0, f64::max);
-        let fall = levels[at - 1] - levels[*at];
-        highest_after < lowest_before && fall > (MIN_FALL_STEPS * usual_step).max(MIN_FALL * levels[at - 1])
-    };
-    (1..levels.len()).filter(is_fall).map(|at| points[at].time_ms).collect()
-}
-
-/// Returns the sudden falls to less than half that are at least `min_life` apart. They are the restarts of a process that runs out
-/// of memory too often for [`restarts`].
-pub(crate) fn crashes(points: &[LoadPoint], min_life: i64) -> Vec<i64> {
-    let level = |point: &LoadPoint| point.value / point.instances;
-    let halves = |time_ms: &i64| {
-        let at = points.partition_point(|point| point.time_ms < *time_ms);
-        // The point of the fall can have both processes.
-        level(&points[(at + 1).min(points.len() - 1)]) < level(&points[at - 1]) / 2.0
-    };
-    let deep: Vec<i64> = sudden_falls(points).into_iter().filter(halves).collect();
-    let is_alone = |time_ms: &i64| deep.iter().all(|other| other == time_ms || (other - time_ms).abs() >= min_life);
-    deep.iter().copied().filter(is_alone).collect()
+    let mut falls: Vec<i64> = Vec::new();
+    for at in 1..levels.len() {
+        let lowest_before = levels[at.saturating_sub(FALL_POINTS)..at].iter().copied().fold(f64::INFINITY, f64::min);
+        let highest_after = levels[at..].iter().take(FALL_POINTS).copied().fold(0.0, f64::max);
+        let is_sudden = highest_after < lowest_before && levels[at - 1] - levels[at] > MIN_FALL_STEPS * usual_step;
+        // The point of the fall can have both processes, so the fall can go on in the next one.
+        let is_deep = levels[(at + 1).min(levels.len() - 1)] < max_remaining * levels[at - 1];
+        if is_sudden && is_deep && falls.last() != Some(&points[at - 1].time_ms) {
+            falls.push(points[at].time_ms);
+        }
+    }
+    let is_alone = |time_ms: &i64| falls.iter().all(|other| other == time_ms || (other - time_ms).abs() >= min_life);
+    falls.iter().copied().filter(is_alone).collect()
 }
 
 #[cfg(test)]

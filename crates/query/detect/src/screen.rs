@@ -7,10 +7,11 @@ use xxhash_rust::xxh3::xxh3_64;
 use crate::cell::{Cell, Key};
 use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
 use crate::fleet::{Fleet, floor_to};
-use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::history::{History, HistoryScope, ValueMeaning, VersionSeries, highest};
+use crate::lives::fast_growth;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{DAY, HOUR, MINUTE, canary, deploys, growth, steps};
+use crate::{DAY, HOUR, MINUTE, canary, deploys, locks, steps};
 
 /// A comparison of a new version with the old one.
 struct Look {
@@ -57,8 +58,11 @@ pub struct Screen {
     functions: Vec<Usual>,
     /// The last trees had too few samples for an analysis.
     lacks_samples: bool,
-    /// The lowest level of an instance since the last analysis.
+    /// The lowest level of the mean instance since the last analysis, and that of the largest.
     level: u64,
+    largest_level: u64,
+    /// The lowest lasting wait for locks since it last rose.
+    waiting: u64,
     /// The time and the level from which an instance has grown fast without a break. An analysis moves the time forward.
     fast_from: Option<(i64, u64)>,
 }
@@ -118,17 +122,25 @@ impl Screen {
         }
         let may_ask = until_ms - self.analysed_ms >= PAUSE;
         let is_due = match measure.quantity {
+            QuantityKind::Rate if measure.is_lock_time => next.waits_longer(&fleet, measure),
             QuantityKind::Rate => {
                 next.note_versions(&fleet);
                 let is_slower = next.look_at_versions(history, measure, &fleet, until_ms).await?;
                 next.look_at_shares(history, measure, until_ms).await? || is_slower
             }
-            QuantityKind::Level => next.has_grown_fast(&fleet, measure) | (next.has_grown(&fleet) && may_ask),
+            QuantityKind::Level => {
+                let largest = largest_instance(history, &HistoryScope::all(from_ms, until_ms)).await?;
+                let largest = largest.as_ref().unwrap_or(&fleet);
+                let grew = has_grown(&mut next.level, &fleet) | has_grown(&mut next.largest_level, largest);
+                let watched = if runs_away(largest, &fleet, measure) { largest } else { &fleet };
+                next.has_grown_fast(watched, measure) || (grew && may_ask)
+            }
         };
         let is_due = is_due || until_ms - next.analysed_ms >= DAY;
         if is_due {
             next.analysed_ms = until_ms;
             next.level = 0;
+            next.largest_level = 0;
         }
         *self = Screen { seen_ms: until_ms, ..next };
         Ok(is_due)
@@ -254,24 +266,58 @@ impl Screen {
 
     fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
         let until_ms = fleet.whole.until_ms;
-        let [early, _, late] = growth::last_levels(fleet);
+        let [early, _, late] = last_levels(fleet);
         let (from_ms, level) = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
-        if !growth::may_be_fast(fleet, measure) {
+        if !may_be_fast(fleet, measure) {
             self.fast_from = None;
             return false;
         }
-        let is_due =
-            until_ms - from_ms >= 2 * WINDOW && late - level as f64 >= growth::fast_growth(level as f64, measure);
+        let is_due = until_ms - from_ms >= 2 * WINDOW && late - level as f64 >= fast_growth(level as f64, measure);
         // The analysis may be a little too early to see the leak, so it is repeated after a window.
         self.fast_from = Some((if is_due { until_ms - WINDOW } else { from_ms }, level));
         is_due
     }
 
-    fn has_grown(&mut self, fleet: &Fleet) -> bool {
-        let level = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).per_instance() as u64;
-        self.level = if self.level == 0 { level } else { self.level.min(level) };
-        level as f64 > GROWTH * self.level as f64
+    fn waits_longer(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
+        let total = locks::lasting_total(fleet);
+        let is_longer = total >= locks::raised(self.waiting as f64, measure);
+        self.waiting = if is_longer { total as u64 } else { self.waiting.min(total as u64) };
+        is_longer
     }
+}
+
+/// Returns the level of the largest instance at each time. A leak in one of many hardly moves their mean.
+async fn largest_instance<H: History>(history: &H, scope: &HistoryScope) -> Result<Option<Fleet>, H::Error> {
+    let timelines = history.instance_timelines(scope, MINUTE).await?;
+    let points = highest(timelines.iter().flat_map(|(_, all)| all).flat_map(|series| &series.points));
+    Ok(Fleet::of(vec![VersionSeries { version: String::new(), points, profile_ms: 0 }], MINUTE, scope.until_ms))
+}
+
+/// Returns whether the largest instance is far above the mean one, and grows fast.
+fn runs_away(largest: &Fleet, fleet: &Fleet, measure: ValueMeaning) -> bool {
+    let [.., high] = last_levels(largest);
+    let [.., mean] = last_levels(fleet);
+    high - mean >= fast_growth(mean, measure) && may_be_fast(largest, measure)
+}
+
+fn has_grown(lowest: &mut u64, fleet: &Fleet) -> bool {
+    let level = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).per_instance() as u64;
+    *lowest = if *lowest == 0 { level } else { level.min(*lowest) };
+    level as f64 > GROWTH * *lowest as f64
+}
+
+/// Returns the level of the mean instance in the last three times 5 minutes.
+fn last_levels(fleet: &Fleet) -> [f64; 3] {
+    [10, 5, 0].map(|minutes_ago| {
+        let until_ms = fleet.whole.until_ms - minutes_ago * MINUTE;
+        fleet.load(&fleet.whole, until_ms - 5 * MINUTE, until_ms).per_instance()
+    })
+}
+
+/// Returns whether the mean instance grows at a pace that would add a fast growth in two hours.
+fn may_be_fast(fleet: &Fleet, measure: ValueMeaning) -> bool {
+    let [early, middle, late] = last_levels(fleet);
+    early > 0.0 && (middle - early).min(late - middle) >= fast_growth(early, measure) / 24.0
 }
 
 /// Returns whether the stacks of a key add at least `change` to the cost, and clearly more than noise does.

@@ -13,16 +13,21 @@ pub struct GrowthReport {
     pub seconds: f64,
     /// The number of these processes that start with a fall of the level. A cache that is emptied looks the same.
     pub assumed_restarts: usize,
-    /// The number of instances in the range of which no process was read. A leak in only these is not seen.
+    /// The number of instances that were ranked by their totals, and that of those whose stacks were not read.
+    #[serde(default)]
+    pub instances: usize,
     pub unread_instances: usize,
+    /// Set if the profiler cannot see a leak. It says why.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub not_judged: Option<String>,
     pub per_hour: f64,
     /// The number of rows before the limit.
     pub matched: usize,
-    /// The largest growth first.
+    /// Steady rows first, and then the largest growth.
     pub rows: Vec<GrowthRow>,
 }
 
-/// The stacks that end in a function.
+/// The stacks with the same innermost own function. It is the `caller` if one of its library calls has most of them.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct GrowthRow {
@@ -31,10 +36,13 @@ pub struct GrowthRow {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
     pub per_hour: f64,
-    /// The number of processes that `per_hour` is of: all, or those in which it grows steadily.
+    /// The number of processes that `per_hour` is of: those that have it, or those in which it grows steadily.
     pub processes: usize,
     /// The level at the end of the latest process.
     pub level: f64,
     /// Whether it grows throughout, and beyond its scatter.
     pub is_steady: bool,
+    /// Empty unless a steady growth is confined to a few instances.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub instance_names: Vec<String>,
 }

@@ -2,7 +2,9 @@
 
 use std::cmp::Ordering;
 
+use flamestore_model::ProfileType;
 use flamestore_model::frame::RuntimeWork;
+use flamestore_model::meaning::table::{BLOCK_TIME, MUTEX_TIME};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -13,6 +15,11 @@ pub struct RegressionReport {
     pub regressions: Vec<Regression>,
     /// One entry for each service and profile type that was to be examined.
     pub services: Vec<ServiceCheck>,
+    /// The entries about locks, if they are [set apart](RegressionReport::set_locks_apart).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lock_regressions: Vec<Regression>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lock_services: Vec<ServiceCheck>,
     pub deploys: Vec<DeployMark>,
     /// Whether regressions may be missing because data could not be read, or because the time ran out.
     pub partial: bool,
@@ -27,6 +34,21 @@ impl RegressionReport {
         self.partial |= other.partial;
     }
 
+    /// Gates fail on any entry of `regressions`, so locks stay there only if nothing else was examined.
+    pub fn set_locks_apart(&mut self) {
+        if self.services.iter().any(|check| !is_id_of_lock_time(&check.profile_type)) {
+            self.lock_regressions.extend(self.regressions.extract_if(.., |one| one.is_about_lock()));
+            self.lock_services.extend(self.services.extract_if(.., |check| is_id_of_lock_time(&check.profile_type)));
+        }
+    }
+
+    /// Lists the locks with the other entries again.
+    pub fn with_locks(mut self) -> RegressionReport {
+        self.regressions.append(&mut self.lock_regressions);
+        self.services.append(&mut self.lock_services);
+        self
+    }
+
     /// Sorts regressions by cost, services by name and deploys by time.
     pub fn sort(&mut self) {
         self.regressions.sort_by(Regression::cmp_by_cost);
@@ -35,6 +57,16 @@ impl RegressionReport {
         });
         self.deploys.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
     }
+}
+
+/// Returns whether a type has the time of waiting for locks. The block profile of a JVM has those of `java.util.concurrent`.
+/// That of Go has another period, and is mostly idle goroutines.
+pub fn is_lock_time(profile_type: &ProfileType) -> bool {
+    MUTEX_TIME.includes(profile_type) || (profile_type.period_type == "block" && BLOCK_TIME.includes(profile_type))
+}
+
+fn is_id_of_lock_time(id: &str) -> bool {
+    ProfileType::parse(id).is_ok_and(|profile_type| is_lock_time(&profile_type))
 }
 
 /// The function of a finding about a version that is slower everywhere than the one beside it.
@@ -91,7 +123,16 @@ pub struct Regression {
     /// The growth in one instance, in `cost_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth_per_hour: Option<f64>,
+    /// Set for a lock, whose shares say little. It is in `cost_unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<Waiting>,
+    /// The library call of the function that has most of a leak or of the waiting.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub callee: Option<String>,
     pub instances: InstanceCount,
+    /// Empty unless it is confined to a few instances.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub instance_names: Vec<String>,
     /// One sentence for people.
     pub summary: String,
     pub baseline: QueryWindow,
@@ -105,7 +146,19 @@ pub struct RuntimeEffect {
     pub cost: f64,
 }
 
+/// The waiting of a function for locks in a second, in all affected instances together.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Waiting {
+    pub before: f64,
+    pub after: f64,
+}
+
 impl Regression {
+    /// Such a finding alerts, or fails a gate, only on request.
+    pub fn is_about_lock(&self) -> bool {
+        is_id_of_lock_time(&self.profile_type)
+    }
+
     /// Orders the more expensive one first. Costs in cores come before other units.
     pub fn cmp_by_cost(&self, other: &Regression) -> Ordering {
         let [own, others] = [self, other].map(|one| (one.cost_unit != CORES, one.cost_unit != BYTES, &one.cost_unit));

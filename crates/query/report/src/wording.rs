@@ -65,6 +65,11 @@ impl Regression {
         format!("+{}", crate::costs::amount(value, &self.cost_unit))
     }
 
+    /// Returns the amounts before and after, which a table shows for a lock in place of its shares.
+    pub fn waiting_cells(&self) -> Option<[String; 2]> {
+        self.waiting.map(|it| [it.before, it.after].map(|value| crate::costs::amount(value, &self.cost_unit)))
+    }
+
     /// Returns the text after the function in a table, such as `  (called by main.save)`. It can be empty.
     pub fn details(&self) -> String {
         let caller = self.caller.iter().map(|caller| format!("called by {caller}"));
@@ -72,7 +77,16 @@ impl Regression {
         let work = self.runtime_work.iter().map(|work| format!("{cause}{}", work.words()));
         let load = (self.function == ALL_FUNCTIONS).then(|| "it may also have more load".to_owned());
         let effects = self.effects.iter().map(|it| format!("{} {}", it.work.words(), self.increase(it.cost)));
-        let all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
+        let mut all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
+        if self.waiting.is_some() {
+            all.push("waits for a lock".to_owned());
+        }
+        if let Some(callee) = &self.callee {
+            all.push(format!("in {callee}"));
+        }
+        if !self.instance_names.is_empty() {
+            all.push(format!("only in {}", self.instance_names.join(", ")));
+        }
         if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
 }
@@ -132,10 +146,16 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
     let called = regression.caller.as_ref().map_or(String::new(), |caller| format!(", called by {caller},"));
+    let callee = regression.callee.as_ref().map_or(String::new(), |callee| format!(" (in {callee})"));
     let change = match (regression.growth_per_hour, regression.runtime_work) {
         (Some(growth), _) => {
-            format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
+            format!("{resource} of {function}{callee}{called} grows by {} an hour in an instance", amount(growth))
         }
+        _ if let Some(waiting) = regression.waiting => format!(
+            "waiting for a lock in {function}{called} grew from {} to {}",
+            amount(waiting.before),
+            amount(waiting.after)
+        ),
         _ if function == ALL_FUNCTIONS => format!(
             "an instance needs {:.0} % more {resource} than those beside it, in all functions (it may also have more load)",
             (after.share / before.share - 1.0) * 100.0
@@ -164,7 +184,8 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     };
     let place = match instances.total {
         0 | 1 => String::new(),
-        total => format!(", in {} of {total} instances", instances.affected),
+        total if regression.instance_names.is_empty() => format!(", in {} of {total} instances", instances.affected),
+        total => format!(", in {} of {total} instances ({})", instances.affected, regression.instance_names.join(", ")),
     };
     let effect =
         |RuntimeEffect { work, cost }: &RuntimeEffect| format!("; {} takes {} more", work.words(), amount(*cost));

@@ -14,12 +14,14 @@ use crate::times;
 pub(super) struct Gate<'a> {
     pub(super) version: Option<&'a str>,
     pub(super) min_duration: Duration,
+    pub(super) counts_locks: bool,
 }
 
 impl Gate<'_> {
     /// Passes only if there is enough data, and no regression in it. The report has only the selected regressions.
     pub(super) fn judge(&self, report: &RegressionReport) -> Result<(), Failure> {
-        if let Some(regression) = report.regressions.iter().find(|one| self.counts(one, report)) {
+        let locks: &[Regression] = if self.counts_locks { &report.lock_regressions } else { &[] };
+        if let Some(regression) = report.regressions.iter().chain(locks).find(|one| self.counts(one, report)) {
             return Err(Failure::new(Exit::Tripped, plain(&regression.summary)));
         }
         complete(report)?;
@@ -29,7 +31,7 @@ impl Gate<'_> {
 
     /// A version stays slow after its rollback. A regression in partial data may be none.
     fn counts(&self, regression: &Regression, report: &RegressionReport) -> bool {
-        let is_doubtful = report.services.iter().any(|check| {
+        let is_doubtful = report.services.iter().chain(&report.lock_services).any(|check| {
             (&check.service, &check.profile_type) == (&regression.service, &regression.profile_type)
                 && check.status == CheckStatus::Partial
         });
@@ -76,8 +78,11 @@ pub(super) fn complete(report: &RegressionReport) -> Result<(), Failure> {
     if !report.partial {
         return Ok(());
     }
-    let missed =
-        report.services.iter().find(|check| matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped));
+    let missed = report
+        .services
+        .iter()
+        .chain(&report.lock_services)
+        .find(|check| matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped));
     let why = missed.and_then(|check| Some(format!("{}: {}", check.service, check.reason.as_ref()?)));
     let why = why.unwrap_or_else(|| "the server could not read all profiles".to_owned());
     Err(Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why))))
@@ -109,7 +114,27 @@ mod tests {
             partial: statuses.iter().any(|status| matches!(status, CheckStatus::Partial | CheckStatus::Skipped)),
             ..RegressionReport::default()
         };
-        Gate { version: None, min_duration: Duration::ZERO }.judge(&report).map_or_else(|f| f.exit, |()| Exit::Done)
+        Gate { version: None, min_duration: Duration::ZERO, counts_locks: false }
+            .judge(&report)
+            .map_or_else(|f| f.exit, |()| Exit::Done)
+    }
+
+    #[test]
+    fn a_lock_fails_a_rollout_only_on_request() {
+        let mutex = "mutex:delay:nanoseconds:contentions:count";
+        let checks = serde_json::json!([
+            {"service": "app", "profileType": CPU, "status": "examined"},
+            {"service": "app", "profileType": mutex, "status": "insufficient", "reason": "a reason"},
+        ]);
+        let mut report = RegressionReport {
+            regressions: vec![Regression { profile_type: mutex.into(), ..Regression::default() }],
+            services: serde_json::from_value(checks).unwrap(),
+            ..RegressionReport::default()
+        };
+        report.set_locks_apart();
+        let gate = |counts_locks| Gate { version: None, min_duration: Duration::ZERO, counts_locks };
+        assert!(gate(false).judge(&report).is_ok());
+        assert_eq!(gate(true).judge(&report).unwrap_err().exit, Exit::Tripped);
     }
 
     #[test]

@@ -58,7 +58,8 @@ pub(super) fn write(
 fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
     let Regression { before, after, instances, .. } = regression;
     let alike = all.iter().filter(|other| other.cost_unit == regression.cost_unit);
-    let [before, after] = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
+    let shares = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
+    let [before, after] = regression.waiting_cells().unwrap_or(shares);
     [
         regression.state.word().to_owned(),
         Column::of(gauge_of(&regression.cost_unit), alike.map(|other| other.cost)).difference(0.0, regression.cost),

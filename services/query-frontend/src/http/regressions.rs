@@ -24,8 +24,12 @@ async fn regressions(
     FromCaller(caller): FromCaller,
     RawQuery(query): RawQuery,
 ) -> Response {
-    let answer =
-        async { json(&search::regressions(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?) };
+    let answer = async {
+        let mut report =
+            search::regressions(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
+        report.set_locks_apart();
+        json(&report)
+    };
     answer.await.unwrap_or_else(refused)
 }
 

@@ -43,6 +43,8 @@ section! {
         /// Interval of the evaluation, from 1s to 1h. The first one is an interval after the start.
         evaluation_interval: Duration = "5m",
             ours("regressions.evaluation_interval", "regressions.evaluation-interval"), second_to_hour;
+        /// Findings about waiting for locks also become alerts and metrics. Otherwise they are only listed.
+        alert_on_locks: bool = "false", ours("regressions.alert_on_locks", "regressions.alert-on-locks");
         /// Alertmanagers that each get all findings, such as `http://alertmanager:9093`. A URL may have a user and a
         /// password.
         alertmanager_urls: Vec<Secret> = "", ours("regressions.alertmanager_urls", "regressions.alertmanager-urls");

@@ -14,7 +14,7 @@ use flamestore_analysis::regressions::{
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
 use flamestore_model::{Completeness, Fault, FaultId, Missing, QuantityKind, TenantId};
-use flamestore_report::regressions::Regression;
+use flamestore_report::regressions::{Regression, is_lock_time};
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
@@ -172,15 +172,17 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. A level counts only
-    /// for a service without rates, because it needs no samples.
+    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. Levels and locks count
+    /// only for a service without other rates, because they need no samples.
     fn watched(
         &self,
         screens: &Screens,
         subjects: &BTreeMap<SubjectKey, Subject>,
         known: &[Tracked],
     ) -> WatchedServices {
-        let is_rate = |subject: &Subject| QuantityKind::of(&subject.profile_type) == QuantityKind::Rate;
+        let is_rate = |subject: &Subject| {
+            QuantityKind::of(&subject.profile_type) == QuantityKind::Rate && !is_lock_time(&subject.profile_type)
+        };
         let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
         for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {
@@ -280,6 +282,7 @@ impl<'a> Evaluation<'a> {
                 subjects.len()
             );
             self.failure.get_or_insert(Fault::unavailable(message));
+            new.sort_by_cached_key(|key| is_lock_time(&subjects[*key].profile_type));
             new.truncate(room);
         }
         if new.is_empty() {

@@ -1,6 +1,8 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/reference/findings-format.md` describes the format.
 
+use std::sync::Arc;
+
 use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
@@ -20,15 +22,43 @@ const SAME_START_MS: u64 = 30 * 60_000;
 const PROGRESS_MS: u64 = 50_000;
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
+#[serde(from = "StoredFindings", into = "StoredFindings")]
 pub(super) struct Findings {
     pub evaluated_at_ms: Option<i64>,
     /// Open findings come first, then accepted and resolved ones, each by cost.
-    #[serde(rename = "findings")]
     pub tracked: Vec<Tracked>,
+    pub services: Option<WatchedServices>,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct StoredFindings {
+    evaluated_at_ms: Option<i64>,
+    findings: Vec<Tracked>,
+    /// Versions up to 0.4 would send alerts for these if they were in `findings`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    lock_findings: Vec<Tracked>,
     /// Versions up to 0.3 store none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub services: Option<WatchedServices>,
+    services: Option<WatchedServices>,
+}
+
+impl From<Findings> for StoredFindings {
+    fn from(Findings { evaluated_at_ms, tracked, services }: Findings) -> Self {
+        let (lock_findings, findings) = tracked.into_iter().partition(|one| one.regression.is_about_lock());
+        StoredFindings { evaluated_at_ms, findings, lock_findings, services }
+    }
+}
+
+impl From<StoredFindings> for Findings {
+    fn from(StoredFindings { evaluated_at_ms, findings, lock_findings, services }: StoredFindings) -> Self {
+        let mut all = Findings { evaluated_at_ms, tracked: findings, services };
+        if !lock_findings.is_empty() {
+            all.tracked.extend(lock_findings);
+            all.sort();
+        }
+        all
+    }
 }
 
 /// Tells "no regressions" from "not judged yet".
@@ -207,6 +237,11 @@ impl Findings {
         self.tracked.retain(|known| !known.has_expired(now_ms));
         self.evaluated_at_ms = Some(self.evaluated_at_ms.map_or(now_ms, |known_ms| progress(known_ms, now_ms)));
         self.sort();
+    }
+
+    /// Returns those that become alerts and metrics.
+    pub(super) fn alerting(&self, alert_on_locks: bool) -> Arc<[Tracked]> {
+        self.tracked.iter().filter(|one| alert_on_locks || !one.regression.is_about_lock()).cloned().collect()
     }
 
     pub(super) fn sort(&mut self) {

@@ -5,7 +5,7 @@ use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
 use flamestore_report::regressions::{
-    InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect,
+    InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect, Waiting,
 };
 use flamestore_report::wording::{cost_unit, group, id, sentence};
 
@@ -52,6 +52,9 @@ impl StoredHistory<'_> {
             cost_unit: cost_unit.to_owned(),
             growth_per_hour: found.growth_per_hour.map(|growth| growth * scale),
             instances: InstanceCount { affected: found.affected_instances, total: found.instances },
+            instance_names: found.instance_names.clone(),
+            callee: found.callee.clone(),
+            waiting: found.waiting.map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
             baseline: window(&found.baseline),
             comparison: window(&found.regressed),
             ..Regression::default()

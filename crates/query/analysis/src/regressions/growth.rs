@@ -1,6 +1,7 @@
 //! Handles `/api/v1/growth`: the growth of a level within processes, by function.
 
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, QuantityKind, value_of};
 use flamestore_report::growth::GrowthReport;
 use serde::{Deserialize, Serialize};
@@ -40,8 +41,12 @@ impl Session {
             let service = service.unwrap_or_default().to_owned();
             let subject = Subject { service, container: None, profile_type: profile_type.clone() };
             let history = self.history_of_series(&subject, selection.wanted.selector.clone(), &series);
-            report =
-                flamestore_detect::slopes(&history, range.from_nanos / 1_000_000, range.to_nanos / 1_000_000).await?;
+            let from_ms = range.from_nanos / 1_000_000;
+            let until_ms = range.to_nanos / 1_000_000;
+            report = flamestore_detect::growth_report(&history, history.measure(), from_ms, until_ms).await?;
+            if history.misses_leaks {
+                report.not_judged = Some(Mark::NEW_LIVE_OBJECTS.text.to_owned());
+            }
         }
         report.rows.truncate(limit);
         Ok(GrowthReport { profile_type: profile_type.to_string(), unit: profile_type.sample_unit.clone(), ..report })

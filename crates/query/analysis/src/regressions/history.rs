@@ -5,18 +5,22 @@ use std::sync::Arc;
 
 use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
-    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries,
+    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning,
+    VersionSeries,
 };
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::labels::names;
+use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
+use flamestore_model::senders::marks_of;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
-    TypeWanted, value_of,
+    Fault, Kind, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange,
+    TreeQuery, TypeWanted, value_of,
 };
+use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
 use foldhash::HashSet;
 
@@ -55,6 +59,8 @@ pub(super) struct StoredHistory<'a> {
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
     instance_label: Option<String>,
+    /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
+    pub(super) misses_leaks: bool,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -82,7 +88,9 @@ impl Session {
         }
         let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
         let select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
-        history.choose_labels(&self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?, candidates);
+        let series = self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
+        history.choose_labels(&series, candidates);
+        history.misses_leaks = series.iter().any(misses_leaks);
         Ok(history)
     }
 
@@ -112,6 +120,7 @@ impl Session {
     ) -> StoredHistory<'_> {
         let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
         history.choose_labels(series, &self.limits.version_labels);
+        history.misses_leaks = series.iter().any(misses_leaks);
         history
     }
 
@@ -127,6 +136,7 @@ impl Session {
             version_label: None,
             versions: 0,
             instance_label: None,
+            misses_leaks: false,
             oldest_ms: 0,
             loaded: None,
         }
@@ -215,6 +225,7 @@ impl StoredHistory<'_> {
             quantity: QuantityKind::of(profile_type),
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
+            is_lock_time: is_lock_time(profile_type),
         }
     }
 
@@ -284,14 +295,20 @@ impl History for StoredHistory<'_> {
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
-        let convert = |series: &QuantitySeries| VersionSeries {
-            version: group_name(series).to_owned(),
-            profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
-            points: (series.points.iter())
-                .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
-                .collect(),
-        };
-        Ok(self.by_version(scope, step_ms).await?.iter().map(convert).collect())
+        let versions = self.by_version(scope, step_ms).await?;
+        Ok(versions.iter().map(|series| version_series(group_name(series), series)).collect())
+    }
+
+    async fn instance_timelines(&self, scope: &HistoryScope, step_ms: i64) -> Result<InstanceTimelines, Fault> {
+        let Some(label) = &self.instance_label else { return Ok(Vec::new()) };
+        let group_by = vec![label.clone()];
+        let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit: MAX_INSTANCES, ..Default::default() };
+        let quantities = self.quantities(scope, options).await?;
+        if splits_processes(&quantities) {
+            return Ok(Vec::new());
+        }
+        let named = quantities.groups.iter().filter(|group| !group.labels.is_empty());
+        Ok(named.map(|group| (group_name(group).to_owned(), vec![version_series("", group)])).collect())
     }
 
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
@@ -327,6 +344,21 @@ impl History for StoredHistory<'_> {
         }
         Ok(())
     }
+}
+
+fn version_series(version: &str, series: &QuantitySeries) -> VersionSeries {
+    VersionSeries {
+        version: version.to_owned(),
+        profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
+        points: (series.points.iter())
+            .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
+            .collect(),
+    }
+}
+
+fn misses_leaks(series: &LabelSet) -> bool {
+    let labels = Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)));
+    marks_of(&labels).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
 }
 
 /// Returns the value of the one label of a group. It is empty if the series lack the label.

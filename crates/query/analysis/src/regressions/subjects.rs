@@ -11,7 +11,7 @@ use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, TypeWanted, value_of,
 };
-use flamestore_report::regressions::{CheckStatus, ServiceCheck};
+use flamestore_report::regressions::{CheckStatus, ServiceCheck, is_lock_time};
 use serde::{Deserialize, Serialize};
 
 use super::{RegressionRequest, deploys};
@@ -168,12 +168,13 @@ pub(super) fn is_about_type(matcher: &Matcher) -> bool {
     [names::PROFILE_TYPE, names::PROFILE_NAME].contains(&matcher.name.as_str())
 }
 
-/// Returns at most one type for CPU and one for memory in use. Further ones would repeat their findings.
+/// Returns at most one type for CPU and one for memory in use, and those of locks. Further ones would repeat their findings.
 fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
     let cpu = TypeWanted::Unsaid.by_profiler(stored).into_iter().flatten().next();
     let memory =
         most_useful(stored.iter().filter(|one| matches!(Gauge::of_type(one), Gauge::Level(Measure::Bytes(_)))));
-    cpu.into_iter().chain(memory.cloned()).collect()
+    let locks = stored.iter().filter(|one| is_lock_time(one));
+    cpu.into_iter().chain(memory.cloned()).chain(locks.cloned()).collect()
 }
 
 #[cfg(test)]
@@ -190,7 +191,10 @@ mod tests {
         let objects = "memory:inuse_objects:count:space:bytes";
         let allocated = "memory:alloc_space:bytes:space:bytes";
         let off_cpu = "off_cpu:cpu:nanoseconds:cpu:nanoseconds";
+        let mutex = "mutex:delay:nanoseconds:contentions:count";
+        let parked = "block:delay:nanoseconds:block:count";
         for (stored, chosen) in [
+            (vec![cpu, mutex, parked, "block:delay:nanoseconds:contentions:count"], vec![cpu, parked, mutex]),
             (vec![allocated, objects, in_use, samples, cpu, wall, wall_cpu], vec![cpu, in_use]),
             (vec![wall, wall_cpu], vec![wall_cpu]),
             (vec![samples, wall], vec![samples]),

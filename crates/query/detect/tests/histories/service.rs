@@ -76,6 +76,7 @@ pub(crate) type Wave = [f64; 3];
 pub(crate) struct Service {
     pub(crate) seed: u64,
     pub(crate) is_level: bool,
+    pub(crate) is_lock_time: bool,
     pub(crate) has_versions: bool,
     pub(crate) has_pods: bool,
     /// The samples that a pod takes in a minute at the load 1.
@@ -108,6 +109,7 @@ impl Service {
             quantity,
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),
+            is_lock_time: self.is_lock_time,
         }
     }
 

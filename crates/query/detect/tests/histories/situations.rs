@@ -470,3 +470,58 @@ fn load_and_a_cache_that_fills_up_are_no_leaks() {
     let detection = service.detect(0..DAY);
     assert_eq!((detection.regressions, detection.sufficiency), (vec![], Sufficiency::Enough));
 }
+
+#[test]
+fn a_leak_in_one_pod_of_300_is_screened_and_named_from_few_trees() {
+    let edit = |plan: &mut Plan| {
+        plan.minutes = HOUR;
+        plan.pods = 300;
+        plan.daily_load = 0.0;
+        plan.extras[0].machines = 217..218;
+    };
+    let (service, name) = heap(|hours| 3.0 * hours, edit);
+    assert!(screened(&service, 5..HOUR).iter().any(|minute| *minute >= 30));
+    let found = only(&service, 0..HOUR);
+    assert_eq!((found.function, found.affected_instances, found.instances), (name, 1, 300));
+    assert_eq!(found.instance_names, ["217"]);
+    assert!(service.trees_read.load(Ordering::Relaxed) < 100);
+}
+
+/// Returns the waiting of three pods, to which a function adds two threads each.
+fn contended(edit: impl FnOnce(&mut Plan)) -> (Service, String) {
+    let (mut plan, function) = plan(4 * HOUR);
+    plan.pods = 3;
+    plan.daily_load = 0.0;
+    let (name, _) = plan.add_work(function, 3, 2.0);
+    edit(&mut plan);
+    (Service { is_lock_time: true, ..plan.finish() }, name)
+}
+
+#[test]
+fn longer_waiting_without_a_deploy_is_screened_and_ends() {
+    let (service, name) = contended(|plan| plan.extras[0].times[0] = 2 * HOUR..3 * HOUR);
+    assert!(screened(&service, 5..3 * HOUR).contains(&(2 * HOUR + 15)));
+    let open = only(&service, 0..2 * HOUR + 15);
+    assert_eq!((open.kind, &open.function, open.since_ms), (DetectedKind::Step, &name, ms(2 * HOUR)));
+    assert!((open.cost / 6e9 - 1.0).abs() < 0.25, "{open:?}");
+    let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
+    assert_eq!([2 * HOUR + 15, 3 * HOUR + 15].map(state), [Recheck::Holds, Recheck::Ended]);
+    assert_eq!(only(&service, 0..4 * HOUR).ended_ms, Some(ms(3 * HOUR)));
+}
+
+#[test]
+fn longer_waiting_in_a_canary_has_its_version() {
+    let (service, name) = contended(|plan| {
+        plan.extras[0].builds = 1..2;
+        plan.roll_out(1, 2 * HOUR, 0, 0..1);
+    });
+    let found = only(&service, 0..2 * HOUR + 10);
+    assert_eq!((found.function, found.version.as_deref(), found.affected_instances), (name, Some("1.1"), 1));
+}
+
+#[test]
+fn a_brief_stall_and_twice_the_load_are_no_findings_about_locks() {
+    let (mut service, _) = contended(|plan| plan.extras[0].times[0] = HOUR..HOUR + 4);
+    service.load[3 * HOUR..].fill(2.0);
+    assert_eq!(service.detect(0..4 * HOUR).regressions, []);
+}

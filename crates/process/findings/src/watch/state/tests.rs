@@ -186,3 +186,14 @@ fn a_regression_of_the_next_version_is_another_one() {
     };
     assert_eq!([is_same("2", 65), is_same("3", 88), is_same("2", 200)], [true, false, false]);
 }
+
+#[test]
+fn a_lock_alerts_only_on_request_and_is_hidden_from_older_versions() {
+    let mut findings = opened();
+    assert_eq!(findings.alerting(false).len(), 1);
+    findings.tracked[0].regression.profile_type = "mutex:delay:nanoseconds:contentions:count".to_owned();
+    assert_eq!([false, true].map(|alert_on_locks| findings.alerting(alert_on_locks).len()), [0, 1]);
+    let stored = serde_json::to_value(&findings).unwrap();
+    assert_eq!(stored["findings"], serde_json::json!([]));
+    assert!(serde_json::from_value::<Findings>(stored).unwrap().tracked[0].regression.is_about_lock());
+}

@@ -1,0 +1,140 @@
+//! Lists the leaks of one service, and the trends of its other functions.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_report::growth::{GrowthReport, GrowthRow};
+
+use crate::HOUR;
+use crate::extent::extent;
+use crate::fleet::Fleet;
+use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::holders::Holders;
+use crate::leaks::{Process, leaking};
+use crate::levels::Levels;
+use crate::lives::{Demands, Instance, Ranker};
+use crate::ramp::Trend;
+
+/// The end of a long range that is read again if the whole shows no growth.
+const RECENT_MS: i64 = 6 * HOUR;
+/// Maximum number of rows whose instances are searched.
+const MAX_LOCATED: usize = 5;
+
+/// A holder in the processes that have it at their end.
+#[derive(Default)]
+struct Course {
+    trend: Trend,
+    processes: usize,
+    latest_level: f64,
+    callee: Option<String>,
+}
+
+/// Returns all rows, and no profile type.
+pub async fn growth_report<H: History>(
+    history: &H,
+    measure: ValueMeaning,
+    from_ms: i64,
+    until_ms: i64,
+) -> Result<GrowthReport, H::Error> {
+    let whole = report_of(history, measure, HistoryScope::all(from_ms, until_ms)).await?;
+    if has_growth(&whole) || until_ms - from_ms < 2 * RECENT_MS {
+        return Ok(whole);
+    }
+    // The steps of a long timeline hide frequent restarts.
+    let recent = report_of(history, measure, HistoryScope::all(until_ms - RECENT_MS, until_ms)).await?;
+    Ok(if has_growth(&recent) { recent } else { whole })
+}
+
+fn has_growth(report: &GrowthReport) -> bool {
+    report.rows.iter().any(|row| row.is_steady)
+}
+
+async fn report_of<H: History>(
+    history: &H,
+    measure: ValueMeaning,
+    scope: HistoryScope,
+) -> Result<GrowthReport, H::Error> {
+    let Some(fleet) = Fleet::read(history, &scope).await? else { return Ok(GrowthReport::default()) };
+    let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
+    let ranked = ranker.rank().await?;
+    let mut lives = ranker.choose(&ranked).await?;
+    lives.sort_by_key(|life| life.scope.until_ms);
+    let mut processes = Vec::new();
+    let mut courses = BTreeMap::new();
+    for life in lives {
+        if let Some((process, levels)) = Process::read(&ranker, life).await? {
+            add_courses(&mut courses, &levels);
+            processes.push(process);
+        }
+    }
+    if processes.is_empty() {
+        return Ok(GrowthReport::default());
+    }
+    let mut rows: Vec<GrowthRow> = courses.into_iter().map(|(name, course)| row(name, course, &processes)).collect();
+    rows.sort_by(|a, b| b.is_steady.cmp(&a.is_steady).then(b.per_hour.total_cmp(&a.per_hour)));
+    for row in rows.iter_mut().take(MAX_LOCATED) {
+        let latest = leaking(&processes, row.caller.as_deref().unwrap_or(&row.name)).pop();
+        if let Some((process, leak)) = latest {
+            row.instance_names = extent(history, &ranked, process, leak).await?.names;
+        }
+    }
+    Ok(summarise(&ranked, &processes, rows))
+}
+
+fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &Levels) {
+    let Some(last) = levels.0.last() else { return };
+    for function in last.holders.functions() {
+        let course = courses.entry(function.to_owned()).or_default();
+        course.trend.add(Trend::of(levels.of(function).into_iter()));
+        course.processes += 1;
+        course.latest_level = last.holders.amount(function);
+        course.callee = last.holders.neighbour(function, &Holders::default()).callee;
+    }
+}
+
+fn row(function: String, course: Course, processes: &[Process<'_>]) -> GrowthRow {
+    let leaks = leaking(processes, &function);
+    let mut row = GrowthRow {
+        name: function,
+        caller: None,
+        per_hour: course.trend.slope() * HOUR as f64,
+        processes: course.processes,
+        level: course.latest_level,
+        is_steady: !leaks.is_empty(),
+        instance_names: Vec::new(),
+    };
+    let mut callee = course.callee;
+    if let Some((_, latest)) = leaks.last() {
+        row.per_hour = leaks.iter().map(|(_, leak)| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR as f64;
+        row.processes = leaks.len();
+        row.level = latest.after.held;
+        callee.clone_from(&latest.neighbour.callee);
+    }
+    if let Some(callee) = callee {
+        row.caller = Some(std::mem::replace(&mut row.name, callee));
+    }
+    row
+}
+
+fn summarise(ranked: &[Instance], processes: &[Process<'_>], rows: Vec<GrowthRow>) -> GrowthReport {
+    let all: BTreeSet<&String> = ranked.iter().filter_map(|instance| instance.scope.instance.as_ref()).collect();
+    let read: BTreeSet<&String> = processes.iter().filter_map(|process| process.life.scope.instance.as_ref()).collect();
+    let mut trend = Trend::default();
+    for instance in ranked {
+        trend.add(instance.trend);
+    }
+    let mut covered_ms = 0.0;
+    for Process { life, .. } in processes {
+        covered_ms += life.timeline.load(&life.timeline.whole, life.scope.from_ms, life.scope.until_ms).covered_ms;
+    }
+    GrowthReport {
+        processes: processes.len(),
+        seconds: covered_ms / 1e3,
+        assumed_restarts: processes.iter().filter(|process| process.life.follows_fall).count(),
+        instances: all.len(),
+        unread_instances: all.len() - read.len(),
+        per_hour: trend.slope() * HOUR as f64,
+        matched: rows.len(),
+        rows,
+        ..GrowthReport::default()
+    }
+}

@@ -1,0 +1,165 @@
+//! Finds the functions whose level keeps growing, such as leaked memory.
+//!
+//! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
+
+use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::holders::{Neighbour, Owners};
+use crate::levels::{Level, Levels};
+use crate::lives::{Demands, Life, MIN_FAST_LIFE, MIN_LIFE, Ranker, ends, fast_growth};
+use crate::ramp::{Ramp, gives_back};
+use crate::statistics::median;
+
+/// A leak has grown by this many samples. A few long-lived objects can arrive evenly by chance.
+const MIN_SAMPLES: f64 = 20.0;
+/// The default distance between two samples of a heap in Go, Python and Node.js. Stored profiles do not have it.
+const SAMPLE_BYTES: f64 = (512 << 10) as f64;
+/// A function grows faster than the rest of its process by at least this factor. Load makes all of them grow.
+const MIN_OUTGROWTH: f64 = 1.25;
+/// A leak that is found only in the last part of a life begins after this many cells of that part.
+const MIN_FLAT_CELLS: usize = 3;
+
+/// A life whose stacks were read.
+pub(crate) struct Process<'a> {
+    pub(crate) life: Life,
+    pub(crate) owners: Owners<'a>,
+    pub(crate) leaks: Vec<Leak>,
+}
+
+/// A holder that keeps growing in a life.
+pub(crate) struct Leak {
+    pub(crate) function: String,
+    pub(crate) neighbour: Neighbour,
+    pub(crate) ramp: Ramp,
+    pub(crate) before: Reading,
+    pub(crate) after: Reading,
+}
+
+/// The levels of a holder and of its process in one cell.
+pub(crate) struct Reading {
+    pub(crate) scope: HistoryScope,
+    pub(crate) held: f64,
+    pub(crate) total: f64,
+}
+
+impl Reading {
+    pub(crate) fn of(level: &Level, function: &str) -> Reading {
+        Reading { scope: level.scope.clone(), held: level.holders.amount(function), total: level.value }
+    }
+
+    pub(crate) fn share(&self) -> f64 {
+        self.held / self.total
+    }
+}
+
+impl<'a> Process<'a> {
+    /// Also returns the levels of the whole life. Returns `None` if it has too few profiles.
+    pub(crate) async fn read<H: History>(
+        ranker: &Ranker<'a, H>,
+        life: Life,
+    ) -> Result<Option<(Process<'a>, Levels)>, H::Error> {
+        let owners = Owners::read(ranker.history, &life.scope).await?;
+        let whole = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
+        if !Ramp::has_enough(whole.0.len()) {
+            return Ok(None);
+        }
+        let mut leaks = leaks_in(&whole, ranker.measure, ranker.demands);
+        let recent = ending_high(&whole, ranker.demands);
+        for scope in ends(&life.scope, life.is_fast).into_iter().skip(1) {
+            if !leaks.is_empty() || recent.is_empty() {
+                break;
+            }
+            let end = Levels::read(ranker.history, &owners, &life.timeline, &scope).await?;
+            leaks = leaks_in(&end, ranker.measure, ranker.demands);
+            leaks.retain(|leak| {
+                leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(&whole)
+            });
+        }
+        Ok(Some((Process { life, owners, leaks }, whole)))
+    }
+}
+
+impl Leak {
+    pub(crate) fn is_given_back(&self, levels: &Levels) -> bool {
+        gives_back(&levels.of(&self.function), self.ramp.growth())
+    }
+}
+
+/// Returns the processes in which a function leaks, each with that leak.
+pub(crate) fn leaking<'p, 'a>(processes: &'p [Process<'a>], function: &str) -> Vec<(&'p Process<'a>, &'p Leak)> {
+    let mut found = Vec::new();
+    for process in processes {
+        if let Some(leak) = process.leaks.iter().find(|leak| leak.function == function) {
+            found.push((process, leak));
+        }
+    }
+    found
+}
+
+fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
+    let Some(last) = levels.0.last() else { return Vec::new() };
+    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| SAMPLE_BYTES / bytes);
+    let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
+    let large: Vec<&str> = last.holders.functions().filter(|it| last.holders.amount(it) >= min_held).collect();
+    // The other stacks stand for the load. A second leak among them would hide the first.
+    let doubling: Vec<&str> = large.iter().copied().filter(|function| doubles(levels, function)).collect();
+    let mut leaks: Vec<Leak> = Vec::new();
+    for function in large {
+        let mut growing = doubling.clone();
+        if !growing.contains(&function) {
+            growing.push(function);
+        }
+        let rest = levels.without(&growing);
+        let Some(ramp) = Ramp::fit(&levels.of(function), &rest) else { continue };
+        let first = &levels.0[ramp.first_cell.saturating_sub(1)];
+        let is_large = ramp.growth() >= min_amount.max(demands.min_growth * first.value);
+        if is_large && (!demands.is_for_alerts || outgrows(&ramp, &rest, demands)) {
+            leaks.push(Leak {
+                function: function.to_owned(),
+                neighbour: last.holders.neighbour(function, &first.holders),
+                ramp,
+                before: Reading::of(first, function),
+                after: Reading::of(last, function),
+            });
+        }
+    }
+    leaks.retain(|leak| !leak.is_given_back(levels));
+    if demands.is_for_alerts {
+        // Several functions can allocate the parts of one leaked object.
+        let growth: f64 = leaks.iter().map(|leak| leak.ramp.growth()).sum();
+        leaks.retain(|leak| {
+            let min_life = if growth >= fast_growth(leak.before.total, measure) { MIN_FAST_LIFE } else { MIN_LIFE };
+            leak.ramp.duration() >= 0.8 * min_life as f64
+        });
+    }
+    leaks
+}
+
+fn doubles(levels: &Levels, function: &str) -> bool {
+    let points = levels.of(function);
+    let constant_load = vec![1.0; points.len()];
+    matches!(points[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
+        && Ramp::fit(&points, &constant_load).is_some()
+}
+
+/// Returns whether a holder grows faster than the rest of its process, or doubles while it is nearly all of that.
+fn outgrows(ramp: &Ramp, rest: &[f64], demands: Demands) -> bool {
+    let level_from = |at: usize| median(rest[at..at + 3].iter().copied()).unwrap_or(0.0);
+    let early = level_from(ramp.first_cell);
+    let late = level_from(rest.len() - 3);
+    let is_alone = early < demands.min_growth * (ramp.base + ramp.growth()) && ramp.growth() >= ramp.base;
+    is_alone || (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early)
+}
+
+/// Returns the holders that end clearly above all their levels in the first two thirds.
+fn ending_high(levels: &Levels, demands: Demands) -> Vec<String> {
+    let Some(last) = levels.0.last() else { return Vec::new() };
+    let earlier = &levels.0[..levels.0.len() * 2 / 3];
+    let mut found = Vec::new();
+    for function in last.holders.functions() {
+        let highest = earlier.iter().map(|level| level.holders.amount(function)).fold(0.0, f64::max);
+        if last.holders.amount(function) - highest >= demands.min_growth / 2.0 * last.value {
+            found.push(function.to_owned());
+        }
+    }
+    found
+}
