@@ -72,7 +72,9 @@ fn a_profiler_that_cannot_see_a_leak_gives_no_all_clear() {
     let server = Server::start(&FLAGS);
     let client = server.client();
     let past = Past::start();
-    past.push_each(&client, "jvm.inuse_space", "pyroscope_spy=javaspy", 0..10, |_| format!("App.main {MIB}"));
+    past.push_each(&client, "jvm.inuse_space", "otel.scope.name=com.grafana.pyroscope/java", 0..10, |_| {
+        format!("App.main {MIB}")
+    });
     let report = past.get(&client, "growth", 0..10, "jvm");
     assert!(report["notJudged"].is_string(), "{report}");
     let report = past.get(&client, "regressions", 0..10, "jvm");
