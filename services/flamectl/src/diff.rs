@@ -166,7 +166,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     };
     let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
-        Ok(report) if report.warnings.contains(&Warning::UnequalSides) => args.warn_of_unequal_sums(),
+        Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
+            args.warn_of_unequal_sums()
+        }
         Err(failure) if args.output != Form::Sums => {
             eprintln!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
         }
@@ -303,14 +305,8 @@ pub(crate) mod tests {
             let lines = seconds.map(|(stack, seconds)| format!("{stack} {seconds}000000000"));
             comparer.add_slice(side, &tree(&lines.each_ref().map(String::as_str)), 100.0);
         }
-        let setting = Setting {
-            profiled: [100.0; 2],
-            instances: [1.0; 2],
-            same_time: false,
-            same_instances: false,
-            unit_seconds: Some(1e-9),
-            unit_bytes: None,
-        };
+        let setting =
+            Setting { profiled: [100.0; 2], instances: [1.0; 2], unit_seconds: Some(1e-9), ..Setting::default() };
         let comparison = comparer.finish(setting);
         let side = |Amount { sum, cost, .. }| SideSummary {
             sum,
@@ -318,6 +314,7 @@ pub(crate) mod tests {
             cost,
             instances: 1.0,
             coverage: 1.0,
+            run_seconds: None,
             estimated: false,
             marks: Default::default(),
         };
@@ -329,6 +326,7 @@ pub(crate) mod tests {
             left: side(comparison.whole().left),
             right: side(comparison.whole().right),
             change: comparison.change,
+            total_change: comparison.change,
             noise: comparison.noise,
             common: comparison.common,
             concurrent: false,

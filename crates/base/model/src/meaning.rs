@@ -134,6 +134,13 @@ impl Entry {
     }
 }
 
+/// Returns whether a type measures only the time in which threads do not run.
+pub fn is_waiting(profile_type: &ProfileType) -> bool {
+    [&table::MUTEX_TIME, &table::BLOCK_TIME, &table::DELAY, &table::OFF_CPU_TIME]
+        .iter()
+        .any(|it| it.includes(profile_type))
+}
+
 /// Returns the type to show if none is asked for.
 pub fn most_useful<'a>(types: impl IntoIterator<Item = &'a ProfileType>) -> Option<&'a ProfileType> {
     let unknown = Entry { meaning: MEANINGS.len(), spelling: 0 };

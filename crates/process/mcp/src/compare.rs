@@ -3,11 +3,10 @@
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
-use flamestore_model::measure::{Column, gaps, instances};
+use flamestore_model::measure::{Column, Gauge, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
-use flamestore_model::{Fault, Matcher, MillisRange, QuantityKind};
-use flamestore_report::wording::SumLine;
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary};
+use flamestore_model::{Fault, Matcher, MillisRange};
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -44,12 +43,14 @@ impl Toolbox {
         let listed: Vec<&Row> = report.rows.iter().filter(is_listed).collect();
         let shown = &listed[..listed.len().min(arguments.max_rows())];
         let causes = shown.iter().filter(|row| row.kind.is_cause()).count();
-        let breakdown = report.breakdown.as_ref().filter(|_| filter.is_none());
-        let sums = breakdown.map_or(Vec::new(), |breakdown| breakdown.lines_after(causes, report.quantity));
+        let sums = if filter.is_none() { report.lines_after(causes) } else { Vec::new() };
+        let gauge = report.gauge(&right.wanted.profile_type);
         let all_costs = shown.iter().map(|row| row.cost_change()).chain(sums.iter().map(|line| line.costs));
-        let column = Column::of(right.gauge(), all_costs.flat_map(|costs| [costs.before, costs.after]));
-        let of_function =
-            |row: &&Row| (0.0, cells(row.kind.word(), row.cost_change(), name(row, &right, arguments), &column));
+        let column =
+            Column::of(gauge, all_costs.map(|costs| report.shown(costs)).flat_map(|costs| [costs.before, costs.after]));
+        let of_function = |row: &&Row| {
+            (0.0, cells(report.word(row.kind), report.shown(row.cost_change()), name(row, &right, arguments), &column))
+        };
         let table = Table {
             header: header(&["kind", "before", "after", "difference", "function"]),
             rows: shown.iter().map(of_function).collect(),
@@ -57,7 +58,7 @@ impl Toolbox {
             words: (if filter.is_some() { "matching functions" } else { "changed functions" }, ""),
         };
         let sum_note = |line: &SumLine| {
-            let CostChange { before, after, .. } = line.costs;
+            let CostChange { before, after, .. } = report.shown(line.costs);
             let difference = column.difference(before, after);
             format!("{} {} to {}, {difference}.", line.words, column.show(before), column.show(after))
         };
@@ -72,9 +73,10 @@ impl Toolbox {
                 scope.query()
             )
         };
+        let unit = if report.is_of_runs() { "run" } else { "instance" };
         let mut notes = vec![
-            verdict(&report),
-            "Costs are those of one instance, with callees. A cause has only the stacks that it explains.".to_owned(),
+            verdict(&report, gauge),
+            format!("Costs are those of one {unit}, with callees. A cause has only the stacks that it explains."),
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ];
@@ -83,6 +85,7 @@ impl Toolbox {
         if filter.is_none() {
             notes.push("Functions that changed within noise or through a listed one need name_filter.".to_owned());
         }
+        notes.extend(report.caveats().into_iter().map(str::to_owned));
         notes.extend((report.left.marks | report.right.marks).notes());
         let mut parameters = right.link_parameters();
         let MillisRange { from_ms, until_ms } = left.period;
@@ -90,7 +93,10 @@ impl Toolbox {
         let next = match listed.first() {
             Some(row) => {
                 let side = if row.total.right.sum > 0 { right } else { left };
-                (Tool::CallersCallees, side.arguments.with("function", names::argument(&row.name)))
+                (
+                    Tool::CallersCallees,
+                    side.arguments.with("function", names::argument(row.caller.as_ref().unwrap_or(&row.name))),
+                )
             }
             None => (Tool::TopFunctions, right.arguments),
         };
@@ -149,19 +155,17 @@ fn side(scope: &Scope) -> MergeRequest {
     MergeRequest::new(scope.wanted.clone(), scope.period.from_ms, scope.period.until_ms)
 }
 
-fn verdict(report: &Report) -> String {
-    let is_level = report.quantity == QuantityKind::Level;
+fn verdict(report: &Report, gauge: Gauge) -> String {
     let words = match report.verdict {
         Conclusion::Changed => "some functions changed beyond noise",
-        Conclusion::GrewAlike if is_level => "all functions grew alike, as with more load or a leak in many places",
-        Conclusion::ShrankAlike if is_level => "all functions shrank alike, as with less load or after a restart",
-        Conclusion::GrewAlike => "all functions grew alike, as with more load",
-        Conclusion::ShrankAlike => "all functions shrank alike, as with less load",
+        Conclusion::GrewAlike => "all functions grew alike",
+        Conclusion::ShrankAlike => "all functions shrank alike",
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
     };
     let change = report.change.unwrap_or_default() * 100.0;
     let noise = percentage(report.noise);
-    format!("Verdict: {words}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
+    let total = report.total_words(gauge).map(|total| format!("; {total}")).unwrap_or_default();
+    format!("Verdict: {words}{total}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
 }
 
 fn cells(kind: &str, CostChange { before, after, .. }: CostChange, name: String, column: &Column) -> Vec<String> {
@@ -176,5 +180,10 @@ fn name(row: &Row, scope: &Scope, arguments: &Arguments) -> String {
     };
     let related = row.related.as_ref().map(|name| format!("  ({relation} {})", names::quoted(name)));
     let growth = row.growth_per_hour.map(|growth| format!(" (+{} an hour)", scope.gauge().show(growth)));
-    arguments.shown(&row.name) + &related.unwrap_or_default() + &growth.unwrap_or_default()
+    let mut text = Vec::from_iter(row.path().into_iter().map(|name| arguments.shown(name))).join(" → ");
+    text.extend(related.into_iter().chain(growth));
+    if !row.places().is_empty() {
+        text += &format!("  (only in {})", Vec::from_iter(row.places().into_iter().map(names::quoted)).join(", "));
+    }
+    text
 }

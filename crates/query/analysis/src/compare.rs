@@ -2,15 +2,21 @@
 
 mod parts;
 
-use flamestore_compare::{Comparer, Setting, Side};
+use std::collections::BTreeMap;
+
+use flamestore_compare::{Comparer, Runs, Setting, Side, Sides};
 use flamestore_contract::Query;
+use flamestore_detect::{MAX_WARM_UP_MS, Ownership};
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::Fault;
+use flamestore_model::frame::OwnCode;
+use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::confined::Grown;
 use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
@@ -54,7 +60,7 @@ impl CompareRequest {
 }
 
 impl Session {
-    /// Makes three reads: the labels of both sides, their quantities, and the trees of all their parts.
+    /// Reads the labels of both sides, their quantities, the trees of all their parts, and some of their source files.
     pub(crate) async fn compare(&self, request: CompareRequest) -> Result<Report, Fault> {
         let sides = self.parts_of_sides([&request.left, &request.right]).await?;
         // The sides take turns, so that neither uses up the memory alone.
@@ -83,9 +89,60 @@ impl Session {
             };
             (comparer, sums) = blocking(add).await?;
         }
-        let report = blocking(move || report(comparer, sums, sides, &request)).await?;
+        let mut by_file = BTreeMap::new();
+        for side in &sides {
+            if let Some(query) = side.files_query() {
+                by_file.extend(self.owners(query, &side.labels.service).await?);
+            }
+        }
+        let prefixes = self.limits.own_code.clone();
+        let explain = move || {
+            let ownership = Ownership::new(OwnCode { prefixes: &prefixes, service: &sides[1].labels.service }, by_file);
+            comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
+            (report(comparer, sums, &sides, &request), sides, request)
+        };
+        let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
+        self.confine_first_cause(&mut report, &sides, &request).await?;
         Ok(report)
+    }
+
+    /// Adds the endpoint and the instances. That reads the samples again, so further causes get none.
+    async fn confine_first_cause(
+        &self,
+        report: &mut Report,
+        [left, right]: &[Parts; 2],
+        request: &CompareRequest,
+    ) -> Result<(), Fault> {
+        let first = report.rows.first_mut().filter(|row| row.kind == RowKind::Slower);
+        let (Some(row), Some(before), Some(after)) = (first, left.range, right.range) else { return Ok(()) };
+        let grown = Grown {
+            function: &row.name,
+            wanted: Sides { before: &request.left.wanted, after: &request.right.wanted },
+            ranges: Sides { before, after },
+            old_part: row.total.left.share / (row.total.left.share + row.change),
+        };
+        if right.labels.has_endpoints {
+            row.endpoint = self.endpoint_of(&grown).await?;
+        }
+        if let Some(label) = &right.labels.instance {
+            row.instance_names = self.instances_of(&grown, label).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Tells whether two sides that did not run at the same time are runs that end.
+fn runs(sides: &[Parts; 2]) -> Runs {
+    let [left, right] = sides.each_ref().map(|side| side.summary);
+    if left.instances.round() != right.instances.round() {
+        Runs::No
+    } else if left.is_short_run && right.is_short_run {
+        Runs::Yes
+    } else if sides.iter().all(Parts::is_within_range) && left.instances.round() <= 1.0 {
+        Runs::Perhaps
+    } else {
+        Runs::No
     }
 }
 
@@ -94,26 +151,31 @@ fn profiled(sum: f64, cost: f64) -> f64 {
     if cost > 0.0 { sum / cost } else { 0.0 }
 }
 
-fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &CompareRequest) -> Report {
+fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &CompareRequest) -> Report {
     let profile_type = &request.left.wanted.profile_type;
     let [left, right] = sides.each_ref().map(|side| side.summary);
     let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
     let lengths = [left, right].map(|side| side.last_ms.saturating_sub(side.first_ms) as f64);
     let shared = left.last_ms.min(right.last_ms).saturating_sub(left.first_ms.max(right.first_ms)) as f64;
     let measure = Measure::of(&profile_type.sample_unit);
+    let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
+    let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
+    let quantity = QuantityKind::of(profile_type);
     let comparison = comparer.finish(Setting {
         profiled,
         instances: sides.each_ref().map(|side| side.instances),
-        same_instances: sides[0].has_instances_of(&sides[1]),
+        same_instances: sides[0].has_instances_of(&sides[1])
+            || (is_same && sides.iter().all(|side| side.labels.instance.is_none())),
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
         unit_seconds: measure.unit_seconds(),
         unit_bytes: measure.unit_bytes(),
+        is_waiting: is_waiting(profile_type),
+        may_warm_up: lengths[1] < MAX_WARM_UP_MS as f64,
+        runs: if concurrent || quantity == QuantityKind::Level { Runs::No } else { runs(sides) },
     });
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
-    let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
-    let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
-    if QuantityKind::of(profile_type) == QuantityKind::Level && !concurrent && is_same {
+    if quantity == QuantityKind::Level && !concurrent && is_same {
         let hours = ((right.first_ms + right.last_ms) - (left.first_ms + left.last_ms)) as f64 / 2.0 / 3_600_000.0;
         for row in rows.iter_mut().filter(|row| row.kind == RowKind::Slower && hours > 0.0) {
             row.growth_per_hour = row.costs.map(|costs| costs.difference / hours).filter(|growth| *growth > 0.0);
@@ -125,23 +187,27 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: [Parts; 2], request: &Compa
         (right.coverage < MIN_COVERAGE, Warning::RightIncomplete),
         (is_unequal && comparison.change.is_some(), Warning::UnequalSides),
         (comparison.is_truncated, Warning::Truncated),
+        (comparison.is_warming_up, Warning::WarmingUp),
     ];
-    let summary = |side: Summary, whole: Amount| SideSummary {
+    let total_ratio = if comparison.is_of_runs { sums[1] / sums[0] } else { right.mean / left.mean };
+    let summary = |side: Summary, whole: Amount, profiled: f64| SideSummary {
         sum: whole.sum,
         value: side.mean,
         cost: side.per_instance,
         instances: side.instances,
         coverage: side.coverage,
+        run_seconds: comparison.is_of_runs.then_some(profiled),
         estimated: is_estimate(side.measured_share()),
         marks: side.marks,
     };
     Report {
         profile_type: profile_type.to_string(),
         unit: profile_type.sample_unit.clone(),
-        quantity: QuantityKind::of(profile_type),
-        left: summary(left, comparison.whole().left),
-        right: summary(right, comparison.whole().right),
+        quantity,
+        left: summary(left, comparison.whole().left, profiled[0]),
+        right: summary(right, comparison.whole().right, profiled[1]),
         change: comparison.change,
+        total_change: (comparison.change.is_some() && !concurrent).then_some(total_ratio - 1.0),
         noise: comparison.noise,
         common: comparison.common,
         concurrent,

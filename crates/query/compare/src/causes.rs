@@ -5,18 +5,21 @@
 //! less likely. The stacks that remain show the change that all functions share.
 
 mod dominant;
+mod own_code;
 mod replacements;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::is_closure;
 
 use crate::keys::{Key, Keys, Layout};
+use crate::locator::{CauseSite, Locator, MOST_OF_CHANGE};
 use crate::noise::{Noise, Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
+use own_code::Lead;
 
 /// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
 const WORK: usize = 50_000_000;
@@ -32,7 +35,7 @@ const TIE: f64 = 8.0;
 const STEADY_COST: f64 = 0.05;
 /// A change of a cost that a steady one cannot be mistaken for, if it is also this many times as large.
 const GROSS_COST: f64 = 0.25;
-const STEADIER: f64 = 3.0;
+pub(crate) const STEADIER: f64 = 3.0;
 /// A smaller part of the baseline does not show the change that all functions share.
 const MIN_REFERENCE: f64 = 0.15;
 /// Two opposite changes are one move if their self values cancel to this degree.
@@ -45,13 +48,9 @@ const MAX_CALLER_SHARE: f64 = 0.5;
 const MAX_GROWN: usize = 8;
 /// The number of callers that are searched for one that both sides have.
 const MAX_DEPTH: usize = 8;
-/// Changes in several callees are attributed to their caller, unless one callee has more of the change than this.
-const MAX_CALLEE_PART: f64 = 0.8;
-/// A closure only wraps a callee that has this part of its change.
-const MIN_WRAPPED: f64 = 0.95;
 
 /// A function that explains a change.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Cause {
     pub(crate) function: u32,
     /// The values of the stacks that it explains.
@@ -65,6 +64,7 @@ pub(crate) struct Cause {
     pub(crate) moved: Option<u32>,
     /// Other functions that may be the cause.
     pub(crate) rivals: Vec<u32>,
+    pub(crate) site: CauseSite<u32>,
 }
 
 /// The result of the search.
@@ -77,6 +77,8 @@ pub(crate) struct Causes {
     pub(crate) scale: f64,
     /// The self values of these stacks, in the order of a depth-first walk.
     pub(crate) rest: Vec<Sides<f64>>,
+    /// The left value of further unexplained stacks, which did not follow the requests.
+    pub(crate) background: f64,
     /// These have an entry for each function.
     pub(crate) explained: Vec<Explained>,
     pub(crate) tests: Vec<Test>,
@@ -125,6 +127,7 @@ impl Candidate {
     fn is_significant(&self, noise: &Noise) -> bool {
         excess(self.values(), self.scale()).abs() >= MIN_CHANGE * self.set.before
             && deviance(self.set, self.rest) >= noise.threshold * self.dispersion
+            && noise.has_enough_objects(self.values(), self.scale())
     }
 }
 
@@ -169,6 +172,7 @@ struct Search<'a> {
     names: &'a [Arc<str>],
     keys: &'a Keys,
     layout: &'a Layout,
+    locator: Locator<'a>,
     noise: &'a Noise,
     expected_scale: f64,
     /// The values of the nodes and of the keys, without the stacks that are explained.
@@ -179,10 +183,22 @@ struct Search<'a> {
     /// By function.
     largest_changes: Vec<LargestChange>,
     findings: Vec<Finding>,
+    /// The finding that has removed each node.
+    explained_by: Vec<Option<u16>>,
+    rounds_left: usize,
+    /// See [`Causes::background`].
+    background: f64,
 }
 
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
-pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
+pub(crate) fn find(
+    stacks: &Stacks,
+    names: &[Arc<str>],
+    is_own: &[bool],
+    keys: &mut Keys,
+    noise: &Noise,
+    expected_scale: f64,
+) -> Causes {
     let layout = keys.layout(stacks);
     let own: Vec<Sums> = stacks.own.iter().map(|own| Sums::of(*own)).collect();
     let sums = layout.sums(keys, stacks, &own);
@@ -191,6 +207,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         names,
         keys,
         layout: &layout,
+        locator: Locator::new(stacks, &layout, names, is_own),
         noise,
         expected_scale,
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
@@ -198,21 +215,49 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         own,
         largest_changes: vec![LargestChange::default(); keys.functions()],
         findings: Vec::new(),
+        explained_by: vec![None; stacks.len()],
+        rounds_left: (WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS),
+        background: 0.0,
     };
-    if search.remove_dominant() {
-        return search.finish();
+    if !search.remove_dominant() {
+        while let Some(requests) = search.remove_causes() {
+            search.remove_background(&requests);
+        }
+        if search.rounds_left == 0 {
+            search.add_own_changes();
+        }
     }
-    for _ in 0..(WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS) {
-        let candidates: Vec<Candidate> = (0..keys.all.len()).filter_map(|key| search.candidate(key)).collect();
-        let best = search.choose(&candidates).or_else(|| search.growth_beside_constants(&candidates));
-        let Some(best) = best else { return search.finish() };
-        search.remove(best, &candidates);
-    }
-    search.add_own_changes();
     search.finish()
 }
 
 impl Search<'_> {
+    /// Runs rounds until no cause is left. If all requests have changed together, it stops and returns their nodes.
+    fn remove_causes(&mut self) -> Option<Vec<bool>> {
+        while self.rounds_left > 0 {
+            let candidates: Vec<Candidate> = (0..self.keys.all.len()).filter_map(|key| self.candidate(key)).collect();
+            let best = self.choose(&candidates).or_else(|| self.growth_beside_constants(&candidates))?;
+            self.rounds_left -= 1;
+            match self.follow(best) {
+                Lead::Cause(cause) => self.remove(cause, &candidates),
+                Lead::AllRequests(nodes) => return Some(nodes),
+            }
+        }
+        None
+    }
+
+    /// Finds the causes among the stacks beside the requests, and then keeps only the requests.
+    fn remove_background(&mut self, is_request: &[bool]) {
+        let mut requests = vec![Sums::ZERO; self.own.len()];
+        for node in (0..requests.len()).filter(|node| is_request[*node]) {
+            requests[node] = std::mem::take(&mut self.own[node]);
+        }
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
+        self.remove_causes();
+        self.background += self.whole().before;
+        self.own = requests;
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
+    }
+
     fn functions(&self) -> std::ops::Range<u32> {
         0..self.keys.functions() as u32
     }
@@ -321,9 +366,9 @@ impl Search<'_> {
     /// Records a finding and removes its stacks.
     fn remove(&mut self, best: Candidate, candidates: &[Candidate]) {
         let Search { keys, stacks, layout, .. } = *self;
-        for (own, is_member) in self.own.iter_mut().zip(layout.members(keys, stacks, best.key)) {
-            if is_member {
-                *own = Sums::ZERO;
+        for (node, is_member) in layout.members(keys, stacks, best.key).into_iter().enumerate() {
+            if is_member && std::mem::take(&mut self.own[node]) != Sums::ZERO {
+                self.explained_by[node] = u16::try_from(self.findings.len()).ok();
             }
         }
         let previous = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.own));
@@ -388,10 +433,13 @@ impl Search<'_> {
         };
         let place = with_room(0.5).or_else(|| with_room(replacements::MIN_PART)).unwrap_or(ROOT);
         let wrapped = |key: usize| match keys.all[key] {
-            Key::Call(from, to) if from == function && change(key) / change(best.key) >= MIN_WRAPPED => Some(to),
+            Key::Call(from, to) if from == function && change(key) / change(best.key) > MOST_OF_CHANGE => Some(to),
             _ => None,
         };
-        let is_wrapper = self.totals[function as usize].before == 0.0 && is_closure(&self.names[function as usize]);
+        // The locator cannot pass a closure in code of unknown origin.
+        let is_wrapper = !self.locator.is_own(function)
+            && self.totals[function as usize].before == 0.0
+            && is_closure(&self.names[function as usize]);
         let function = if is_wrapper { (0..keys.all.len()).find_map(wrapped).unwrap_or(function) } else { function };
         self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }
@@ -443,15 +491,7 @@ impl Search<'_> {
             let Finding { best, function, rivals, replaced, .. } = &self.findings[i];
             let moved = moved.get(&i).copied();
             let index = *by_function.entry(*function).or_insert_with(|| {
-                found.push(Cause {
-                    function: *function,
-                    values: Sides::ZERO,
-                    keys: Vec::new(),
-                    dispersion: 0.0,
-                    replaced: 0.0,
-                    moved,
-                    rivals: Vec::new(),
-                });
+                found.push(Cause { function: *function, moved, ..Cause::default() });
                 found.len() - 1
             });
             let cause = &mut found[index];
@@ -469,6 +509,11 @@ impl Search<'_> {
             if deviance(Sums::of(cause.values), rest) < noise.threshold * cause.dispersion {
                 cause.moved.get_or_insert(ROOT);
             }
+        }
+        // Only the findings of rounds have nodes, and their number is bounded.
+        let of_rounds = self.findings.iter().zip(&cause_of).filter(|(finding, _)| !finding.leaves.is_empty());
+        for index in BTreeSet::from_iter(of_rounds.filter_map(|(_, cause)| *cause)) {
+            found[index].site = self.site(found[index].function, scale, |finding| cause_of[finding] == Some(index));
         }
         let mut explained = Vec::new();
         let mut tests = Vec::new();
@@ -492,7 +537,15 @@ impl Search<'_> {
             |function: u32| explained[function as usize].cause.is_some_and(|cause| found[cause].moved.is_some());
         let values_of = |node: u32| self.own[node as usize].values();
         let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != Sides::ZERO).collect();
-        Causes { grown: self.grown(scale, has_moved), found, scale, rest, explained, tests }
+        Causes {
+            grown: self.grown(scale, has_moved),
+            found,
+            scale,
+            rest,
+            background: self.background,
+            explained,
+            tests,
+        }
     }
 
     fn grown(&self, scale: f64, has_moved: impl Fn(u32) -> bool) -> Vec<Cause> {
@@ -512,7 +565,7 @@ impl Search<'_> {
             let values = self.totals[function as usize].values();
             let keys = vec![(Key::Total(function), values)];
             let dispersion = self.noise.weight;
-            Cause { function, values, keys, dispersion, replaced: 0.0, moved: None, rivals: Vec::new() }
+            Cause { function, values, keys, dispersion, ..Cause::default() }
         };
         all.into_iter().take(MAX_GROWN).map(cause).collect()
     }
@@ -544,7 +597,8 @@ impl Search<'_> {
         pairs
     }
 
-    /// Attributes changes with the same direction in several callees of a function to this function.
+    /// Attributes changes with the same direction in several callees of a function to this function. All library code below
+    /// an own function counts as its callees.
     fn join_callees(&mut self, findings: impl Iterator<Item = usize>, scale: f64) {
         let mut groups: BTreeMap<(u32, bool), Vec<(usize, f64)>> = BTreeMap::new();
         let findings: Vec<usize> = findings.collect();
@@ -553,15 +607,17 @@ impl Search<'_> {
             let change = excess(best.values(), scale);
             // The stacks that remain of a caller can be its own code alone. They are then no callee of its caller.
             let is_own_code =
-                leaves.first().is_some_and(|(leaf, own)| leaf == function && own / change > MAX_CALLEE_PART)
+                leaves.first().is_some_and(|(leaf, own)| leaf == function && own / change > MOST_OF_CHANGE)
                     && findings.iter().any(|other| *other < i && self.findings[*other].caller == Some(*function));
             let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_)) && !is_own_code;
             let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
+            let owner = if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == i).caller };
+            let caller = owner.filter(|owner| self.is_specific(*owner)).unwrap_or(caller);
             groups.entry((caller, change > 0.0)).or_default().push((i, change.abs()));
         }
         for ((caller, _), group) in groups {
             let sum: f64 = group.iter().map(|(_, change)| change).sum();
-            let is_spread = group.iter().all(|(_, change)| *change <= MAX_CALLEE_PART * sum);
+            let is_spread = group.iter().all(|(_, change)| *change <= MOST_OF_CHANGE * sum);
             if is_spread && self.is_specific(caller) {
                 for (i, _) in group {
                     let callee = std::mem::replace(&mut self.findings[i].function, caller);

@@ -9,8 +9,10 @@ use foldhash::HashMap;
 
 use crate::comparison::Comparison;
 use crate::keys::{Keys, Layout};
-use crate::noise::{Noise, Split, Splits};
+use crate::locator::{CauseSite, Changed, Locator};
+use crate::noise::{HeapSampling, Noise, Split, Splits};
 use crate::sample_weight::{Values, heap_sample, sample_weight};
+use crate::setting::Setting;
 use crate::sides::{Side, Sides};
 use crate::spread::Spread;
 use crate::stacks::{ROOT, Stacks};
@@ -19,30 +21,12 @@ use crate::stacks::{ROOT, Stacks};
 const BYTES_PER_NODE: usize = 240;
 const BYTES_PER_FUNCTION: usize = 900;
 
-/// The facts about both sides that their stacks do not show. The left side is first.
-#[derive(Debug, Clone, Copy)]
-pub struct Setting {
-    /// The divisor that turns a sum into the cost of one instance. For a rate, it is the profiled time of all instances.
-    pub profiled: [f64; 2],
-    pub instances: [f64; 2],
-    /// Whether the sides cover the same time, so that they share their variation over time.
-    pub same_time: bool,
-    /// Whether the sides have the same instances, so that the differences in their load cancel.
-    pub same_instances: bool,
-    /// The length of the unit in seconds, if the values are times.
-    pub unit_seconds: Option<f64>,
-    /// The size of the unit in bytes, if the values are memory.
-    pub unit_bytes: Option<f64>,
-}
-
-impl Setting {
-    /// Returns the relative change that the sampling of a heap causes in 1 of 20 comparisons. Successive profiles have
-    /// the same sampled objects, so more of them do not reduce it.
-    fn heap_noise(&self, baseline: f64, sample: f64) -> f64 {
-        let samples_of_instance = baseline / Sides::from(self.profiled).before / sample;
-        let variance_of_side = |instances: f64| 1.0 / (samples_of_instance * instances.max(1.0));
-        1.96 * Sides::from(self.instances).map(variance_of_side).sum().sqrt()
-    }
+/// The result of [`Comparer::locate`].
+#[derive(Debug, Clone, Default)]
+pub struct Located {
+    /// An own function below the given one that has its change. It is then the cause.
+    pub inner: Option<Arc<str>>,
+    pub site: CauseSite<Arc<str>>,
 }
 
 /// Joins the trees of both sides, one at a time. The lines of a [function](function_of) count as one frame.
@@ -51,6 +35,8 @@ pub struct Comparer {
     quantity: QuantityKind,
     stacks: Stacks,
     names: Vec<Arc<str>>,
+    /// By function.
+    is_own: Vec<bool>,
     functions: HashMap<Arc<str>, u32>,
     keys: Keys,
     layout: Layout,
@@ -70,6 +56,7 @@ impl Comparer {
             quantity,
             stacks: Stacks::default(),
             names: vec!["".into()],
+            is_own: vec![false],
             functions: HashMap::default(),
             keys: Keys::default(),
             layout: Layout::default(),
@@ -100,6 +87,29 @@ impl Comparer {
         self.instances[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
+    /// Tells which of the functions that were added are own code. Otherwise none is.
+    pub fn mark_own_code(&mut self, is_own: impl Fn(&str) -> bool) {
+        for (marked, name) in self.is_own.iter_mut().zip(&self.names).skip(1) {
+            *marked = is_own(name);
+        }
+    }
+
+    /// Leads from each of some functions to the own code that has its change. `scale` is the ratio between the sides in
+    /// unchanged stacks.
+    pub fn locate(&self, functions: &[Sides<Arc<str>>], scale: f64) -> Vec<Located> {
+        let locator = Locator::new(&self.stacks, &self.layout, &self.names, &self.is_own);
+        let name = |function: u32| self.names[function as usize].clone();
+        let locate = |names: &Sides<Arc<str>>| {
+            let function = names.as_ref().map(|name| self.functions.get(name).copied().unwrap_or(ROOT));
+            let members = locator.within(function);
+            let changed = Changed { function, includes: &|node| members[node], scale };
+            let inner = locator.innermost(&changed);
+            let site = locator.site(&Changed { function: inner.map_or(function, Sides::both), ..changed });
+            Located { inner: inner.map(name), site: site.map(name) }
+        };
+        functions.iter().map(locate).collect()
+    }
+
     pub fn finish(self, setting: Setting) -> Comparison {
         let Comparer { stacks, names, functions, mut keys, layout, values, slices, instances, is_truncated, .. } = self;
         drop((functions, layout));
@@ -114,9 +124,11 @@ impl Comparer {
         let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
-        let heap_noise = heap_sample.map_or(0.0, |sample| setting.heap_noise(sums[keys.total(ROOT)].before, sample));
-        let noise = Noise::new(&stacks, &sums, weight, heap_noise, splits, self.quantity);
-        Comparison::new(stacks, names, keys, sums, &noise, setting.profiled.into(), is_truncated)
+        let heap = heap_sample.map(|sample| HeapSampling::new(sample, &setting));
+        let noise = Noise::new(&stacks, &sums, weight, heap, splits, self.quantity, setting.is_waiting);
+        let mut comparison = Comparison::new(stacks, names, &self.is_own, keys, sums, &noise, &setting);
+        comparison.is_truncated = is_truncated;
+        comparison
     }
 
     /// Adds the nodes of a tree. Returns its self values by joined node.
@@ -161,6 +173,7 @@ impl Comparer {
         let function = *known.get_or_insert_with(|| {
             let (name, function) = (Arc::<str>::from(name), self.names.len() as u32);
             self.names.push(name.clone());
+            self.is_own.push(false);
             self.functions.insert(name, function);
             function
         });

@@ -2,14 +2,16 @@
 
 use std::sync::Arc;
 
+use flamestore_model::frame::RuntimeWork;
 use foldhash::HashMap;
 
-use crate::causes::{self, Cause, Causes, Test};
+use crate::causes::{self, Cause, Causes, STEADIER, Test};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::load::Rest;
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
+use crate::setting::{Runs, Setting};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, Stacks, excess};
 use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Row, RowKind};
@@ -42,6 +44,9 @@ struct Ranked {
     is_folded: bool,
     /// The values of the stacks that a cause explains.
     explained: Option<Sides<f64>>,
+    /// See [`CauseSite`](crate::CauseSite).
+    caller: Option<u32>,
+    call: Option<u32>,
 }
 
 /// The lists of a row.
@@ -63,6 +68,10 @@ pub struct Comparison {
     pub common: f64,
     /// Whether some frames did not fit into memory.
     pub is_truncated: bool,
+    /// Whether the sides were compared as runs that end. `common` and the rows are then about amounts.
+    pub is_of_runs: bool,
+    /// Whether more compilation was found, and taken for a warm-up.
+    pub is_warming_up: bool,
     pub explanation: Explanation,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
@@ -78,17 +87,20 @@ impl Comparison {
     pub(crate) fn new(
         stacks: Stacks,
         names: Vec<Arc<str>>,
+        is_own: &[bool],
         keys: Keys,
         sums: Vec<Sides<f64>>,
         noise: &Noise,
-        profiled: Sides<f64>,
-        is_truncated: bool,
+        setting: &Setting,
     ) -> Comparison {
+        let profiled = Sides::from(setting.profiled);
         let mut this = Comparison {
             change: None,
             noise: 0.0,
             common: 0.0,
-            is_truncated,
+            is_truncated: false,
+            is_of_runs: false,
+            is_warming_up: false,
             explanation: Explanation::default(),
             ranked: Vec::new(),
             names,
@@ -99,32 +111,18 @@ impl Comparison {
         };
         let whole = this.total(ROOT);
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
-            let expected = profiled.ratio();
-            let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
-            let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
-            this.change = Some(whole.ratio() / expected - 1.0);
+            this.change = Some(whole.ratio() / profiled.ratio() - 1.0);
             this.noise = noise.of_cost;
-            this.scale = causes.scale;
-            let common = causes.scale / expected - 1.0;
-            if common.abs() > noise.of_cost {
-                let changed = causes
-                    .found
-                    .iter()
-                    .filter(|cause| this.is_measured(cause, causes.scale))
-                    .map(|cause| cause.values.before);
-                let rest = Rest {
-                    stacks: &causes.rest,
-                    changed: changed.sum(),
-                    whole: whole.before,
-                    expected,
-                    weight: noise.weight,
-                };
-                if rest.has_moved_by(1.0 + common) {
-                    this.common = common;
-                } else {
-                    this.scale = expected;
-                }
-            }
+            this.is_of_runs = match setting.runs {
+                Runs::Perhaps => this.has_kept_amounts(&stacks, is_own, noise),
+                known => known == Runs::Yes,
+            };
+            let expected = this.expected_scale();
+            let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
+            let causes = causes::find(&moves.stacks, &this.names, is_own, &mut this.keys, noise, expected);
+            this.find_load(&causes, noise);
+            this.is_warming_up = setting.may_warm_up
+                && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
@@ -139,6 +137,41 @@ impl Comparison {
             group(a).cmp(&group(b)).then(b.rank.total_cmp(&a.rank)).then_with(|| name(a).cmp(name(b)))
         });
         Comparison { ranked, ..this }
+    }
+
+    /// Returns the ratio between the sides at equal cost.
+    fn expected_scale(&self) -> f64 {
+        if self.is_of_runs { 1.0 } else { self.profiled.ratio() }
+    }
+
+    /// Returns whether the unexplained stacks have kept their amount far better than their rate.
+    fn has_kept_amounts(&mut self, stacks: &Stacks, is_own: &[bool], noise: &Noise) -> bool {
+        let scale = causes::find(stacks, &self.names, is_own, &mut self.keys, noise, 1.0).scale;
+        let rate_change = (scale / self.profiled.ratio()).ln().abs();
+        rate_change > noise.of_cost.max(STEADIER * scale.ln().abs())
+    }
+
+    /// Sets `common` and `scale`.
+    fn find_load(&mut self, causes: &Causes, noise: &Noise) {
+        let expected = self.expected_scale();
+        let common = causes.scale / expected - 1.0;
+        self.scale = causes.scale;
+        if common.abs() <= noise.of_cost {
+            return;
+        }
+        let changed = causes.found.iter().filter(|cause| self.is_measured(cause, causes.scale));
+        let rest = Rest {
+            stacks: &causes.rest,
+            changed: causes.background + changed.map(|cause| cause.values.before).sum::<f64>(),
+            whole: self.total(ROOT).before,
+            expected,
+            weight: noise.weight,
+        };
+        if rest.has_moved_by(1.0 + common) {
+            self.common = common;
+        } else {
+            self.scale = expected;
+        }
     }
 
     pub fn verdict(&self) -> Conclusion {
@@ -218,6 +251,10 @@ impl Comparison {
                 name: self.name(row.function),
                 kind: row.kind,
                 related: (row.related != ROOT).then(|| self.name(row.related)),
+                caller: row.caller.map(|function| self.name(function)),
+                call: row.call.map(|function| self.name(function)),
+                endpoint: None,
+                instance_names: Vec::new(),
                 change: row.change,
                 noise: row.noise,
                 costs: Some(self.costs(row.explained.unwrap_or(self.total(row.function)))),
@@ -295,6 +332,8 @@ impl Comparison {
                 noise: noise_of(cause.values, cause.dispersion).min(change.abs()),
                 rank: change.abs(),
                 explained: kind.is_cause().then_some(cause.values),
+                caller: cause.site.caller.map(shown),
+                call: cause.site.call.map(shown),
                 ..Ranked::unchanged(function)
             };
         }
@@ -303,15 +342,22 @@ impl Comparison {
 
     /// Returns whether the cost of a cause has changed like its share. `rest` is the ratio between the sides in the other stacks.
     fn is_measured(&self, cause: &Cause, rest: f64) -> bool {
-        excess(cause.values, self.profiled.ratio()) / excess(cause.values, rest) >= MIN_MEASURED
+        excess(cause.values, self.expected_scale()) / excess(cause.values, rest) >= MIN_MEASURED
     }
 
     /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
     fn stands(&self, cause: &Cause, rest: f64) -> bool {
+        if self.is_warming_up && self.compiles_more(cause) {
+            return false;
+        }
         let is_rest_reference = self.scale == rest;
         cause.moved.is_some()
             || self.is_measured(cause, rest)
             || (is_rest_reference && excess(cause.values, rest) > 0.0)
+    }
+
+    fn compiles_more(&self, cause: &Cause) -> bool {
+        cause.site.work == Some(RuntimeWork::Compilation) && self.change_of(cause.values) > 0.0
     }
 
     /// Returns the calls with the largest changes.
@@ -364,6 +410,8 @@ impl Ranked {
             rank: 0.0,
             is_folded: false,
             explained: None,
+            caller: None,
+            call: None,
         }
     }
 }

@@ -106,6 +106,11 @@ impl Layout {
         self.nodes.len()
     }
 
+    /// Returns whether no ancestor of a node has its function.
+    pub(crate) fn is_outermost(&self, node: usize) -> bool {
+        self.nodes[node][0] != RECURSIVE
+    }
+
     /// Returns the key of the call that leads to a node, unless an ancestor has the same.
     pub(crate) fn call(&self, node: usize) -> Option<usize> {
         Some(self.nodes[node][1]).filter(|key| *key != RECURSIVE).map(|key| key as usize)

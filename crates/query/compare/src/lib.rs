@@ -6,25 +6,31 @@
 //! 1. [`Comparer`] joins the stacks of both sides into one tree, and records how functions vary within a side.
 //! 2. `noise` estimates how large a difference chance can cause.
 //! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
-//! 4. `causes` finds the functions that explain the remaining difference.
+//! 4. `causes` finds the functions that explain the remaining difference, and `locator` the own code that has it.
 //! 5. `load` tests whether most of the remaining work moved together.
 //! 6. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
 
+mod call_sites;
 mod causes;
 mod comparer;
 mod comparison;
 mod explanation;
 mod keys;
 mod load;
+mod locator;
 mod moves;
 mod noise;
 mod sample_weight;
+mod setting;
 mod sides;
 mod spread;
 mod stacks;
 
-pub use comparer::{Comparer, Setting};
+pub use call_sites::{CallSite, call_sites};
+pub use comparer::{Comparer, Located};
 pub use comparison::Comparison;
 pub use explanation::{CauseStacks, Explanation, StackSet};
+pub use locator::CauseSite;
 pub use sample_weight::sample_value;
+pub use setting::{Runs, Setting};
 pub use sides::{Side, Sides};

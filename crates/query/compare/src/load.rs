@@ -15,7 +15,7 @@ const MIN_MOVED: f64 = 0.5;
 pub(crate) struct Rest<'a> {
     /// The self values in the order of a depth-first walk, so that neighbours belong to the same code.
     pub(crate) stacks: &'a [Sides<f64>],
-    /// The left value of the causes that grew or shrank. They say nothing about load.
+    /// The left value of the causes that grew or shrank, and of work in the background. They say nothing about load.
     pub(crate) changed: f64,
     /// The left value of all stacks.
     pub(crate) whole: f64,

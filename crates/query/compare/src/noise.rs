@@ -7,9 +7,10 @@ use std::ops::AddAssign;
 
 use flamestore_model::QuantityKind;
 
+use crate::setting::Setting;
 use crate::sides::{Side, Sides};
 use crate::spread::{Spread, Typical};
-use crate::stacks::{ROOT, Stacks};
+use crate::stacks::{ROOT, Stacks, excess};
 
 /// The intended probability that a comparison of equal programs names any cause.
 const FALSE_ALARMS: f64 = 0.01;
@@ -179,10 +180,52 @@ pub(crate) struct Splits {
     pub(crate) by_instance: Split,
 }
 
+/// The sampling of a heap. Successive profiles have the same sampled objects, so more of them do not reduce its noise.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct HeapSampling {
+    /// The value that one sampled object adds to each side.
+    object: Sides<f64>,
+    /// The ratio between the sides at an equal level.
+    scale: f64,
+    /// Whether the sides have the same processes, and so the same old objects.
+    shares_objects: bool,
+}
+
+impl HeapSampling {
+    pub(crate) fn new(sample: f64, setting: &Setting) -> HeapSampling {
+        let profiled = Sides::from(setting.profiled);
+        let instances = Sides::from(setting.instances);
+        HeapSampling {
+            object: Sides::from_fn(|side| sample * profiled[side] / instances[side].max(1.0)),
+            scale: profiled.ratio(),
+            shares_objects: setting.same_instances,
+        }
+    }
+
+    /// Returns the relative change of the whole heap that sampling causes in 1 of 20 comparisons.
+    fn cost_noise(&self, baseline: f64) -> f64 {
+        1.96 * ((self.object.before + self.object.after / self.scale) / baseline).sqrt()
+    }
+
+    /// Returns the squared z-score of the change of some stacks against the others, which have the ratio `scale`.
+    fn evidence(&self, values: Sides<f64>, scale: f64) -> f64 {
+        let change = excess(values, scale);
+        let variance = if self.shares_objects {
+            change.abs() * self.object.before
+        } else {
+            values.before * self.object.before + values.after * self.object.after / scale.powi(2)
+        };
+        change.powi(2) / variance
+    }
+}
+
 /// The noise of one comparison.
 #[derive(Debug)]
 pub(crate) struct Noise {
     pub(crate) quantity: QuantityKind,
+    /// Whether a few functions can have all of the values, so that only their amounts show a change.
+    pub(crate) compares_amounts: bool,
+    heap: Option<HeapSampling>,
     /// The value of one sample.
     pub(crate) weight: f64,
     /// The value that `deviance / dispersion` must reach.
@@ -196,19 +239,20 @@ pub(crate) struct Noise {
 }
 
 impl Noise {
-    /// `keys` are the values of all keys. `heap_noise` is the sampling noise of the cost of a heap, and otherwise 0.
+    /// `keys` are the values of all keys.
     pub(crate) fn new(
         stacks: &Stacks,
         keys: &[Sides<f64>],
         weight: f64,
-        heap_noise: f64,
+        heap: Option<HeapSampling>,
         splits: Splits,
         quantity: QuantityKind,
+        is_waiting: bool,
     ) -> Noise {
         let whole = stacks.totals(&stacks.own)[ROOT as usize];
         let tests = keys.iter().filter(|values| values.sum() >= MIN_TESTED_SAMPLES * weight).count();
         let sampling = 1.96 * (weight / whole.before + weight / whole.after).sqrt();
-        let mut of_cost = sampling.max(heap_noise);
+        let mut of_cost = sampling.max(heap.map_or(0.0, |heap| heap.cost_noise(whole.before)));
         // New instances can differ more than old ones. But a change within the time of the right side is no noise.
         if !splits.by_time.is_shared {
             of_cost = of_cost.max(splits.by_time.cost_noise(false));
@@ -218,6 +262,8 @@ impl Noise {
         }
         Noise {
             quantity,
+            compares_amounts: is_waiting || quantity == QuantityKind::Level,
+            heap,
             weight,
             threshold: threshold(tests),
             of_cost,
@@ -225,6 +271,11 @@ impl Noise {
             whole,
             splits,
         }
+    }
+
+    /// Returns false for a change of a heap that is only a few sampled objects.
+    pub(crate) fn has_enough_objects(&self, values: Sides<f64>, scale: f64) -> bool {
+        self.heap.is_none_or(|heap| heap.evidence(values, scale) >= self.threshold)
     }
 
     /// Returns the dispersion for the test of a key, whose stacks have the values `set`, against `rest`.

@@ -41,6 +41,12 @@ impl<T> Sides<T> {
     }
 }
 
+impl<T: Copy> Sides<T> {
+    pub(crate) fn both(value: T) -> Sides<T> {
+        Sides { before: value, after: value }
+    }
+}
+
 impl Sides<f64> {
     pub(crate) const ZERO: Self = Sides { before: 0.0, after: 0.0 };
 

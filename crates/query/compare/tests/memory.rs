@@ -29,14 +29,7 @@ fn compare(left: &Tree, right: &Tree, max_bytes: usize) -> ((String, RowKind), b
     let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
     comparer.add_slice(Side::Left, left, 1.0);
     comparer.add_slice(Side::Right, right, 1.0);
-    let comparison = comparer.finish(Setting {
-        profiled: [1.0; 2],
-        instances: [1.0; 2],
-        same_time: false,
-        same_instances: false,
-        unit_seconds: None,
-        unit_bytes: None,
-    });
+    let comparison = comparer.finish(Setting { profiled: [1.0; 2], instances: [1.0; 2], ..Setting::default() });
     assert_eq!((comparison.whole().left.sum, comparison.whole().right.sum), (left.total(), right.total()));
     let first = comparison.rows(None, 100).0.remove(0);
     ((first.name, first.kind), comparison.is_truncated, HEAP.peak_usage() - before)

@@ -2,6 +2,8 @@
 //!
 //! Shares and changes are fractions: 0.2 means 20 %.
 
+pub(crate) mod words;
+
 use flamestore_model::QuantityKind;
 use flamestore_model::marks::{Marks, described};
 use serde::{Deserialize, Serialize};
@@ -16,6 +18,9 @@ pub struct Report {
     pub right: SideSummary,
     /// The relative change of the cost of an instance. `None` if a side is empty.
     pub change: Option<f64>,
+    /// The relative change of all instances together, or of the amount of a run. `None` if the sides ran at the same time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub total_change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
     /// The relative change that all functions share. 0 if it is within noise, or if most of the work did not move together.
@@ -74,6 +79,7 @@ pub struct CauseCost {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct SideSummary {
     pub sum: i64,
     /// The rate or level of all instances together.
@@ -82,6 +88,9 @@ pub struct SideSummary {
     pub cost: f64,
     pub instances: f64,
     pub coverage: f64,
+    /// Set if the sides are runs that end. A cost times this is its amount in the run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub run_seconds: Option<f64>,
     /// Some of its profiles stand for more than they have measured.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub estimated: bool,
@@ -110,6 +119,8 @@ pub enum Warning {
     UnequalSides,
     /// Some frames did not fit into memory and count as their callers.
     Truncated,
+    /// The runtime of the right side compiles more, which is not counted as a cause.
+    WarmingUp,
     /// A warning of a later version.
     #[serde(other)]
     Unknown,
@@ -142,6 +153,17 @@ pub struct Row {
     pub kind: RowKind,
     /// The other name or place of a moved function, or the cause that a function follows.
     pub related: Option<String>,
+    /// The own function that calls a cause, unless that is own code itself.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller: Option<String>,
+    /// The function of a library that the own function calls.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call: Option<String>,
+    /// The endpoint and the instances to which the first cause is confined.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub instance_names: Vec<String>,
     /// The change with callees beyond the common change, relative to the whole baseline. For a cause, it is the part
     /// that the function explains.
     pub change: f64,

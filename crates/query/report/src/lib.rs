@@ -11,6 +11,7 @@ pub mod spans;
 pub mod targets;
 pub mod wording;
 
+pub use comparison::words::{SumLine, signed};
 pub use comparison::{
     Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
 };

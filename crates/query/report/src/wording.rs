@@ -1,53 +1,11 @@
-//! The words for results, so that the API, MCP and flamectl agree.
+//! The words for findings, so that the API, MCP and flamectl agree.
 
 use chrono::DateTime;
 use flamestore_model::meaning::table::WALL_TIME;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Labels, ProfileType, QuantityKind};
+use flamestore_model::{Labels, ProfileType};
 
-use crate::comparison::{Breakdown, CostChange, RowKind};
 use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
-
-impl RowKind {
-    pub fn word(self) -> &'static str {
-        match self {
-            RowKind::Slower => "slower",
-            RowKind::Faster => "faster",
-            RowKind::Moved => "moved",
-            RowKind::Follows => "follows",
-            RowKind::Noise => "noise",
-        }
-    }
-}
-
-/// A line of a comparison that is no function.
-pub struct SumLine {
-    pub kind: &'static str,
-    pub words: &'static str,
-    pub costs: CostChange,
-}
-
-impl Breakdown {
-    /// Returns the lines below the first `listed` causes. With these causes, they add up to the last line.
-    pub fn lines_after(&self, listed: usize, quantity: QuantityKind) -> Vec<SumLine> {
-        let unlisted = self.causes.iter().skip(listed).map(|cause| cause.costs).chain(self.other_causes);
-        let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
-        let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
-        let has_grown = self.rest.difference > 0.0;
-        let words = match quantity {
-            _ if !self.is_load => "(everything else)",
-            QuantityKind::Rate if has_grown => "(more load, or a slower machine: most functions grew alike)",
-            QuantityKind::Rate => "(less load, or a faster machine: most functions shrank alike)",
-            QuantityKind::Level if has_grown => "(more load, or a leak in many places: most functions grew alike)",
-            QuantityKind::Level => "(less load, or a restart: most functions shrank alike)",
-        };
-        if self.is_load || !self.causes.is_empty() || self.other_causes.is_some() {
-            lines.push(SumLine { kind: if self.is_load { "load" } else { "" }, words, costs: self.rest });
-        }
-        lines.push(SumLine { kind: "total", words: "(all functions)", costs: self.whole });
-        lines
-    }
-}
 
 impl RegressionState {
     pub fn word(self) -> &'static str {

@@ -8,15 +8,15 @@ use flamestore_model::measure::is_written;
 pub(crate) const HELP: &str = "\
 Conditions of --fail-if:
 
-  --fail-if 'regression>5%'  suits canaries and services under a steady load. It compares instances, whatever their number
-                             and time, and ignores noise and code that was renamed or inlined. It is one of three:
+  --fail-if 'regression>5%'  suits canaries, services and runs that end. It does not depend on the number of instances,
+                             and ignores noise and code that was renamed or inlined. It is one of three:
 
     slower>N%      the slower functions together add more than N % to the cost of the baseline. Load does not count.
     cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
     regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
 
 The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
-Use them for a benchmark with a fixed amount of work: a slower version runs for longer, but needs no more cores.
+For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.
 
   CONDITION = VALUE (> | >= | < | <=) NUMBER [UNIT]
   VALUE     = total              the complete profile

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, Warning};
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, Warning, signed};
 
 use crate::columns::{Lines, plain};
 use crate::merged::Selection;
@@ -32,7 +32,7 @@ pub(crate) fn write(
     for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
         let cost = gauge.show(side.cost);
         let instances = instances(side.instances);
-        let gaps = gaps(side.coverage);
+        let gaps = if report.is_of_runs() { String::new() } else { gaps(side.coverage) };
         let marks = side.marks.clause();
         let estimated = if side.estimated { " (estimated)" } else { "" };
         writeln!(
@@ -41,6 +41,10 @@ pub(crate) fn write(
             plain(&selection.labels),
             selection.range
         )?;
+    }
+    let gauge = report.gauge(&right.profile_type);
+    if let Some(total) = report.total_words(gauge) {
+        writeln!(out, "{total}")?;
     }
     writeln!(out, "{}", result(report))?;
     if report.warnings.contains(&Warning::Truncated) {
@@ -51,7 +55,10 @@ pub(crate) fn write(
         )?;
     }
     writeln!(out)?;
-    let (entries, left_out) = entries(report, limit, gauge);
+    let (mut entries, left_out) = entries(report, limit, gauge);
+    for costs in entries.iter_mut().filter_map(|entry| entry.costs.as_mut()) {
+        *costs = report.shown(*costs);
+    }
     let column = Column::of(gauge, entries.iter().filter_map(|entry| entry.costs).flat_map(|it| [it.before, it.after]));
     let cells = |Entry { costs, kind, text, .. }: &Entry| {
         let amounts =
@@ -69,6 +76,9 @@ pub(crate) fn write(
         let hint = if limit == 0 { "-o sums" } else { "--limit 0" };
         writeln!(out, "{}", paint.faint(&format!("… and {left_out} more; {hint} shows all")))?;
     }
+    for caveat in report.caveats() {
+        writeln!(out, "{}", paint.faint(caveat))?;
+    }
     Ok(())
 }
 
@@ -81,12 +91,12 @@ struct Entry {
 }
 
 impl Entry {
-    fn of(row: &Row, indent: &str, gauge: Gauge) -> Entry {
+    fn of(report: &Report, row: &Row, indent: &str, gauge: Gauge) -> Entry {
         let growth = row.growth_per_hour.map(|growth| format!("  (+{} an hour)", gauge.show(growth)));
         Entry {
             costs: Some(row.cost_change()),
-            kind: row.kind.word(),
-            text: format!("{indent}{}{}{}", row.name, relation(row), growth.unwrap_or_default()),
+            kind: report.word(row.kind),
+            text: format!("{indent}{}{}{}", row.path().join(" → "), relation(row), growth.unwrap_or_default()),
             colour: match row.kind {
                 RowKind::Slower => Paint::bad,
                 RowKind::Faster => Paint::good,
@@ -110,19 +120,22 @@ fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
     let mut listed = causes.len() + others.len();
     let mut entries = Vec::new();
     let mut add_function = |entries: &mut Vec<Entry>, row: &Row| {
-        entries.push(Entry::of(row, "", gauge));
+        entries.push(Entry::of(report, row, "", gauge));
+        if !row.places().is_empty() {
+            entries.push(Entry::note(None, format!("  only in {}", row.places().join(", "))));
+        }
         entries.extend(calls(row));
         let followers: Vec<&Row> =
             of_kind(RowKind::Follows).filter(|it| it.related.as_ref() == Some(&row.name)).collect();
         if limit == 0 {
             listed += followers.len();
-            entries.extend(followers.into_iter().map(|follower| Entry::of(follower, "  ", gauge)));
+            entries.extend(followers.into_iter().map(|follower| Entry::of(report, follower, "  ", gauge)));
         } else if !followers.is_empty() {
             entries.push(Entry::note(None, format!("  changed with it: {}", names(&followers))));
         }
     };
     causes.iter().for_each(|row| add_function(&mut entries, row));
-    for line in report.breakdown.iter().flat_map(|breakdown| breakdown.lines_after(causes.len(), report.quantity)) {
+    for line in report.lines_after(causes.len()) {
         entries.push(Entry {
             costs: Some(line.costs),
             kind: line.kind,
@@ -142,25 +155,27 @@ fn names(rows: &[&Row]) -> String {
     if rows.len() > MAX_FOLLOWERS { format!("{named} and {} more", rows.len() - MAX_FOLLOWERS) } else { named }
 }
 
-/// Formats a fraction in percent, with its sign unless it rounds to 0.
-pub(super) fn signed(fraction: f64, digits: usize) -> String {
-    let text = format!("{:+.digits$}%", fraction * 100.0);
-    if text.contains(|c| ('1'..='9').contains(&c)) { text } else { text[1..].to_owned() }
-}
-
 fn result(report: &Report) -> String {
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("everything {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
     let slower = count(RowKind::Slower);
     let faster = count(RowKind::Faster);
-    let functions = format!("{slower} function{} slower, {faster} faster", if slower == 1 { "" } else { "s" });
+    let functions = format!(
+        "{slower} function{} {}, {faster} {}",
+        if slower == 1 { "" } else { "s" },
+        report.word(RowKind::Slower),
+        report.word(RowKind::Faster)
+    );
     let why = match report.verdict {
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise".to_owned(),
         Conclusion::GrewAlike | Conclusion::ShrankAlike => alike,
         Conclusion::Changed if report.common == 0.0 => functions,
-        Conclusion::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common, 1)),
+        Conclusion::Changed => format!("{functions}; besides, {alike} by {}", signed(report.common)),
     };
-    let change = signed(report.change.unwrap_or(0.0), 1);
+    if report.is_of_runs() {
+        return why;
+    }
+    let change = signed(report.change.unwrap_or(0.0));
     format!("cost per instance {change} (noise ±{:.1}%): {why}", report.noise * 100.0)
 }
 

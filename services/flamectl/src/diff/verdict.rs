@@ -3,13 +3,12 @@
 use std::io::{self, Write};
 
 use flamestore_model::measure::{Measure, percent};
-use flamestore_report::Report;
+use flamestore_report::{Report, RowKind, signed};
 
 use crate::columns::plain;
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};
 use crate::diff::explained;
-use crate::diff::table::signed;
 use crate::failure::Failure;
 use crate::paint::Paint;
 
@@ -98,22 +97,29 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
     let (slower, cost) = (explained::slower(report).map(|(_, change)| change).sum::<f64>(), explained::cost(report));
     let is_of_cost =
         finding == Finding::Cost || (finding == Finding::Regression && report.concurrent && cost > slower + ROUNDING);
-    let change = signed(report.change.unwrap_or(0.0), 1);
+    let change = signed(report.change.unwrap_or(0.0));
     let of_cost = format!("cost per instance {change}{}", if cost == 0.0 { ", within noise" } else { "" });
     // Unlike the table, a condition must not depend on the load.
     let load = if report.common == 0.0 { "" } else { " at equal load" };
-    let named: Vec<String> =
-        explained::slower(report).map(|(name, change)| format!("{name} (+{change:.2}%{load})")).collect();
+    let named: Vec<String> = explained::slower(report)
+        .map(|(row, change)| format!("{} (+{change:.2}%{load})", row.path().join(" → ")))
+        .collect();
+    let word = report.word(RowKind::Slower);
+    let none = if word == "slower" { "no function is slower".to_owned() } else { format!("no function {word}") };
     let says = match (is_of_cost, named.is_empty()) {
         (true, true) => of_cost,
-        (true, false) => format!("{of_cost}; slower: {}", listed(&named)),
-        (false, true) if cost > 0.0 => format!("no function is slower; {of_cost}, which may be load"),
-        (false, true) => "no function is slower".to_owned(),
+        (true, false) => format!("{of_cost}; {word}: {}", listed(&named)),
+        (false, true) if report.is_of_runs() && report.common > 0.0 => format!(
+            "{none}; all need {}, which may be the machine or a longer recording: 'total>N%' fails on that",
+            signed(report.common)
+        ),
+        (false, true) if cost > 0.0 => format!("{none}; {of_cost}, which may be load"),
+        (false, true) => none,
         (false, false) => listed(&named),
     };
     let holds = condition.is.holds(if is_of_cost { cost } else { slower }, condition.number);
     let whole = is_of_cost.then_some("total");
-    let found = whole.into_iter().chain(explained::slower(report).map(|(name, _)| name)).filter(|_| holds);
+    let found = whole.into_iter().chain(explained::slower(report).map(|(row, _)| &*row.name)).filter(|_| holds);
     Verdict { condition: condition.to_string(), holds, found: found.map(str::to_owned).collect(), is_known: true, says }
 }
 

@@ -3,8 +3,11 @@
 use std::collections::BTreeSet;
 
 use flamestore_contract::Query;
+use flamestore_detect::FILES_MS;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
-use flamestore_model::{Fault, LabelQuery, LabelsWanted, Matcher, TimeRange, TreeQuery};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, TimeRange, TreeQuery, value_of};
+use flamestore_report::spans::SPAN_NAME;
 
 use crate::instances::{instance_label, splits_processes};
 use crate::quantities::{QuantitiesRequest, finished};
@@ -24,6 +27,9 @@ const MIN_SAME_INSTANCES: f64 = 0.8;
 /// A side of a comparison.
 #[derive(Debug, Default)]
 pub(super) struct Parts {
+    /// `None` if the side cannot be read.
+    pub(super) range: Option<TimeRange>,
+    pub(super) labels: SideLabels,
     pub(super) summary: Summary,
     /// The number of instances, or of the groups of instances that `parts` has some of.
     pub(super) instances: f64,
@@ -31,6 +37,26 @@ pub(super) struct Parts {
     names: BTreeSet<String>,
     /// The slices, which cover the side, and then single instances.
     pub(super) parts: Vec<Part>,
+}
+
+/// The facts that the labels of a side show.
+#[derive(Debug, Default)]
+pub(super) struct SideLabels {
+    /// Empty if there are several.
+    pub(super) service: String,
+    pub(super) instance: Option<String>,
+    pub(super) has_endpoints: bool,
+}
+
+impl SideLabels {
+    fn of(series: &[LabelSet]) -> SideLabels {
+        let services = BTreeSet::from_iter(series.iter().filter_map(|labels| value_of(labels, SERVICE_NAME)));
+        SideLabels {
+            service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
+            instance: instance_label(series, &[]),
+            has_endpoints: series.iter().any(|labels| value_of(labels, SPAN_NAME).is_some()),
+        }
+    }
 }
 
 #[derive(Debug, Clone)]
@@ -53,10 +79,14 @@ impl Session {
             label_queries
                 .push(Query::Labels(LabelQuery { select: side.wanted.over(*range).select, wanted: LabelsWanted::All }));
         }
-        let (mut series, mut queries) = (self.read_all(&label_queries), Vec::new());
+        let mut series = self.read_all(&label_queries);
+        let mut queries = Vec::new();
+        let mut all_labels = Vec::new();
         for (_, name, side, range) in &readable {
-            let label = instance_label(&series.next().await.map_err(|f| f.at(name))?.labels()?.value, &[]);
-            let ([start_ms, end_ms], group_by) = (limits_ms(*range), Vec::from_iter(label));
+            let labels = SideLabels::of(&series.next().await.map_err(|f| f.at(name))?.labels()?.value);
+            let group_by = Vec::from_iter(labels.instance.clone());
+            all_labels.push(labels);
+            let [start_ms, end_ms] = limits_ms(*range);
             let step_ms = Some((end_ms - start_ms) / STEPS + 1);
             let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
             let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
@@ -64,8 +94,9 @@ impl Session {
         }
         drop(series);
         let (mut sums, mut parts) = (self.read_all(&queries), <[Parts; 2]>::default());
-        for (index, name, side, range) in readable {
-            parts[index] = Parts::new(side, range, &finished(sums.next().await.map_err(|f| f.at(name))?).await?);
+        for ((index, name, side, range), labels) in readable.into_iter().zip(all_labels) {
+            parts[index] =
+                Parts::new(side, range, labels, &finished(sums.next().await.map_err(|f| f.at(name))?).await?);
         }
         Ok(parts)
     }
@@ -88,7 +119,22 @@ impl Parts {
         self.names.is_empty() || other.names.is_empty() || self.has_instances_of(other)
     }
 
-    fn new(side: &MergeRequest, range: TimeRange, quantities: &Quantities) -> Parts {
+    /// Returns whether the data begins and ends within the range.
+    pub(super) fn is_within_range(&self) -> bool {
+        let limits = self.range.map(limits_ms);
+        limits.is_some_and(|[start_ms, end_ms]| start_ms < self.summary.first_ms && self.summary.last_ms < end_ms)
+    }
+
+    /// Returns the query for source files. They are expensive, so it has only the end of the slice with the highest cost.
+    pub(super) fn files_query(&self) -> Option<TreeQuery> {
+        let slice = self.parts.iter().filter(|part| part.is_slice).max_by(|a, b| a.cost.total_cmp(&b.cost))?;
+        let until_ms = limits_ms(slice.query.select.range)[1].min(self.summary.last_ms);
+        let mut query = slice.query.clone();
+        query.select.range = self.range?.cut(TimeRange::from_millis(until_ms - FILES_MS, until_ms));
+        Some(query)
+    }
+
+    fn new(side: &MergeRequest, range: TimeRange, labels: SideLabels, quantities: &Quantities) -> Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
         let query = |from_ms: i64, until_ms: i64| {
@@ -110,7 +156,8 @@ impl Parts {
             parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
-        Parts { summary, names, instances: if count > 0 { groups.len() as f64 } else { summary.instances }, parts }
+        let instances = if count > 0 { groups.len() as f64 } else { summary.instances };
+        Parts { range: Some(range), labels, summary, names, instances, parts }
     }
 }
 

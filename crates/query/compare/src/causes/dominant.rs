@@ -1,8 +1,7 @@
-//! Finds the change of the few functions that hold most of a level, such as a leak that fills a heap.
+//! Finds the change of the few functions that hold most of a level or of the waiting, such as a leak or a lock.
 //!
 //! Their share can hardly change, and the few other stacks cannot show whether the load has.
 
-use flamestore_model::QuantityKind;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
 use super::{Candidate, STEADY_COST, Search};
@@ -24,7 +23,7 @@ impl Search<'_> {
     /// Records the dominant functions of a level that has changed, and returns whether it has some. They are compared
     /// with a constant level, which is added to the root.
     pub(super) fn remove_dominant(&mut self) -> bool {
-        if self.noise.quantity != QuantityKind::Level || !self.lacks_reference() {
+        if !self.noise.compares_amounts || !self.lacks_reference() {
             return false;
         }
         let before = REFERENCE * self.whole().before;
@@ -73,8 +72,8 @@ impl Search<'_> {
         changes.into_iter().map(|(function, _)| function).collect()
     }
 
-    /// Returns the stacks that each function holds. The holder of a stack is its innermost function outside the runtime
-    /// and the standard library, or else its outermost one outside the runtime.
+    /// Returns the stacks that each function holds. A stack without own code is held by its innermost function outside the
+    /// runtime and the standard library, or else by its outermost one outside the runtime.
     fn held(&self) -> Vec<Sums> {
         let kind_of = |name: &str| Frame { name, ..Frame::default() }.origin(OwnCode::default()).kind;
         let kinds: Vec<CodeKind> = self.names.iter().map(|name| kind_of(name)).collect();
@@ -88,7 +87,7 @@ impl Search<'_> {
                 CodeKind::StandardLibrary if outer != ROOT => outer,
                 _ => function,
             };
-            held[holders[node] as usize] += self.own[node];
+            held[self.locator.owner(node).unwrap_or(holders[node]) as usize] += self.own[node];
         }
         held
     }

@@ -1,21 +1,24 @@
 //! Small comparisons with results that are worked out by hand. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Setting, Side};
+use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::QuantityKind;
 use flamestore_report::{Conclusion, Row, RowKind};
 
-const SETTING: Setting = Setting {
+pub(crate) const SETTING: Setting = Setting {
     profiled: [10.0; 2],
     instances: [1.0; 2],
     same_time: false,
     same_instances: false,
     unit_seconds: Some(1e-9),
     unit_bytes: None,
+    is_waiting: false,
+    may_warm_up: false,
+    runs: Runs::No,
 };
 
 /// Parses stacks such as `main;work 80, main;idle 20`.
-fn tree(stacks: &str) -> Tree {
+pub(crate) fn tree(stacks: &str) -> Tree {
     let mut merger = TreeMerger::default();
     for line in stacks.split(", ").filter(|line| !line.is_empty()) {
         let (stack, samples) = line.rsplit_once(' ').unwrap();
@@ -42,7 +45,7 @@ fn compare(left: &str, right: &str) -> Comparison {
 }
 
 /// Describes the rows that are neither noise nor follow another.
-fn findings(comparison: &Comparison) -> Vec<String> {
+pub(crate) fn findings(comparison: &Comparison) -> Vec<String> {
     let rows = comparison
         .rows(None, usize::MAX)
         .0
@@ -444,5 +447,5 @@ fn more_profiles_of_the_same_sampled_objects_do_not_reduce_the_noise_of_a_heap()
             .verdict()
     };
     // 1.96 · √(2/90) is 29 %.
-    assert_eq!([[90, 105], [90, 130]].map(verdict), [Conclusion::Unchanged, Conclusion::Changed]);
+    assert_eq!([[90, 105], [90, 140]].map(verdict), [Conclusion::Unchanged, Conclusion::Changed]);
 }

@@ -99,9 +99,7 @@ pub(crate) fn compare(sides: [(&Program, Fleet); 2], random: &mut Random) -> Com
     comparer.finish(Setting {
         profiled: sides.map(|(_, fleet)| fleet.profiled_by_pod() * fleet.pods as f64),
         instances: sides.map(|(_, fleet)| fleet.pods as f64),
-        same_time: false,
-        same_instances: false,
         unit_seconds: Some(1e-9),
-        unit_bytes: None,
+        ..Setting::default()
     })
 }

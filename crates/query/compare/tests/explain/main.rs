@@ -4,5 +4,6 @@ mod breakdown;
 mod by_hand;
 mod evaluation;
 mod fleet;
+mod own_code;
 mod programs;
 mod random;

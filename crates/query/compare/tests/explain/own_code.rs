@@ -1,0 +1,102 @@
+//! Comparisons that know own code, which is named `my.…` here, and comparisons of amounts. Values are samples of 10 ms.
+
+use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
+use flamestore_model::QuantityKind;
+use flamestore_report::{Conclusion, Row};
+
+use crate::by_hand::{SETTING, findings, tree};
+
+fn compare(setting: Setting, left: &str, right: &str) -> Comparison {
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    comparer.add_slice(Side::Left, &tree(left), setting.profiled[0]);
+    comparer.add_slice(Side::Right, &tree(right), setting.profiled[1]);
+    comparer.mark_own_code(|name| name.starts_with("my."));
+    comparer.finish(setting)
+}
+
+/// A service with a middleware, three handlers and a constant background.
+fn service(load: u32) -> String {
+    let handlers =
+        ["list;encode", "show;render", "save;write"].map(|it| format!("serve;my.trace;route;my.{it} {load}, "));
+    handlers.concat() + "timer;tick 1000, pool;poll 1000, stats;send 1000"
+}
+
+/// Returns the name, the caller and the call of the first cause of some new stacks.
+fn cause_of(added: &str) -> [String; 3] {
+    let comparison = compare(SETTING, &service(1000), &format!("{}, {added}", service(1000)));
+    let Row { name, caller, call, .. } = comparison.rows(None, 1).0.remove(0);
+    [name, caller.unwrap_or_default(), call.unwrap_or_default()]
+}
+
+#[test]
+fn a_change_in_a_library_has_its_own_caller_and_the_call() {
+    assert_eq!(cause_of("serve;my.trace;route;my.list;encode;reflect 900"), ["reflect", "my.list", "encode"]);
+}
+
+#[test]
+fn changes_in_several_parts_of_a_library_are_one_of_its_own_caller() {
+    let stacks = |slow: u32| {
+        format!(
+            "t;my.save;write;a;old 1000, t;my.save;write;a;x {slow}, t;my.save;write;b;old 1000, t;my.save;write;b;y {slow}, t;rest 8000"
+        )
+    };
+    assert_eq!(findings(&compare(SETTING, &stacks(0), &stacks(500))), ["my.save Slower +10.0%"]);
+}
+
+#[test]
+fn a_framework_leaves_the_cause_to_the_innermost_own_function() {
+    assert_eq!(cause_of("worker;run;my.job;my.sign;hash;block 900"), ["my.sign", "", "hash"]);
+}
+
+#[test]
+fn a_helper_of_other_code_leaves_the_cause_to_its_new_caller() {
+    assert_eq!(cause_of("worker;run;my.job;my.show;render 900"), ["my.job", "", ""]);
+}
+
+#[test]
+fn a_middleware_answers_for_its_own_work_but_not_for_the_requests() {
+    assert_eq!(cause_of("serve;my.trace;uuid 900"), ["uuid", "my.trace", "uuid"]);
+    assert_eq!(cause_of("serve;my.trace;route;template;query 900"), ["template", "", ""]);
+}
+
+#[test]
+fn more_requests_beside_a_constant_background_are_load_and_hide_no_cause() {
+    let load = compare(SETTING, &service(1000), &service(2000));
+    assert_eq!((findings(&load), load.verdict(), load.common), (vec![], Conclusion::GrewAlike, 1.0));
+    let slower = compare(SETTING, &service(1000), &(service(2000) + ", serve;my.trace;route;my.save;check 600"));
+    assert_eq!(findings(&slower), ["check Slower +5.0%"]);
+}
+
+#[test]
+fn a_lock_that_has_all_of_the_waiting_is_no_load() {
+    let waits = |samples: u32| format!("serve;my.book;my.assign;lock {samples}");
+    let comparison = compare(Setting { is_waiting: true, ..SETTING }, &waits(100), &waits(1200));
+    assert_eq!(findings(&comparison), ["my.assign Slower +1100.0%"]);
+}
+
+#[test]
+fn a_run_that_takes_longer_is_slower() {
+    for runs in [Runs::Yes, Runs::Perhaps] {
+        let setting = Setting { profiled: [10.0, 25.0], runs, ..SETTING };
+        let before = "m;price 800, m;format 200";
+        let added = compare(setting, before, "m;price 800, m;price;load 1500, m;format 200");
+        assert_eq!(findings(&added), ["load Slower +150.0%"]);
+        assert_eq!((added.is_of_runs, added.change, added.common), (true, Some(0.0), 0.0));
+        assert_eq!(findings(&compare(setting, before, "m;price 2300, m;format 200")), ["price Slower +150.0%"]);
+    }
+}
+
+#[test]
+fn a_service_that_lived_longer_is_no_run() {
+    let setting = Setting { profiled: [10.0, 25.0], runs: Runs::Perhaps, ..SETTING };
+    let comparison = compare(setting, "m;a 400, m;b 400, m;c 200", "m;a 1000, m;b 1000, m;c 1000");
+    assert_eq!((findings(&comparison), comparison.is_of_runs), (vec!["c Slower +20.0%".to_owned()], false));
+}
+
+#[test]
+fn more_compilation_is_a_cause_only_if_it_lasts() {
+    let warming = service(1000) + ", start;CompileBroker::compiler_thread_loop 900";
+    let young = compare(Setting { may_warm_up: true, ..SETTING }, &service(1000), &warming);
+    assert_eq!((young.verdict(), young.is_warming_up), (Conclusion::Unchanged, true));
+    assert_eq!(compare(SETTING, &service(1000), &warming).verdict(), Conclusion::Changed);
+}

@@ -1,0 +1,150 @@
+//! The words for a comparison, so that MCP and flamectl agree.
+
+use flamestore_model::meaning::is_waiting;
+use flamestore_model::measure::{Gauge, instances};
+use flamestore_model::{ProfileType, QuantityKind};
+
+use super::{CostChange, Report, Row, RowKind, Warning};
+
+/// Numbers of instances differ if their ratio is larger.
+const MAX_INSTANCE_RATIO: f64 = 1.05;
+
+/// A line of a comparison that is no function.
+pub struct SumLine {
+    pub kind: &'static str,
+    pub words: &'static str,
+    pub costs: CostChange,
+}
+
+/// Formats a fraction in percent, with its sign unless it rounds to 0.
+pub fn signed(fraction: f64) -> String {
+    let text = format!("{:+.1}%", fraction * 100.0);
+    if text.contains(|c| ('1'..='9').contains(&c)) { text } else { text[1..].to_owned() }
+}
+
+impl Report {
+    pub fn is_of_runs(&self) -> bool {
+        self.left.run_seconds.is_some()
+    }
+
+    /// Returns the gauge of the [shown](Self::shown) costs.
+    pub fn gauge(&self, profile_type: &ProfileType) -> Gauge {
+        Gauge::of(profile_type, self.quantity == QuantityKind::Rate && !self.is_of_runs())
+    }
+
+    /// Converts the costs of runs to amounts.
+    pub fn shown(&self, costs: CostChange) -> CostChange {
+        CostChange::new(
+            costs.before * self.left.run_seconds.unwrap_or(1.0),
+            costs.after * self.right.run_seconds.unwrap_or(1.0),
+        )
+    }
+
+    /// Returns the change of the whole, such as `total +98.0%: 1.00 cores → 1.98 cores, 2 → 4 instances`.
+    pub fn total_words(&self, gauge: Gauge) -> Option<String> {
+        let Report { left, right, .. } = self;
+        let change = signed(self.total_change?);
+        if self.is_of_runs() {
+            return Some(format!(
+                "whole run {change}: {} → {}",
+                gauge.show(left.sum as f64),
+                gauge.show(right.sum as f64)
+            ));
+        }
+        let mut text = format!("total {change}: {} → {}", gauge.show(left.value), gauge.show(right.value));
+        if self.has_other_instances() {
+            text += &format!(", {} → {}", (left.instances * 10.0).round() / 10.0, instances(right.instances));
+        }
+        Some(text)
+    }
+
+    pub fn word(&self, kind: RowKind) -> &'static str {
+        let is_level = self.quantity == QuantityKind::Level;
+        let waits = || ProfileType::parse(&self.profile_type).is_ok_and(|it| is_waiting(&it));
+        match kind {
+            RowKind::Slower if is_level => "grew",
+            RowKind::Faster if is_level => "shrank",
+            RowKind::Slower if waits() => "waited more",
+            RowKind::Faster if waits() => "waited less",
+            RowKind::Slower => "slower",
+            RowKind::Faster => "faster",
+            RowKind::Moved => "moved",
+            RowKind::Follows => "follows",
+            RowKind::Noise if self.common != 0.0 => "like most",
+            RowKind::Noise => "noise",
+        }
+    }
+
+    /// Returns the lines below the first `listed` causes. With these causes, they add up to the last line.
+    pub fn lines_after(&self, listed: usize) -> Vec<SumLine> {
+        let Some(breakdown) = &self.breakdown else { return Vec::new() };
+        let unlisted = breakdown.causes.iter().skip(listed).map(|cause| cause.costs).chain(breakdown.other_causes);
+        let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
+        let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
+        if breakdown.is_load {
+            lines.push(SumLine { kind: "load", words: self.load_words(), costs: breakdown.rest });
+        } else if !breakdown.causes.is_empty() || breakdown.other_causes.is_some() {
+            lines.push(SumLine { kind: "", words: "(everything else)", costs: breakdown.rest });
+        }
+        lines.push(SumLine { kind: "total", words: "(all functions)", costs: breakdown.whole });
+        lines
+    }
+
+    /// Returns the sentences about that which the comparison cannot know.
+    pub fn caveats(&self) -> Vec<&'static str> {
+        let mut caveats = Vec::new();
+        if self.warnings.contains(&Warning::WarmingUp) {
+            caveats.push(
+                "The runtime compiles more than before, as it does after a start. That is not counted as a cause.",
+            );
+        }
+        if self.quantity == QuantityKind::Level {
+            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one: check the growth within processes.");
+        } else if self.rows.first().is_some_and(|row| row.kind == RowKind::Slower) {
+            caveats.push("Profiles do not count calls: a function may take longer, or be called more often.");
+        }
+        caveats
+    }
+
+    fn has_other_instances(&self) -> bool {
+        !self.concurrent && (self.right.instances / self.left.instances).ln().abs() > MAX_INSTANCE_RATIO.ln()
+    }
+
+    fn load_words(&self) -> &'static str {
+        let has_grown = self.common > 0.0;
+        // The change of all instances together is then nearer to none than that of one instance.
+        let together = (1.0 + self.common) * self.right.instances / self.left.instances;
+        let is_spread = self.has_other_instances() && together.ln().abs() < self.common.ln_1p().abs();
+        match (self.quantity, has_grown) {
+            (_, true) if self.is_of_runs() => {
+                "(a longer run or recording, or a slower machine: most functions grew alike)"
+            }
+            (_, false) if self.is_of_runs() => {
+                "(a shorter run or recording, or a faster machine: most functions shrank alike)"
+            }
+            (QuantityKind::Rate, true) if is_spread => "(the load is spread over fewer instances)",
+            (QuantityKind::Rate, false) if is_spread => "(the load is spread over more instances)",
+            (QuantityKind::Rate, true) => "(more load, or a slower machine: most functions grew alike)",
+            (QuantityKind::Rate, false) => "(less load, or a faster machine: most functions shrank alike)",
+            (QuantityKind::Level, true) => "(more load, or a leak in many places: most functions grew alike)",
+            (QuantityKind::Level, false) => "(less load, or a restart: most functions shrank alike)",
+        }
+    }
+}
+
+impl Row {
+    /// Returns the own function, its library call and the function of the row, as far as they are known and differ.
+    pub fn path(&self) -> Vec<&str> {
+        let mut path = vec![self.caller.as_deref().unwrap_or(&self.name)];
+        path.extend(self.call.as_deref());
+        if !path.contains(&&*self.name) {
+            path.push(&self.name);
+        }
+        path
+    }
+
+    /// Returns the endpoint and the instances to which the change is confined.
+    pub fn places(&self) -> Vec<&str> {
+        self.endpoint.iter().chain(&self.instance_names).map(String::as_str).collect()
+    }
+}
