@@ -95,6 +95,11 @@ impl Labels {
         Some(&self.0[i].value)
     }
 
+    /// Returns the name of the service, or the empty string.
+    pub fn service(&self) -> &str {
+        self.get(names::SERVICE_NAME).unwrap_or_default()
+    }
+
     pub fn iter(&self) -> std::slice::Iter<'_, Label> {
         self.0.iter()
     }

@@ -13,7 +13,7 @@ use crate::unit::Unit;
 use table::MEANINGS;
 
 /// Something that profilers measure, such as CPU time.
-#[derive(Debug, Serialize)]
+#[derive(Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Meaning {
     /// Empty if only the kind is known.
@@ -40,7 +40,7 @@ enum Dimension {
 }
 
 /// One way in which profilers name a meaning.
-#[derive(Debug, Serialize)]
+#[derive(Debug, PartialEq, Eq, Serialize)]
 struct Spelling {
     /// A regular expression for the first parts of an id. It must also be valid in RE2 and in JavaScript.
     pattern: &'static str,
@@ -63,12 +63,6 @@ pub(crate) struct Entry {
 
 /// For each meaning: the patterns of its spellings, and then its exception.
 static PATTERNS: LazyLock<Vec<RegexSet>> = LazyLock::new(|| MEANINGS.iter().map(|it| it.compile()).collect());
-
-impl PartialEq for Meaning {
-    fn eq(&self, other: &Meaning) -> bool {
-        self.title == other.title
-    }
-}
 
 impl Meaning {
     /// Returns `None` for a type that no known profiler sends.

@@ -3,7 +3,6 @@
 //!
 //! A sender is recognised by the stored labels of a series, so the table also applies to profiles that are already stored.
 
-use std::cell::LazyCell;
 use std::fmt::Write;
 
 use crate::labels::{LabelLookup, names};
@@ -24,7 +23,7 @@ pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
 pub const ASSUMED_BOTH: &str = "duration,rate";
 
-/// The labels that [`marks_of`] depends on.
+/// The labels that [`MarkFinder`] depends on.
 pub const MARK_LABELS: [&str; 7] =
     [ASSUMED_LABEL, SCOPE, SANITISED_SCOPE, names::SPY, names::OTEL, names::PERIOD_TYPE, names::PROFILE_TYPE];
 
@@ -76,7 +75,7 @@ pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
 /// [`SCOPE`] for tenants whose label names are sanitised.
 const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
-const EBPF_SENDER: &str = "OpenTelemetry, eBPF profilers";
+const EBPF_LABELS: &[&[(&str, &str)]] = &[&[(names::OTEL, ANY)], &[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]];
 /// In a condition: any value.
 const ANY: &str = "*";
 
@@ -200,8 +199,8 @@ const SENDERS: &[Sender] = &[
                 `alloc_sample_objects` counts samples, not objects.",
     },
     Sender {
-        name: EBPF_SENDER,
-        labels: &[&[(names::OTEL, ANY)], &[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]],
+        name: "OpenTelemetry, eBPF profilers",
+        labels: EBPF_LABELS,
         timing: SILENT_WHEN_IDLE,
         marks: &[(&OFF_CPU_TIME, Mark::SAMPLED_WAITS)],
         types: "`cpu` is CPU time, including the kernel's. At 20 Hz, one sample is 50 ms.",
@@ -245,26 +244,45 @@ fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
 
 /// Returns whether the sender of a series may profile a whole machine, and so also programs that have their own profiler.
 pub fn may_be_ebpf(labels: &impl LabelLookup) -> bool {
-    sender_of(labels).name == EBPF_SENDER
+    sender_of(labels).labels == EBPF_LABELS
 }
 
-/// Returns the marks of all profiles of a series.
-pub fn marks_of(labels: &impl LabelLookup) -> Marks {
-    let meaning = LazyCell::new(|| labels.get(names::PROFILE_TYPE).and_then(Entry::of).map(Entry::meaning));
-    let of_type = sender_of(labels).marks.iter().filter(|(of, _)| Some(*of) == *meaning);
-    let mut marks: Marks = of_type.map(|(_, mark)| *mark).collect();
-    let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
-    // The value of a gauge depends on neither guess.
-    if meaning.is_some_and(|it| it.kind == QuantityKind::Level) {
-        return marks;
+/// Finds the marks of series. It keeps the meaning of the last type, because finding one takes regular expressions.
+#[derive(Default)]
+pub struct MarkFinder {
+    type_id: String,
+    meaning: Option<&'static Meaning>,
+}
+
+impl MarkFinder {
+    /// Returns the marks of all profiles of a series.
+    pub fn marks_of(&mut self, labels: &impl LabelLookup) -> Marks {
+        let of_type = sender_of(labels).marks.iter().filter(|(of, _)| Some(*of) == self.meaning_of(labels));
+        let marks: Marks = of_type.map(|(_, mark)| *mark).collect();
+        let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
+        // The value of a gauge depends on no assumption.
+        if self.meaning_of(labels).is_some_and(|it| it.kind == QuantityKind::Level) {
+            return marks;
+        }
+        marks | assumed.split(',').filter_map(mark_of_assumption).collect::<Marks>()
     }
-    if matches!(assumed, ASSUMED_DURATION | ASSUMED_BOTH) {
-        marks.insert(Mark::GUESSED_DURATION);
+
+    fn meaning_of(&mut self, labels: &impl LabelLookup) -> Option<&'static Meaning> {
+        let type_id = labels.get(names::PROFILE_TYPE)?;
+        if self.type_id != type_id {
+            type_id.clone_into(&mut self.type_id);
+            self.meaning = Entry::of(type_id).map(Entry::meaning);
+        }
+        self.meaning
     }
-    if matches!(assumed, ASSUMED_RATE | ASSUMED_BOTH) {
-        marks.insert(Mark::ASSUMED_RATE);
+}
+
+fn mark_of_assumption(word: &str) -> Option<Mark> {
+    match word {
+        ASSUMED_DURATION => Some(Mark::GUESSED_DURATION),
+        ASSUMED_RATE => Some(Mark::ASSUMED_RATE),
+        _ => None,
     }
-    marks
 }
 
 impl Timing {
@@ -383,6 +401,7 @@ mod tests {
     fn marks_depend_on_the_sender_and_the_type() {
         const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
         const HEAP: &str = "memory:inuse_space:bytes:space:bytes";
+        let mut finder = MarkFinder::default();
         for (label, type_id, clause) in [
             ((names::SPY, "pyspy"), CPU, " [Approximate CPU time]"),
             ((names::SPY, "nodespy"), HEAP, " [Sampled heap]"),
@@ -394,7 +413,7 @@ mod tests {
             ((ASSUMED_LABEL, ASSUMED_BOTH), HEAP, ""),
         ] {
             let labels = Labels::from_pairs([label, (names::PROFILE_TYPE, type_id)]);
-            assert_eq!(marks_of(&labels).clause(), clause, "{label:?} {type_id}");
+            assert_eq!(finder.marks_of(&labels).clause(), clause, "{label:?} {type_id}");
         }
     }
 

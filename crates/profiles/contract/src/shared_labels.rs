@@ -8,7 +8,7 @@ use flamestore_flamegraph::group::LabelList;
 use flamestore_model::labels::LabelLookup;
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::senders::{MARK_LABELS, marks_of, may_be_ebpf};
+use flamestore_model::senders::{MARK_LABELS, MarkFinder, may_be_ebpf};
 use flamestore_model::{Fault, Labels, Matcher, Selector};
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -139,14 +139,14 @@ impl SharedLabels {
     }
 
     /// The marks that any of the series may have.
-    pub fn marks(&self) -> Marks {
-        let mut marks = marks_of(self);
+    pub fn marks(&self, finder: &mut MarkFinder) -> Marks {
+        let mut marks = finder.marks_of(self);
         let mut of_ebpf = BTreeSet::new();
         for name in MARK_LABELS {
             for value in self.list(name).into_iter().flatten() {
                 let mut narrowed = self.clone();
                 narrowed.0.insert(name.to_owned(), Values::One(value.clone()));
-                marks |= marks_of(&narrowed);
+                marks |= finder.marks_of(&narrowed);
                 of_ebpf.insert(may_be_ebpf(&narrowed));
             }
         }
@@ -244,7 +244,7 @@ mod tests {
     #[test]
     fn a_section_has_the_marks_of_any_of_its_series() {
         let guessed = SharedLabels::of(&Labels::from_pairs([("__assumed__", "duration")]));
-        assert_eq!(guessed.join(SharedLabels::default()).marks().clause(), " [Guessed duration]");
+        assert_eq!(guessed.join(SharedLabels::default()).marks(&mut MarkFinder::default()).clause(), " [Guessed duration]");
     }
 
     #[test]

@@ -32,7 +32,7 @@ use flamestore_model::{Annotation, ProfileId};
 use serde::{Deserialize, Serialize};
 
 use crate::group::LabelList;
-pub use catalog::{SeriesCatalog, service_of};
+pub use catalog::SeriesCatalog;
 pub use context::{near_range, reach_range, read_range};
 pub use extent::CoveredTime;
 pub use finder::{InstanceFinder, SeriesInstance};

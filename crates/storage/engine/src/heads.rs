@@ -7,7 +7,7 @@ use flamestore_contract::PushedProfile;
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Labels, Select, StoredSeries, TimeRange};
+use flamestore_model::{Fault, Select, StoredSeries, TimeRange};
 use flamestore_pprof::Normalized;
 use flamestore_scan::{Heads, SharedHead};
 use parking_lot::{Mutex, RwLock};
@@ -64,8 +64,8 @@ impl TenantHeads {
             grown += head.bytes().saturating_sub(before);
             result.map(drop)
         };
-        let first = profile.series.first().map_or("", |s| service_of(&s.labels));
-        let result = if profile.series.iter().all(|s| service_of(&s.labels) == first) {
+        let first = profile.series.first().map_or("", |s| s.labels.service());
+        let result = if profile.series.iter().all(|s| s.labels.service() == first) {
             append(first, &profile.series)
         } else {
             by_service(&profile.series).into_iter().try_for_each(|(service, series)| append(service, &series))
@@ -98,8 +98,8 @@ impl TenantHeads {
         // Nearly all profiles have one service.
         profile
             .series
-            .chunk_by(|a, b| service_of(&a.labels) == service_of(&b.labels))
-            .all(|same| same.first().is_none_or(|s| free(service_of(&s.labels))))
+            .chunk_by(|a, b| a.labels.service() == b.labels.service())
+            .all(|same| same.first().is_none_or(|s| free(s.labels.service())))
     }
 
     fn dataset(&self, service: &str) -> Arc<SharedHead> {
@@ -136,15 +136,11 @@ impl Heads for TenantHeads {
     }
 }
 
-fn service_of(labels: &Labels) -> &str {
-    labels.get(names::SERVICE_NAME).unwrap_or("")
-}
-
 /// Groups series by service. A profile can have several services, because a sample label may set the service name.
 fn by_service(series: &[StoredSeries]) -> Vec<(&str, Vec<StoredSeries>)> {
     let mut out: Vec<(&str, Vec<StoredSeries>)> = Vec::new();
     for s in series {
-        let service = service_of(&s.labels);
+        let service = s.labels.service();
         match out.iter_mut().find(|(name, _)| *name == service) {
             Some((_, members)) => members.push(s.clone()),
             None => out.push((service, vec![s.clone()])),

@@ -71,7 +71,7 @@ impl SeriesCatalog {
     pub fn add_points(&mut self, all: &[SeriesPoints]) {
         let mut by_service = BTreeMap::<&str, Vec<(&Labels, ProfileRows)>>::new();
         for series in all.iter().filter(|series| !series.points.is_empty()) {
-            by_service.entry(service_of(&series.labels)).or_default().push((&series.labels, ProfileRows::of(series)));
+            by_service.entry(series.labels.service()).or_default().push((&series.labels, ProfileRows::of(series)));
         }
         for of_service in by_service.into_values() {
             let mut finder = InstanceFinder::default();
@@ -118,12 +118,8 @@ impl SeriesCatalog {
     }
 }
 
-pub fn service_of(labels: &Labels) -> &str {
-    labels.get(names::SERVICE_NAME).unwrap_or_default()
-}
-
 fn stored_order(series: &ListedSeries) -> (&str, &Labels) {
-    (service_of(&series.held.labels), &series.held.labels)
+    (series.held.labels.service(), &series.held.labels)
 }
 
 /// Removes the labels of threads, of guesses, and of profiles that sampling has stripped. `None` if there are none.

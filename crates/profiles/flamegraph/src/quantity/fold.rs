@@ -1,6 +1,7 @@
 //! Takes rows in the order in which they are stored, and passes one instance at a time to a sum. An instance keeps only its
 //! last minutes from one block to the next.
 
+use flamestore_model::senders::MarkFinder;
 use flamestore_model::{Fault, ProfileId, TimeRange};
 
 use super::QuantityKind;
@@ -59,6 +60,7 @@ pub struct Fold {
     /// By the number of the series in its catalog.
     places: Vec<Option<SeriesPlace>>,
     instances: Vec<OpenInstance>,
+    mark_finder: MarkFinder,
 }
 
 impl Fold {
@@ -79,7 +81,7 @@ impl Fold {
             }
             instances.push(open);
         }
-        Fold { options, places, instances }
+        Fold { options, places, instances, mark_finder: MarkFinder::default() }
     }
 
     pub fn instance_count(&self) -> usize {
@@ -116,7 +118,8 @@ impl Fold {
         let until = until.saturating_sub(until.rem_euclid(MINUTE));
         if until.saturating_sub(open.rest.from_nanos) >= MAX_GAP {
             open.prepare(unread_from);
-            add_window(&mut open.rows, Extent { from: open.rest.from_nanos, until }, self.options, sum)?;
+            let window = Extent { from: open.rest.from_nanos, until };
+            add_window(&mut open.rows, window, self.options, &mut self.mark_finder, sum)?;
             open.rest.from_nanos = until;
         }
         open.rows.keep_needed(open.rest);
@@ -131,7 +134,7 @@ impl Fold {
         let rows = std::mem::take(&mut open.rows);
         let has_all_rows = open.rest == self.options.window;
         for mut rows in if has_all_rows { rows.into_connected() } else { vec![rows] } {
-            add_window(&mut rows, Extent::of(open.rest), self.options, sum)?;
+            add_window(&mut rows, Extent::of(open.rest), self.options, &mut self.mark_finder, sum)?;
         }
         Ok(())
     }
@@ -155,9 +158,10 @@ fn add_window(
     rows: &mut InstanceRows,
     window: Extent,
     options: FoldOptions,
+    mark_finder: &mut MarkFinder,
     sum: &mut dyn InstanceSum,
 ) -> Result<(), Fault> {
-    match Instance::of(rows, window, options) {
+    match Instance::of(rows, window, options, mark_finder) {
         Some(instance) => sum.add_instance(&instance),
         None => Ok(()),
     }

@@ -3,9 +3,8 @@
 use std::collections::BTreeMap;
 
 use flamestore_model::Note;
-use flamestore_model::senders::{Timing, marks_of};
+use flamestore_model::senders::{MarkFinder, Timing};
 
-use super::catalog::service_of;
 use super::extent::Extent;
 use super::fold::FoldOptions;
 use super::presence::Presence;
@@ -45,7 +44,7 @@ pub(crate) struct SeriesGroup<'a> {
 
 impl<'a> Instance<'a> {
     /// The rows of each series must be sorted. Returns `None` if none is selected, or if the window is empty.
-    pub(super) fn of(rows: &'a mut InstanceRows, window: Extent, options: FoldOptions) -> Option<Self> {
+    pub(super) fn of(rows: &'a mut InstanceRows, window: Extent, options: FoldOptions, mark_finder: &mut MarkFinder) -> Option<Self> {
         let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
         let range = Extent::of(options.range);
         let window = window.cut(range)?;
@@ -59,7 +58,7 @@ impl<'a> Instance<'a> {
             let index = |row: &Row| reading_of[row.profile as usize] as usize;
             series.is_in_range |=
                 series.rows.iter().filter_map(|row| readings.get(index(row))).any(|it| it.is_in(range));
-            let marks = marks_of(&series.labels);
+            let marks = mark_finder.marks_of(&series.labels);
             for row in &series.rows {
                 if let Some(part) = whole.get_mut(index(row)) {
                     part.total = part.total.saturating_add(row.total);
@@ -72,7 +71,7 @@ impl<'a> Instance<'a> {
     }
 
     pub fn service(&self) -> &str {
-        service_of(&self.rows.series[0].labels)
+        self.rows.series[0].labels.service()
     }
 
     /// The selected series, without those that have no profile near the range.

@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId};
-use flamestore_pprof::Mapping;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 
 use super::{NodeId, Source, StackFrame, Stacks, name_of, source_of};
@@ -12,8 +11,6 @@ use crate::suffix::TreeType;
 
 /// The label with the name of a thread.
 const THREAD: &str = "profile_name";
-/// The flag of a mapping whose frames have names.
-const HAS_FUNCTIONS: u8 = 1;
 
 /// The metadata of a pprof.
 #[derive(Debug, Clone, Copy)]
@@ -110,20 +107,12 @@ impl Stacks {
     fn write_locations(&self, w: &mut PprofWriter) -> Vec<u64> {
         let mut paths = vec![""; self.paths.len() + 1];
         self.paths.iter().for_each(|(path, id)| paths[*id as usize] = path);
-        let named = Mapping {
-            memory_start: 0,
-            memory_limit: 0,
-            file_offset: 0,
-            filename: Default::default(),
-            build_id: Default::default(),
-            flags: HAS_FUNCTIONS,
-        };
         let location = |id| {
             let source = source_of(&self.sources, id);
             let name = w.string(&String::from_utf8_lossy(name_of(&self.text, &self.ends, id)));
             let file = w.string(paths[source.file as usize]);
-            let binary = w.string(paths[source.binary as usize]);
-            let mapping = if binary == 0 { 0 } else { w.mapping(&named, binary, 0) };
+            let binary = paths[source.binary as usize];
+            let mapping = if binary.is_empty() { 0 } else { w.symbolized_mapping(binary) };
             let function = w.function(name, name, file, 0);
             w.location(mapping, 0, &[(function, source.line.into())], false)
         };

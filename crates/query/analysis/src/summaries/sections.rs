@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flamestore_contract::{DeletedPart, DeletedProfiles, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
-use flamestore_model::senders::MARK_LABELS;
+use flamestore_model::senders::{MARK_LABELS, MarkFinder};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, value_of};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
@@ -48,6 +48,7 @@ struct Selecting {
     undecided: Vec<(Section, SharedLabels)>,
     /// It replaces the labels of chosen sections, which would be most of their memory.
     no_text: Arc<str>,
+    mark_finder: MarkFinder,
 }
 
 enum Verdict {
@@ -145,6 +146,7 @@ impl Selecting {
             label_names: HashSet::default(),
             undecided: Vec::new(),
             no_text: Arc::default(),
+            mark_finder: MarkFinder::default(),
         }
     }
 
@@ -269,7 +271,8 @@ impl Selecting {
                     SectionScope::Service => &mut self.found.services,
                     SectionScope::Group => &mut self.found.groups,
                 };
-                list.push(ChosenSection { section, labels: labels.pairs(&needs.labels), marks: labels.marks() });
+                let marks = labels.marks(&mut self.mark_finder);
+                list.push(ChosenSection { section, labels: labels.pairs(&needs.labels), marks });
             }
         }
         Ok(())

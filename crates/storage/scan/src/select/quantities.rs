@@ -6,7 +6,7 @@ use flamestore_block::read::ProfileIds;
 use flamestore_contract::{
     Answer, InstanceShare, QuantityQuery, QueryResult, Reader, can_exclude_series, other_series,
 };
-use flamestore_flamegraph::quantity::{FoldOptions, QuantitySum, service_of};
+use flamestore_flamegraph::quantity::{FoldOptions, QuantitySum};
 use flamestore_model::{Fault, SeriesPoints, TenantId, TreeQuery};
 use flamestore_tasks::blocking;
 
@@ -52,11 +52,11 @@ impl ReadContext {
 
         let mut sum = query.empty_sum(self.bounds.max_bytes);
         let options = sum.fold_options(query.steps.window);
-        let services: Vec<&str> = points.iter().map(|series| service_of(&series.labels)).collect();
+        let services: Vec<&str> = points.iter().map(|series| series.labels.service()).collect();
         let batches = scan.service_batches(&blocks, &services);
         let readers = std::iter::repeat_n(reader.map(Arc::new), batches.len());
         for (batch, reader) in batches.iter().zip(readers) {
-            let is_in_batch = |series: &SeriesPoints| batch.has(service_of(&series.labels));
+            let is_in_batch = |series: &SeriesPoints| batch.has(series.labels.service());
             let mut points: Vec<SeriesPoints> = points.extract_if(.., |series| is_in_batch(series)).collect();
             let mut listed = list_with_points(scan, batch, &[], &mut points, options).await?;
             if let Some(reader) = reader {

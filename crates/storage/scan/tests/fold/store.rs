@@ -10,7 +10,6 @@ use flamestore_block::{
 };
 use flamestore_clock::SystemClock;
 use flamestore_contract::{Answer, Query, QueryResult, Reader};
-use flamestore_flamegraph::quantity::service_of;
 use flamestore_memory::Budget;
 use flamestore_model::{Annotation, Labels, Point, TenantId, Values};
 use flamestore_objstore::Bucket;
@@ -75,7 +74,7 @@ impl Store {
         let mut datasets = BTreeMap::<&str, Dataset<'_>>::new();
         for of_series in rows.chunk_by(|a, b| a.labels == b.labels) {
             let labels = &of_series[0].labels;
-            let service = service_of(labels);
+            let service = labels.service();
             let dataset = datasets.entry(service).or_insert_with(|| Dataset { service, ..Dataset::default() });
             dataset.series.entry(labels).or_default().extend(of_series);
         }
