@@ -39,7 +39,8 @@ impl Mark {
         id: "long-profile",
         title: "Long profile",
         names_type: false,
-        text: "A profile of more than 62 minutes counts whole in its first 62 minutes, so the rate there is too high.",
+        text: "A profile of more than 62 minutes counts whole in its first 62 minutes, so the rate is too high there \
+               and missing afterwards.",
     };
     pub const SAMPLED_HEAP: Mark = Mark {
         bit: 3,
@@ -105,8 +106,16 @@ impl Mark {
         names_type: false,
         text: "The earlier costs are means over a time of another length, so a job can seem to have changed.",
     };
+    pub const POSSIBLE_PAUSES: Mark = Mark {
+        bit: 12,
+        id: "possible-pauses",
+        title: "Possible pauses",
+        names_type: false,
+        text: "Profiles of the Java agent have regular gaps, which count as idle time. If the agent pauses, the rate is too \
+               low. Send the label profile_interval.",
+    };
 
-    pub const ALL: [Mark; 12] = [
+    pub const ALL: [Mark; 13] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::LONG_PROFILE,
@@ -119,6 +128,7 @@ impl Mark {
         Mark::ROUGH_DIVISION,
         Mark::TWO_PROFILERS,
         Mark::UNEQUAL_TIMES,
+        Mark::POSSIBLE_PAUSES,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

@@ -158,6 +158,15 @@ pub(super) fn continued_until(readings: &[Reading], at: usize) -> i64 {
     if nearest.abs_diff(until) < tolerance { nearest } else { until }
 }
 
+/// The meaning of the regular gaps of an agent that may pause.
+#[derive(PartialEq, Eq)]
+enum Gaps {
+    Negligible,
+    Pauses,
+    /// A periodic job that is idle in between has the same times.
+    Ambiguous,
+}
+
 /// The facts about an instance that its readings depend on.
 struct Rules<'a> {
     profiles: &'a [Profile],
@@ -202,11 +211,11 @@ impl Rules<'_> {
             measured_share,
             instances: instances * compression as f32,
             is_sampled: kept_share < 1.0,
-            marks: self.marks(duration, length),
+            marks: self.marks(schedule, duration, length),
         }
     }
 
-    fn marks(&self, duration: Option<i64>, length: i64) -> Marks {
+    fn marks(&self, schedule: Schedule<'_>, duration: Option<i64>, length: i64) -> Marks {
         let mut marks = Marks::default();
         if self.kind == QuantityKind::Level {
             return marks;
@@ -217,6 +226,12 @@ impl Rules<'_> {
         }
         if length > LONGEST_PROFILE {
             marks.insert(Mark::LONG_PROFILE);
+        }
+        if self.timing.may_pause
+            && duration == Some(length)
+            && schedule.fixed_interval().is_some_and(|interval| self.gaps(schedule.at, interval) == Gaps::Ambiguous)
+        {
+            marks.insert(Mark::POSSIBLE_PAUSES);
         }
         marks
     }
@@ -250,19 +265,25 @@ impl Rules<'_> {
         }
         let interval = if is_sampled { schedule.shortest_interval() } else { schedule.fixed_interval() };
         if self.timing.may_pause {
-            return interval.filter(|interval| self.shows_pauses(schedule.at, *interval)).unwrap_or(duration);
+            return interval.filter(|interval| self.gaps(schedule.at, *interval) == Gaps::Pauses).unwrap_or(duration);
         }
         interval.filter(|interval| interval - duration > duration / JITTER_FRACTION).unwrap_or(duration)
     }
 
     /// Tells pauses from the gaps of a continuous agent. Its times are whole seconds, its first and last profiles are short,
     /// and those without samples are not stored.
-    fn shows_pauses(&self, at: usize, interval: i64) -> bool {
+    fn gaps(&self, at: usize, interval: i64) -> Gaps {
         let around = &self.durations[at.saturating_sub(1)..self.durations.len().min(at + 2)];
         let longest = around.iter().copied().fold(0, i64::max);
         let gap = interval - longest;
         let may_be_empty_profile = longest >= CONTINUOUS_DURATION && gap >= longest - SECOND;
-        gap > SECOND && gap >= interval / 6 && interval <= MAX_PAUSING_INTERVAL && !may_be_empty_profile
+        if gap <= SECOND || gap < interval / 6 {
+            Gaps::Negligible
+        } else if interval > MAX_PAUSING_INTERVAL || may_be_empty_profile {
+            Gaps::Ambiguous
+        } else {
+            Gaps::Pauses
+        }
     }
 }
 

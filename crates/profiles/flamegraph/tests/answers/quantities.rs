@@ -423,6 +423,8 @@ fn a_java_agent_is_estimated_only_if_its_times_show_pauses() {
         store.pod("a", [9 * interval], last_duration, 1);
         let summary = store.ask(QuantityKind::Rate, [0, 900], 60, &[]).total.summary;
         assert_eq!([summary.amount, summary.measured_amount].map(rounded), [amount, 10.0], "{name}");
+        let is_ambiguous = matches!(name, "empty profiles between" | "a job");
+        assert_eq!(summary.marks.clause(), if is_ambiguous { " [Possible pauses]" } else { "" }, "{name}");
     }
 }
 
