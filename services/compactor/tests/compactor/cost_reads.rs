@@ -89,6 +89,8 @@ fn both_ranges_of_a_comparison_share_their_summaries() {
     runtime().block_on(async {
         let mut world = summarised().await;
         let whole = cold(&mut world, costs("{}", START_MS, END_MS)).await;
+        let marks = whole.value["Costs"]["marks"].to_string();
+        assert!(marks.contains("rough-division"), "profiles of 30 minutes are long for four hours: {marks}");
         let request = CostsRequest { compare_ms: Some(HOUR_MS), ..costs("{}", START_MS + HOUR_MS, END_MS) };
         let compared = cold(&mut world, request.clone()).await;
         assert!(compared.bytes < whole.bytes * 21 / 20, "{} bytes, and {} for one range", compared.bytes, whole.bytes);

@@ -160,10 +160,13 @@ impl Session {
             skip_small_samples(&mut sources);
             frames.merges.retain(|merge| !sources[merge.part].skips_samples);
         }
+        let range_seconds = frames.parts.range.nanos() as f64 / 1e9;
         for (part, sources) in frames.parts.parts.iter().zip(sources) {
             frames.estimated_cost += part.cost * sources.estimated_share();
             let scale = if sources.of_frames() > 0.0 { part.cost / sources.of_frames() } else { 0.0 };
-            frames.misplaced_cost += sources.misplaced * scale;
+            // Summaries do not store their error. On average, half of a profile reaches beyond the range.
+            let straddling_share = (part.profile_seconds / 2.0 / range_seconds).min(1.0);
+            frames.misplaced_cost += (sources.misplaced + sources.summaries * straddling_share) * scale;
             frames.scales.push(scale);
         }
         Ok(frames)

@@ -33,6 +33,8 @@ pub(super) struct Part {
     pub(super) cost: f64,
     pub(super) measured_share: f64,
     pub(super) covered_seconds: f64,
+    /// The mean time that an instance has for each profile.
+    pub(super) profile_seconds: f64,
     pub(super) marks: Marks,
     /// The start and the end of its data.
     pub(super) first_ms: i64,
@@ -167,6 +169,7 @@ impl Parts {
             cost: summary.amount * scale,
             measured_share: summary.measured_share(),
             covered_seconds: summary.covered_seconds,
+            profile_seconds: summary.profiled_seconds / summary.profiles.max(1) as f64,
             marks: summary.marks,
             first_ms: summary.first_ms,
             last_ms: summary.last_ms,

@@ -386,6 +386,7 @@ mod tests {
             cost: 1.0,
             measured_share: 1.0,
             covered_seconds: 1.0,
+            profile_seconds: 0.0,
             marks: Default::default(),
             first_ms: 0,
             last_ms: 1,
