@@ -14,7 +14,7 @@ use std::borrow::Cow;
 
 pub use known::RuntimeWork;
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
-pub use own::{OwnCode, may_be_foreign, may_lack_path};
+pub use own::{OwnCode, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path};
 pub use position::{
     NamedPosition, function_of, is_interpreter_frame, java_file, shown_name, unnamed_binary, without_position,
 };

@@ -93,6 +93,16 @@ pub fn may_lack_path(function: &str, library: &str) -> bool {
     }
 }
 
+/// The same for a whole library. Summaries do not tell whether its frames had paths.
+pub fn library_may_lack_path(library: &str) -> bool {
+    library != "main" && is_package(library)
+}
+
+/// Returns whether a library is a folder that both compilers and bundlers write. A few samples do not tell them apart.
+pub fn may_be_bundle(library: &str) -> bool {
+    has("build dist out", library)
+}
+
 fn is_package(library: &str) -> bool {
     let is_name =
         |part: &str| part.starts_with(char::is_alphabetic) && part.chars().all(|c| c.is_alphanumeric() || c == '_');
