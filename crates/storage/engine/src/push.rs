@@ -126,7 +126,8 @@ impl Store {
         if profile.is_imported {
             return DroppedLabels::default();
         }
-        match epoch.admit(tenant, &mut profile.series, &SampleLabels::of(normalized), max) {
+        let sample_labels = SampleLabels::of(normalized, &profile.series);
+        match epoch.admit(tenant, &mut profile.series, &sample_labels, max) {
             Ok(admitted) => {
                 if admitted.has_lost_threads {
                     self.observer.threads_dropped(tenant);

@@ -364,8 +364,9 @@ fn apply(receiver: &Mutex<Receiver<Work>>, found: &Progress) {
         let tenant = logged.tenant.clone();
         let applied = logged.into_profile().map_err(Fault::from).and_then(|mut profile| {
             let normalized = decode_logged(&profile)?;
+            let sample_labels = SampleLabels::of(&normalized, &profile.series);
             // The profile was accepted before, so the limit on series does not apply.
-            epoch.admit(&tenant, &mut profile.series, &SampleLabels::of(&normalized), None)?;
+            epoch.admit(&tenant, &mut profile.series, &sample_labels, None)?;
             epoch.count_log_bytes(profile.raw.len() as u64);
             epoch.append(&tenant, &profile, &normalized)
         });

@@ -25,17 +25,47 @@ const OF_EVERY_SERIES: [&str; 8] = [
 pub(crate) struct SampleLabels(pub(super) HashSet<String>);
 
 impl SampleLabels {
-    pub(crate) fn of(normalized: &Normalized) -> Self {
+    pub(crate) fn of(normalized: &Normalized, stored: &[StoredSeries]) -> Self {
         let labels = normalized.groups.iter().flat_map(|group| &group.labels);
         let sent: HashSet<&str, RandomState> = labels.map(|(name, _)| normalized.profile.str(*name)).collect();
+        if sent.is_empty() {
+            return SampleLabels::default();
+        }
         // The tenant's limits may have replaced the dots.
         let spellings = sent.into_iter().flat_map(|name| [name.to_owned(), name.replace('.', "_")]);
-        SampleLabels(spellings.filter(|name| !OF_EVERY_SERIES.contains(&name.as_str())).collect())
+        let all = spellings.chain(made_by_rules(normalized, stored).into_iter().map(str::to_owned));
+        SampleLabels(all.filter(|name| !OF_EVERY_SERIES.contains(&name.as_str())).collect())
     }
 
     pub(super) fn contains(&self, label: &Label) -> bool {
         self.0.contains(&*label.name)
     }
+}
+
+/// Returns the names of labels that relabeling rules may have made from sample labels: those whose values differ within
+/// the profile, and those with the value of a sample label that is gone.
+fn made_by_rules<'a>(normalized: &Normalized, stored: &'a [StoredSeries]) -> HashSet<&'a str, RandomState> {
+    let mut found = HashSet::default();
+    let mut first_values = HashMap::<&str, &str, RandomState>::default();
+    for of_group in stored.chunk_by(|a, b| a.group == b.group) {
+        let series = &of_group[0];
+        let Some(group) = normalized.groups.get(series.group as usize) else { continue };
+        let mut moved_values = Vec::new();
+        for (name, value) in &group.labels {
+            let name = normalized.profile.str(*name);
+            if series.labels.get(name).is_none() && series.labels.get(&name.replace('.', "_")).is_none() {
+                moved_values.push(normalized.profile.str(*value));
+            }
+        }
+        for label in series.labels.iter().filter(|label| !label.name.starts_with("__")) {
+            let name = &*label.name;
+            let value = &*label.value;
+            if *first_values.entry(name).or_insert(value) != value || moved_values.contains(&value) {
+                found.insert(name);
+            }
+        }
+    }
+    found
 }
 
 /// The hashes of the values of each sample label of each service. The limit of series bounds them.
