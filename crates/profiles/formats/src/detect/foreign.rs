@@ -15,17 +15,20 @@ const FIREFOX: &str = "a profile of samply or the Firefox Profiler; record with 
 const SCALENE: &str = "a report of Scalene; record with `py-spy record -f speedscope`";
 const CPROFILE: &str = "a file of Python's cProfile, which has no stacks; estimate them with \
                         `python -m flameprof --format=log`, and push its output with `--units microseconds`";
+const NETTRACE: &str = "a .nettrace file; record in the speedscope format instead, or with Pyroscope's SDK for .NET";
+const GPROF: &str = "a file of gprof, which has no stacks; record with `perf record -g`, and send what `perf script` prints";
+const MASSIF: &str = "a massif file; record a heap profile with jemalloc instead";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile with `node --cpu-prof`";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
 const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"PERFILE2", "a recording of perf; send what `perf script` prints of it"),
-    (b"Nettrace", "a .nettrace file"),
+    (b"Nettrace", NETTRACE),
     (b"JAVA PROFILE 1.0", "a Java heap dump (hprof), which holds objects and no stacks of a profile"),
     (b"MOJ", "a binary recording of austin; send its text form"),
     (b"go 1.", "an execution trace of Go; fetch /debug/pprof/profile instead"),
-    (b"gmon", "a recording of gprof, which has no stacks"),
-    (b"Flat profile:", "a report of gprof, which has no stacks"),
+    (b"gmon", GPROF),
+    (b"Flat profile:", GPROF),
     // The 64-bit numbers 0, 3 and 0.
     (
         b"\0\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
@@ -74,7 +77,7 @@ const WORDS: &[(&[u8], &str)] = &[
     (b"-----------+---", "a report of pprof; send the file that it was made from"),
     (b"perf.data header info", PERF_REPORT),
     (b"# Overhead", PERF_REPORT),
-    (b"\nsnapshot=", "a massif file, which is not read"),
+    (b"\nsnapshot=", MASSIF),
     (b" [running]:\n", "a dump of goroutines, which says nothing about time"),
 ];
 
@@ -140,6 +143,9 @@ mod tests {
             (&b"PERFILE2\0"[..], "perf script"),
             (b"<!DOCTYPE html>", "HTML"),
             (b"<!DOCTYPE svg PUBLIC>", "SVG"),
+            (b"Nettrace", "speedscope"),
+            (b"Flat profile:", "perf record"),
+            (b"time_unit: i\nsnapshot=0", "jemalloc"),
             (b"<HTML>", "HTML"),
             (b"PK\x03\x04x", "ZIP"),
             (&tar[..], "tar"),
