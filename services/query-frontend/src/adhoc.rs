@@ -16,7 +16,7 @@ use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flamestore_analysis::QueryLimits;
 use flamestore_clock::{Clock, Rng};
-use flamestore_flamegraph::Diff;
+use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff};
 use flamestore_limits::Overrides;
 use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
@@ -33,6 +33,7 @@ use tonic::{Request, Response, Status};
 use crate::adhoc::file::{DeclaredUnit, Opened};
 pub use crate::adhoc::http::routes;
 use crate::adhoc::quota::Usage;
+use crate::grpc::functions;
 use crate::render::{Metadata, Rendered};
 use crate::settings::tenant_of;
 
@@ -118,6 +119,11 @@ impl AdHocRpc {
         QueryLimits::new([(tenant, &*self.parts.overrides.of(tenant))], 0).max_nodes(asked)
     }
 
+    /// Returns `None` if no table is asked for.
+    fn max_functions(&self, tenant: &TenantId, asked: Option<i64>) -> Result<Option<usize>, Fault> {
+        asked.map(|rows| self.max_nodes(tenant, Some(rows))).transpose()
+    }
+
     async fn upload(
         &self,
         tenant: &TenantId,
@@ -136,8 +142,8 @@ impl AdHocRpc {
         let id = id::make(now_ms, self.parts.rng.next_u128(), &stored.name);
         // A file that cannot be displayed is not stored.
         let (declared_bytes, same) = (file::declared_bytes(&file), stored.clone());
-        let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes));
-        let (profile_type, profile_types, flamebearer_profile) = read(request_budget, declared_bytes, open).await?;
+        let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes, None));
+        let shown = read(request_budget, declared_bytes, open).await?;
         let same = stored.clone();
         let object = blocking(move || serde_json::to_vec(&*same)).await?;
         let object = object.map_err(|e| Fault::internal("cannot encode the upload as JSON").caused_by(e))?;
@@ -149,9 +155,7 @@ impl AdHocRpc {
             id,
             name: stored.name.clone(),
             uploaded_at: now_ms,
-            profile_type,
-            profile_types,
-            flamebearer_profile,
+            ..shown
         })
     }
 
@@ -162,22 +166,21 @@ impl AdHocRpc {
         request_budget: &RequestBudget,
     ) -> Result<wire::AdHocProfilesGetResponse, Fault> {
         let max_nodes = self.max_nodes(tenant, request.max_nodes)?;
+        let max_functions = self.max_functions(tenant, request.max_functions)?;
         let stored = self.load(tenant, &request.id).await?;
         let (name, uploaded_at) = (stored.name.clone(), stored.uploaded_at_ms);
         let file = Arc::new(stored).file(request_budget).await?;
         let (declared_bytes, of_file) = (file::declared_bytes(&file), name.clone());
         let open = move |cap| {
             let opened = file::open(&of_file, &file, request.profile_type.as_deref(), cap)?;
-            render(opened, max_nodes)
+            render(opened, max_nodes, max_functions)
         };
-        let (profile_type, profile_types, flamebearer_profile) = read(request_budget, declared_bytes, open).await?;
+        let shown = read(request_budget, declared_bytes, open).await?;
         Ok(wire::AdHocProfilesGetResponse {
             id: request.id,
             name,
             uploaded_at,
-            profile_type,
-            profile_types,
-            flamebearer_profile,
+            ..shown
         })
     }
 
@@ -204,6 +207,7 @@ impl AdHocRpc {
         request_budget: &RequestBudget,
     ) -> Result<wire::AdHocProfilesDiffResponse, Fault> {
         let max_nodes = self.max_nodes(tenant, request.max_nodes)?;
+        let max_functions = self.max_functions(tenant, request.max_functions)?;
         let (left, right) =
             tokio::try_join!(self.load(tenant, &request.left_id), self.load(tenant, &request.right_id))?;
         let (left, right) = (Arc::new(left), Arc::new(right));
@@ -225,7 +229,9 @@ impl AdHocRpc {
             let diff = Diff::new(&left.tree, &right.tree, max_nodes);
             let metadata = metadata(&left, "double");
             let flamebearer_profile = json(&Rendered::double(diff, metadata))?;
-            Ok(wire::AdHocProfilesDiffResponse { profile_types, flamebearer_profile })
+            let table = max_functions.map(|rows| FunctionTableDiff::of(FunctionTable::of(&left.tree), FunctionTable::of(&right.tree), rows));
+            let functions = table.map(functions::table_diff);
+            Ok(wire::AdHocProfilesDiffResponse { profile_types, flamebearer_profile, functions })
         };
         read(request_budget, declared_bytes, compare).await
     }
@@ -262,13 +268,22 @@ async fn read<T: Send + 'static>(
     Ok(request_budget.read(told, tried).await?.0)
 }
 
-/// Returns the displayed type, all types, and the flame graph as JSON.
-fn render(mut opened: Opened, max_nodes: usize) -> Result<(String, Vec<String>, String), Fault> {
+/// Returns a response without the id, the name and the time of the file.
+fn render(mut opened: Opened, max_nodes: usize, max_functions: Option<usize>) -> Result<wire::AdHocProfilesGetResponse, Fault> {
+    let functions = max_functions.map(|rows| {
+        let mut table = FunctionTable::of(&opened.tree);
+        table.truncate(rows);
+        functions::table(table)
+    });
     opened.tree.truncate(max_nodes);
     let metadata = metadata(&opened, "single");
-    let text = json(&Rendered::single(opened.tree.flamegraph(), metadata))?;
-    let chosen = opened.types.get(opened.chosen).cloned().unwrap_or_default();
-    Ok((chosen, opened.types, text))
+    Ok(wire::AdHocProfilesGetResponse {
+        flamebearer_profile: json(&Rendered::single(opened.tree.flamegraph(), metadata))?,
+        profile_type: opened.types.get(opened.chosen).cloned().unwrap_or_default(),
+        profile_types: opened.types,
+        functions,
+        ..Default::default()
+    })
 }
 
 fn metadata(opened: &Opened, format: &'static str) -> Metadata {
@@ -343,16 +358,18 @@ mod tests {
         let listed = service.list(&tenant).await.unwrap();
         assert_eq!(listed.len(), 2);
         assert_eq!(listed[0].uploaded_at, 1_795_000_000_000);
-        let request = wire::AdHocProfilesGetRequest { id: first.id.clone(), profile_type: None, max_nodes: None };
+        let request = wire::AdHocProfilesGetRequest { id: first.id.clone(), ..Default::default() };
         assert_eq!(service.get(&tenant, request, &RequestBudget::default()).await.unwrap(), first);
         let request = wire::AdHocProfilesDiffRequest {
             left_id: first.id,
             right_id: second.id,
             profile_type: None,
             max_nodes: None,
+            max_functions: Some(10),
         };
         let diff = service.diff(&tenant, request, &RequestBudget::default()).await.unwrap();
         assert!(diff.flamebearer_profile.contains(r#""leftTicks":3"#), "{}", diff.flamebearer_profile);
+        assert_eq!(diff.functions.unwrap().total_functions, 3);
     }
 
     #[tokio::test]
@@ -360,10 +377,21 @@ mod tests {
         let (service, a, b) = (service(), TenantId::parse("a").unwrap(), TenantId::parse("b").unwrap());
         let id = service.upload(&a, file("x", "a 1"), &RequestBudget::default()).await.unwrap().id;
         let kind = async |id: &str| {
-            let request = wire::AdHocProfilesGetRequest { id: id.into(), profile_type: None, max_nodes: None };
+            let request = wire::AdHocProfilesGetRequest { id: id.into(), ..Default::default() };
             service.get(&b, request, &RequestBudget::default()).await.unwrap_err().kind
         };
         assert_eq!(kind(&id).await, Kind::NotFound);
         assert_eq!(kind(&format!("../../a/adhoc/{id}")).await, Kind::Invalid);
+    }
+
+    #[tokio::test]
+    async fn the_table_has_the_functions_that_the_graph_cuts() {
+        let service = service();
+        let tenant = TenantId::parse("a").unwrap();
+        let budget = RequestBudget::default();
+        let id = service.upload(&tenant, file("x", "a 3\nb;log 2\nc;log 2\n"), &budget).await.unwrap().id;
+        let request = wire::AdHocProfilesGetRequest { id, profile_type: None, max_nodes: Some(1), max_functions: Some(10) };
+        let table = service.get(&tenant, request, &budget).await.unwrap().functions.unwrap();
+        assert_eq!((&*table.functions[0].name, table.functions[0].self_), ("log", 4));
     }
 }

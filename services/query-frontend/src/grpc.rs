@@ -1,6 +1,6 @@
 //! `querier.v1.QuerierService`: converts requests and responses between protobuf messages and the types of this crate.
 
-mod functions;
+pub(crate) mod functions;
 mod quantities;
 
 use std::sync::Arc;

@@ -3,7 +3,7 @@
 use flamestore_flamegraph::{FunctionTable, FunctionTableDiff, Half, Sandwich};
 use flamestore_proto::querier::v1 as wire;
 
-pub(super) fn table(table: FunctionTable) -> wire::FunctionTable {
+pub(crate) fn table(table: FunctionTable) -> wire::FunctionTable {
     let row = |r: flamestore_flamegraph::FunctionTableRow| wire::FunctionRow {
         name: r.name,
         self_: r.self_value,
@@ -16,7 +16,7 @@ pub(super) fn table(table: FunctionTable) -> wire::FunctionTable {
     }
 }
 
-pub(super) fn table_diff(table: FunctionTableDiff) -> wire::FunctionTableDiff {
+pub(crate) fn table_diff(table: FunctionTableDiff) -> wire::FunctionTableDiff {
     let row = |r: flamestore_flamegraph::FunctionDiffRow| wire::FunctionDiffRow {
         name: r.name,
         left_self: r.left_self,
