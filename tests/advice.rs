@@ -31,8 +31,8 @@ fn push(client: &Client, past: &Past, service: &str, minutes: Range<i64>, waste:
 }
 
 #[test]
-fn start_up_work_small_shares_and_short_data_give_no_advice() {
-    const COMPILE: &str = "main.serve;main.check;regexp.MustCompile;regexp.compile 15000";
+fn start_up_work_profilers_small_shares_and_short_data_give_no_advice() {
+    const COMPILE: &str = "github.com/grafana/pyroscope-go.TagWrapper;main.check;regexp.MustCompile;regexp.compile 15000";
     let server = Server::start(&FLAGS);
     let client = server.client();
     let past = Past::start();
@@ -41,6 +41,8 @@ fn start_up_work_small_shares_and_short_data_give_no_advice() {
     push(&client, &past, "init", MINUTES, |_| "runtime.main;runtime.doInit;main.init;regexp.MustCompile 15000");
     push(&client, &past, "small", MINUTES, |_| "main.serve;main.check;regexp.MustCompile 300");
     push(&client, &past, "collects", MINUTES, |_| "runtime.gcBgMarkWorker;runtime.gcDrain 3000");
+    push(&client, &past, "uploads", MINUTES, |_| "github.com/grafana/pyroscope-go.upload;regexp.MustCompile 15000");
+    past.push_each(&client, "idle.cpu", "", MINUTES, |_| "main.work 30\nmain.check;regexp.MustCompile 30".to_owned());
     push(&client, &past, "short", 0..5, |_| COMPILE);
     push(&client, &past, "since", MINUTES, |minute| if minute >= 20 { COMPILE } else { "" });
     push(&client, &past, "fixed", MINUTES, |minute| if minute < 20 { COMPILE } else { "" });
@@ -75,7 +77,7 @@ fn advice_has_its_measured_cost_its_callers_and_a_link_in_the_api_flamectl_and_m
     let past = Past::start();
     push(&client, &past, "shop", MINUTES, |_| {
         "main.serve;main.check;regexp.MustCompile;regexp.compile 6000\nmain.serve;main.a;regexp.Compile 700\n\
-         main.serve;main.b;regexp.Compile 500\nruntime.gcBgMarkWorker 7800"
+         main.serve;main.b;regexp.Compile 500\nruntime.gcBgMarkWorker 7000\nruntime.bgsweep 800"
     });
     past.push_each(&client, "shop.alloc_space", "", MINUTES, |_| {
         "main.serve;main.load;bytes.Clone 900\nmain.serve;main.work 100".to_owned()
@@ -93,6 +95,9 @@ fn advice_has_its_measured_cost_its_callers_and_a_link_in_the_api_flamectl_and_m
             "regexp.Compile main.a 1 0.120"
         ]
     );
+    let collection = &items(&report)[0];
+    assert_eq!(collection["functionPattern"], r"^(?:runtime\.gcBgMarkWorker|runtime\.bgsweep)(?:$|[:)]|_\[)");
+    assert!(collection["link"].as_str().unwrap().contains("gcBgMarkWorker%7Cruntime"), "{collection}");
     let link = items(&report)[1]["link"].as_str().unwrap();
     assert!(
         link.starts_with("/explore?query=") && link.ends_with("&keep=regexp.MustCompile&keep=main.check"),

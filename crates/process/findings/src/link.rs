@@ -28,7 +28,7 @@ pub(crate) fn link_to_stacks(external_url: &str, advice: &Advice, extra: &[(&str
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("query", &advice.query)
         .extend_pairs(extra)
-        .extend_pairs(advice.stacks_with.iter().map(|function| ("keep", function)))
+        .extend_pairs(advice.kept_frames().map(|function| ("keep", function)))
         .finish();
     format!("{external_url}/explore?{query}")
 }

@@ -61,7 +61,7 @@ impl Toolbox {
             next.set("stacks_with", without_position(&first.function));
         }
         let mut link = [vec![pair("query", &first.query)], period_parameters(period)].concat();
-        link.extend(first.stacks_with.iter().map(|function| pair("keep", function)));
+        link.extend(first.kept_frames().map(|function| pair("keep", function)));
         Ok(Page { notes, tables, next: (tool, next), link: self.links.to("explore", link) })
     }
 }

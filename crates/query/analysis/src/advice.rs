@@ -43,6 +43,10 @@ const MAX_SLICE_MS: i64 = 30 * 60_000;
 const HOUR_MS: i64 = 3_600_000;
 /// Shorter data may all be start-up work.
 const MIN_DATA_MS: i64 = 60_000;
+/// Waste is negligible below both of these: for each instance, and for all together. The uploads of a profiler, whose stacks
+/// may not show it, are a large share only of a nearly idle process.
+const MIN_INSTANCE_CORES: f64 = 0.002;
+const MIN_SERVICE_CORES: f64 = 0.1;
 /// With a larger part of its time in code of unknown origin, a service gets no all-clear.
 const MAX_UNKNOWN_SHARE: f64 = 0.2;
 
@@ -100,7 +104,8 @@ impl Session {
         report.not_judged.extend(costs.rows.iter().filter(is_short).map(|row| row.name.clone()));
 
         let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
-        for (place, service) in suspects(&waste.rows, &services).into_iter().enumerate() {
+        let without_code = rows_of(WITHOUT_CODE, &waste.rows);
+        for (place, service) in suspects(&waste.rows, &without_code, &services).into_iter().enumerate() {
             let Some(range) = range.filter(|_| place < MAX_SUSPECTS) else {
                 report.skipped.push(service.name.clone());
                 continue;
@@ -115,7 +120,6 @@ impl Session {
         report.not_judged.sort_unstable();
         report.not_judged.dedup();
         let unknown = rows_of(UNKNOWN_CODE, &waste.rows);
-        let without_code = rows_of(WITHOUT_CODE, &waste.rows);
         for CostRow { name, cost, .. } in &costs.rows {
             if report.not_judged.binary_search(name).is_ok() || report.skipped.contains(name) {
                 continue;
@@ -160,7 +164,12 @@ impl Session {
 
         let is_sampled = readable != range || data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS;
         let mut items = Vec::new();
-        for Waste { rule, function, caller, other_callers, share } in found {
+        for Waste { rule, function, pattern, caller, other_callers, share } in found {
+            if share * data.per_instance * unit_seconds < MIN_INSTANCE_CORES
+                && share * data.mean * unit_seconds < MIN_SERVICE_CORES
+            {
+                continue;
+            }
             let stacks_with =
                 [Some(function.clone()), caller.clone().filter(|_| other_callers == 0)].into_iter().flatten().collect();
             let is_collection = rule.id == GARBAGE_COLLECTION;
@@ -179,6 +188,7 @@ impl Session {
                 profile_type: wanted.profile_type.to_string(),
                 query: format!("{}{selector}", wanted.profile_type),
                 stacks_with,
+                function_pattern: pattern,
                 link: String::new(),
             });
         }
@@ -239,8 +249,7 @@ fn rows_of<'a>(rule: &str, waste: &'a [CostRow]) -> BTreeMap<&'a str, RowCost> {
 }
 
 /// Returns the services in which the functions of some rule are large enough, in the order of `waste`.
-fn suspects<'a>(waste: &[CostRow], services: &BTreeMap<&str, &'a CostRow>) -> Vec<&'a CostRow> {
-    let without_code = rows_of(WITHOUT_CODE, waste);
+fn suspects<'a>(waste: &[CostRow], without_code: &BTreeMap<&str, RowCost>, services: &BTreeMap<&str, &'a CostRow>) -> Vec<&'a CostRow> {
     let mut left = services.clone();
     let take = |row: &CostRow| {
         let rule = RULES.iter().find(|rule| Some(rule.id) == row.library.as_deref())?;

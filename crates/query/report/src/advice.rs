@@ -54,10 +54,21 @@ pub struct Advice {
     pub query: String,
     /// The functions that its stacks contain.
     pub stacks_with: Vec<String>,
+    /// A regular expression for all functions that do the work, if `function` is only the largest.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub function_pattern: Option<String>,
     pub link: String,
 }
 
 impl Advice {
+    /// Returns the values of `keep` with which the UI shows the whole cost.
+    pub fn kept_frames(&self) -> impl Iterator<Item = String> {
+        self.stacks_with.iter().map(|function| match &self.function_pattern {
+            Some(pattern) if *function == self.function => format!("/{pattern}/"),
+            _ => function.clone(),
+        })
+    }
+
     /// Says which code does the work, such as `regexp.MustCompile, called by main.validate`.
     pub fn place(&self) -> String {
         match (&self.caller, self.other_callers) {

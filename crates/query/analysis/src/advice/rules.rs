@@ -163,9 +163,24 @@ const START_UP: [Sign; 4] = [
     sign("org.springframework", "AbstractApplicationContext.refresh"),
 ];
 
+/// The libraries that record and upload profiles, or their first parts.
+const PROFILERS: [&str; 7] = [
+    "@datadog/pprof",
+    "@pyroscope",
+    "github.com/grafana/pyroscope-go",
+    "github.com/pyroscope-io/client",
+    "io.pyroscope",
+    "one.profiler",
+    "pyroscope",
+];
+
+pub(super) fn is_profiler(library: &str) -> bool {
+    PROFILERS.iter().any(|profiler| has_first_parts(library, profiler))
+}
+
 impl Sign {
     fn has_library(&self, library: &str) -> bool {
-        library.strip_prefix(self.library).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
+        has_first_parts(library, self.library)
     }
 
     /// `file` is that [beside the name](flamestore_model::frame::Frame::file_beside_name).
@@ -180,6 +195,10 @@ impl Sign {
             has_last_parts(&name, wanted_name) && (wanted_file.is_empty() || has_last_parts(file, wanted_file))
         })
     }
+}
+
+fn has_first_parts(text: &str, start: &str) -> bool {
+    text.strip_prefix(start).is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
 }
 
 fn has_last_parts(text: &str, end: &str) -> bool {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of};
 
-use super::rules::{GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_start_up, is_without_code, number_of_rule};
+use super::rules::{GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule};
 
 /// A slice with less CPU time shows nothing, and fewer slices cannot tell start-up from lasting work.
 const MIN_SLICE_SECONDS: f64 = 0.2;
@@ -16,6 +16,8 @@ const LAST_SLICES: usize = 2;
 const MIN_LASTING: f64 = 0.66;
 /// Less waste may be a few samples by chance.
 const MIN_WASTE_SECONDS: f64 = 0.5;
+/// Maximum number of functions in the link of an item. It has the largest.
+const MAX_LINKED_FUNCTIONS: usize = 30;
 
 /// The stacks of one rule below one own function.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -36,6 +38,8 @@ pub(super) struct Slice {
 pub(super) struct Waste {
     pub(super) rule: &'static Rule,
     pub(super) function: String,
+    /// Matches all functions that do the work, if there are several.
+    pub(super) pattern: Option<String>,
     pub(super) caller: Option<String>,
     pub(super) other_callers: usize,
     /// The part of the CPU time of the service.
@@ -46,6 +50,7 @@ pub(super) struct Waste {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Role {
     StartUp,
+    Profiler,
     WithoutCode,
     Own { name: usize, is_constructor: bool },
     Waste { rule: usize, name: usize },
@@ -55,6 +60,8 @@ enum Role {
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Path {
     is_start_up: bool,
+    /// Own code ends this, because an SDK also calls the code that it gives labels.
+    is_in_profiler: bool,
     is_without_code: bool,
     nearest_own: Option<usize>,
     /// The same without constructors, such as that of an exception.
@@ -74,8 +81,10 @@ impl Path {
         match role {
             Role::WithoutCode => Path { is_without_code: true, ..self },
             Role::StartUp => Path { is_start_up: true, ..self },
-            Role::Own { name, is_constructor: true } => Path { nearest_own: Some(name), ..self },
-            Role::Own { name, .. } => Path { nearest_own: Some(name), nearest_method: Some(name), ..self },
+            Role::Profiler => Path { is_in_profiler: true, ..self },
+            Role::Own { name, is_constructor: true } => Path { is_in_profiler: false, nearest_own: Some(name), ..self },
+            Role::Own { name, .. } => Path { is_in_profiler: false, nearest_own: Some(name), nearest_method: Some(name), ..self },
+            Role::Waste { .. } if self.is_in_profiler => self,
             Role::Waste { rule, .. } if self.found.is_some_and(|found| found.rule <= rule) => self,
             Role::Waste { rule, name } => {
                 let caller = match RULES[rule].id {
@@ -115,6 +124,7 @@ impl Roles<'_> {
         let role = match number_of_rule(&function, &origin.library, file) {
             _ if is_start_up(&function, &origin.library, file) => return Some(Role::StartUp),
             _ if is_without_code(&function, &origin.library) => return Some(Role::WithoutCode),
+            _ if is_profiler(&origin.library) => return Some(Role::Profiler),
             Some(rule) => Role::Waste { rule, name },
             // Generated code has no library, and nobody can edit it. A bundle has own code too.
             None if !matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
@@ -208,15 +218,34 @@ fn describe(rule: &'static Rule, parts: &[Part<'_>], share: f64) -> Waste {
     Waste {
         rule,
         function: largest(parts.iter().map(|part| (&part.place.function, part.value))).cloned().unwrap_or_default(),
+        pattern: pattern_of(parts),
         caller: largest(callers()).cloned(),
         other_callers: BTreeSet::from_iter(parts.iter().map(|part| &part.place.caller)).len().saturating_sub(1),
         share,
     }
 }
 
+fn pattern_of(parts: &[Part<'_>]) -> Option<String> {
+    let functions = ranked(parts.iter().map(|part| (&part.place.function, part.value)));
+    let patterns = Vec::from_iter(functions.take(MAX_LINKED_FUNCTIONS).map(|function| frame_pattern(function)));
+    (patterns.len() > 1).then(|| format!(r"^(?:{})(?:$|[:)]|_\[)", patterns.join("|")))
+}
+
+/// Matches the start of the frames of a function. They also have the line and the tier that [`function_of`] removes.
+fn frame_pattern(function: &str) -> String {
+    regex::escape(function.trim_end_matches(')')).replace(r" \- ", r"[:0-9]* \- ").replace("JS:", "JS:[*~^+]?")
+}
+
 /// Returns the name with the largest sum.
 fn largest<'a>(values: impl Iterator<Item = (&'a String, f64)>) -> Option<&'a String> {
+    ranked(values).next()
+}
+
+/// Returns each name once, that with the largest sum first.
+fn ranked<'a>(values: impl Iterator<Item = (&'a String, f64)>) -> impl Iterator<Item = &'a String> {
     let mut sums = BTreeMap::<&String, f64>::new();
     values.for_each(|(name, value)| *sums.entry(name).or_default() += value);
-    sums.into_iter().max_by(|a, b| a.1.total_cmp(&b.1)).map(|(name, _)| name)
+    let mut sums = Vec::from_iter(sums);
+    sums.sort_by(|a, b| a.1.total_cmp(&b.1));
+    sums.into_iter().rev().map(|(name, _)| name)
 }
