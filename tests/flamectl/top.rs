@@ -87,6 +87,16 @@ fn cpu_time_adds_up_over_languages_and_a_stack_counts_once_for_a_row() {
 }
 
 #[test]
+fn short_paths_and_possible_bundles_have_inferred_kinds() {
+    let fleet = fleet();
+    fleet.push("mixed.cpu{team=data}", 30..40, "draw (rarepdf/page.py:4) 6000\n./dist/index.js:route:12 3000\n");
+    for by in ["library", "function"] {
+        let ran = fleet.run(30..40, &["top", "--by", by, "mixed"]);
+        assert_eq!(words(&ran).matches("own code (inferred)").count(), 2, "{ran:?}");
+    }
+}
+
+#[test]
 fn the_table_has_the_change_and_names_what_cannot_be_added() {
     let fleet = fleet();
     fleet.push("report.cpu{team=data}", 30..40, "main (job.py:4);price (job.py:8) 6000\n");

@@ -114,3 +114,32 @@ impl Values {
         self.hasher.hash_one((self.name_hash(series, label), &label.value))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_model::Labels;
+    use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+    use flamestore_pprof::{NormalizeOptions, decode, normalize};
+
+    use super::*;
+
+    #[test]
+    fn a_renamed_or_rewritten_label_is_still_one_of_samples() {
+        for (sent, values) in [(&["a"][..], &["a"][..]), (&["a", "b"][..], &["id-a", "id-b"][..])] {
+            let mut writer = PprofWriter::new();
+            writer.sample_type("cpu", "nanoseconds");
+            let main = writer.frame("main");
+            for &text in sent {
+                writer.sample(&[main], &[1], &[EncodedLabel::Text { key: "id", text }]);
+            }
+            let file = bytes::Bytes::from(writer.finish());
+            let normalized = normalize(decode(&file, 0).unwrap(), &NormalizeOptions::default());
+            let mut stored = Vec::new();
+            for (group, &value) in (0..).zip(values) {
+                let labels = Labels::from_pairs([("pod", "p"), ("request", value)]);
+                stored.push(StoredSeries { labels, group, column: 0 });
+            }
+            assert_eq!(SampleLabels::of(&normalized, &stored).0, HashSet::from(["id", "request"].map(String::from)));
+        }
+    }
+}
