@@ -32,7 +32,8 @@ fn push(client: &Client, past: &Past, service: &str, minutes: Range<i64>, waste:
 
 #[test]
 fn start_up_work_profilers_small_shares_and_short_data_give_no_advice() {
-    const COMPILE: &str = "github.com/grafana/pyroscope-go.TagWrapper;main.check;regexp.MustCompile;regexp.compile 15000";
+    const COMPILE: &str =
+        "github.com/grafana/pyroscope-go.TagWrapper;main.check;regexp.MustCompile;regexp.compile 15000";
     let server = Server::start(&FLAGS);
     let client = server.client();
     let past = Past::start();

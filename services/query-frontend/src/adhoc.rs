@@ -142,7 +142,8 @@ impl AdHocRpc {
         let id = id::make(now_ms, self.parts.rng.next_u128(), &stored.name);
         // A file that cannot be displayed is not stored.
         let (declared_bytes, same) = (file::declared_bytes(&file), stored.clone());
-        let open = move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes, None));
+        let open =
+            move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes, None));
         let shown = read(request_budget, declared_bytes, open).await?;
         let same = stored.clone();
         let object = blocking(move || serde_json::to_vec(&*same)).await?;
@@ -151,12 +152,7 @@ impl AdHocRpc {
         let _one_at_a_time = self.locks.of(tenant).lock().await;
         self.check_room(tenant, object.len()).await?;
         self.parts.bucket.put_create(&key(tenant, &id)?, object.into()).await?;
-        Ok(wire::AdHocProfilesGetResponse {
-            id,
-            name: stored.name.clone(),
-            uploaded_at: now_ms,
-            ..shown
-        })
+        Ok(wire::AdHocProfilesGetResponse { id, name: stored.name.clone(), uploaded_at: now_ms, ..shown })
     }
 
     async fn get(
@@ -176,12 +172,7 @@ impl AdHocRpc {
             render(opened, max_nodes, max_functions)
         };
         let shown = read(request_budget, declared_bytes, open).await?;
-        Ok(wire::AdHocProfilesGetResponse {
-            id: request.id,
-            name,
-            uploaded_at,
-            ..shown
-        })
+        Ok(wire::AdHocProfilesGetResponse { id: request.id, name, uploaded_at, ..shown })
     }
 
     /// Lists the uploaded files, the newest first.
@@ -229,7 +220,8 @@ impl AdHocRpc {
             let diff = Diff::new(&left.tree, &right.tree, max_nodes);
             let metadata = metadata(&left, "double");
             let flamebearer_profile = json(&Rendered::double(diff, metadata))?;
-            let table = max_functions.map(|rows| FunctionTableDiff::of(FunctionTable::of(&left.tree), FunctionTable::of(&right.tree), rows));
+            let table = max_functions
+                .map(|rows| FunctionTableDiff::of(FunctionTable::of(&left.tree), FunctionTable::of(&right.tree), rows));
             let functions = table.map(functions::table_diff);
             Ok(wire::AdHocProfilesDiffResponse { profile_types, flamebearer_profile, functions })
         };
@@ -269,7 +261,11 @@ async fn read<T: Send + 'static>(
 }
 
 /// Returns a response without the id, the name and the time of the file.
-fn render(mut opened: Opened, max_nodes: usize, max_functions: Option<usize>) -> Result<wire::AdHocProfilesGetResponse, Fault> {
+fn render(
+    mut opened: Opened,
+    max_nodes: usize,
+    max_functions: Option<usize>,
+) -> Result<wire::AdHocProfilesGetResponse, Fault> {
     let functions = max_functions.map(|rows| {
         let mut table = FunctionTable::of(&opened.tree);
         table.truncate(rows);
@@ -390,7 +386,8 @@ mod tests {
         let tenant = TenantId::parse("a").unwrap();
         let budget = RequestBudget::default();
         let id = service.upload(&tenant, file("x", "a 3\nb;log 2\nc;log 2\n"), &budget).await.unwrap().id;
-        let request = wire::AdHocProfilesGetRequest { id, profile_type: None, max_nodes: Some(1), max_functions: Some(10) };
+        let request =
+            wire::AdHocProfilesGetRequest { id, profile_type: None, max_nodes: Some(1), max_functions: Some(10) };
         let table = service.get(&tenant, request, &budget).await.unwrap().functions.unwrap();
         assert_eq!((&*table.functions[0].name, table.functions[0].self_), ("log", 4));
     }

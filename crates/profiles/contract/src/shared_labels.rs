@@ -244,7 +244,10 @@ mod tests {
     #[test]
     fn a_section_has_the_marks_of_any_of_its_series() {
         let guessed = SharedLabels::of(&Labels::from_pairs([("__assumed__", "duration")]));
-        assert_eq!(guessed.join(SharedLabels::default()).marks(&mut MarkFinder::default()).clause(), " [Guessed duration]");
+        assert_eq!(
+            guessed.join(SharedLabels::default()).marks(&mut MarkFinder::default()).clause(),
+            " [Guessed duration]"
+        );
     }
 
     #[test]

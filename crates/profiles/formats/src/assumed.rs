@@ -69,10 +69,11 @@ mod tests {
     #[test]
     fn guesses_are_reported_and_marked() {
         for (query, body, header, label) in [
-            ("name=a", "a;b 1", "rate=100", Some("rate")),
-            ("name=a&sampleRate=100", "a;b 1", "", None),
-            ("name=a&units=microseconds", "a;b 1", "", None),
-            ("name=a.alloc_space", "a;b 1", "", None),
+            ("name=a", "a;b 1", "rate=100", Some("duration,rate")),
+            ("name=a&sampleRate=100", "a;b 1", "", Some("duration")),
+            ("name=a&units=microseconds", "a;b 1", "", Some("duration")),
+            ("name=a.alloc_space", "a;b 1", "", Some("duration")),
+            ("name=a{profile_interval=10s}&sampleRate=100", "a;b 1", "", None),
             ("name=a&from=now-10s&until=now", "a;b 1", "rate=100", None),
             ("name=a&from=now-10s&until=now&markAssumed=true", "a;b 1", "rate=100", Some("rate")),
             ("name=a&format=cpuprofile", V8_WITHOUT_TIMES, "rate=1000", Some("rate")),

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
-use flamestore_model::senders::ASSUMED_LABEL;
+use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL};
 use flamestore_model::{Fault, Kind, Unit, parameter, time_text};
 
 use crate::app_name::AppName;
@@ -435,7 +435,11 @@ impl Upload<'_> {
         let mut stacks = Stacks::new(&self.caps, tree_type.factor());
         read(&mut stacks, &mut out.notes)?;
         let mut labels = self.labels_with_service(tree_type.name, service);
-        self.assume(self.assumed_for_counts(tree_type), &mut labels, out);
+        let assumed = self.assumed_for_counts(tree_type);
+        out.assumed.include(assumed);
+        // Queries guess a missing duration. Summaries show that only by the label.
+        let duration = self.duration_nanos == 0 && self.name.label(INTERVAL_LABEL).is_none();
+        self.add_label(Assumed { duration, ..assumed }, &mut labels);
         self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
     }
 
@@ -451,6 +455,10 @@ impl Upload<'_> {
     /// Records the assumptions about a profile in its labels, and for the response.
     pub(crate) fn assume(&self, assumed: Assumed, labels: &mut Vec<(String, String)>, out: &mut Ingested) {
         out.assumed.include(assumed);
+        self.add_label(assumed, labels);
+    }
+
+    fn add_label(&self, assumed: Assumed, labels: &mut Vec<(String, String)>) {
         if self.marks_assumed
             && let Some(value) = assumed.label()
         {

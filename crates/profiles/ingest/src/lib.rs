@@ -4,6 +4,7 @@
 pub mod annotations;
 pub mod labels;
 mod left_out;
+mod long;
 mod prepare;
 pub mod report;
 mod sampling;

@@ -22,7 +22,7 @@ use crate::sampling::{self, Verdict};
 use crate::size::{DECODED, max_inflated};
 use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
-use crate::{annotations, split, stripped};
+use crate::{annotations, long, split, stripped};
 
 /// Values of the label `pyroscope_spy` of profilers for other languages than Go.
 const OTHER_SPIES: [&str; 8] =
@@ -115,6 +115,9 @@ impl Preparer<'_> {
         if !keeps_stacks {
             stripped::mark(&mut split.series);
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
+        }
+        if !is_imported {
+            long::mark(&mut split.series, stored.normalized.profile.duration_nanos);
         }
         report.has_lost_labels = split.has_lost_labels;
         report.accepted(&stored.normalized, &split.series, is_imported);

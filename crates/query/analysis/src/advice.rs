@@ -249,7 +249,11 @@ fn rows_of<'a>(rule: &str, waste: &'a [CostRow]) -> BTreeMap<&'a str, RowCost> {
 }
 
 /// Returns the services in which the functions of some rule are large enough, in the order of `waste`.
-fn suspects<'a>(waste: &[CostRow], without_code: &BTreeMap<&str, RowCost>, services: &BTreeMap<&str, &'a CostRow>) -> Vec<&'a CostRow> {
+fn suspects<'a>(
+    waste: &[CostRow],
+    without_code: &BTreeMap<&str, RowCost>,
+    services: &BTreeMap<&str, &'a CostRow>,
+) -> Vec<&'a CostRow> {
     let mut left = services.clone();
     let take = |row: &CostRow| {
         let rule = RULES.iter().find(|rule| Some(rule.id) == row.library.as_deref())?;

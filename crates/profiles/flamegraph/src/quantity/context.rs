@@ -1,9 +1,9 @@
 //! Finds the profiles around a window that its quantities depend on.
 
 use flamestore_model::TimeRange;
+use flamestore_model::senders::LONGEST_PROFILE_NANOS;
 
 use super::presence::MAX_GAP;
-use super::readings::LONGEST_PROFILE;
 use super::rows::{Profile, Row};
 use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, NEIGHBOURS};
 
@@ -14,7 +14,7 @@ const SHORTEST_WINDOW_NANOS: i64 = MAX_GAP;
 /// The range of the profiles that can have a part of their amount in a window.
 pub fn reach_range(window: TimeRange) -> TimeRange {
     TimeRange {
-        from_nanos: window.from_nanos.saturating_sub(LONGEST_PROFILE),
+        from_nanos: window.from_nanos.saturating_sub(LONGEST_PROFILE_NANOS),
         to_nanos: window.to_nanos.saturating_add(MAX_INTERVAL),
     }
 }

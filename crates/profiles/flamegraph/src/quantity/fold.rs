@@ -1,14 +1,13 @@
 //! Takes rows in the order in which they are stored, and passes one instance at a time to a sum. An instance keeps only its
 //! last minutes from one block to the next.
 
-use flamestore_model::senders::MarkFinder;
+use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MarkFinder};
 use flamestore_model::{Fault, ProfileId, TimeRange};
 
 use super::QuantityKind;
 use super::extent::{Extent, SECOND};
 use super::instance::Instance;
 use super::presence::MAX_GAP;
-use super::readings::LONGEST_PROFILE;
 use super::rows::{HeldSeries, InstanceRows, ProfileRows, Row};
 
 /// An instance is summed up to whole minutes, so that no row of a summary is cut.
@@ -96,7 +95,7 @@ impl Fold {
     /// The end of the window that is summed only when all rows are read. A file that was just uploaded is moved back by its
     /// length.
     fn last_part_nanos(&self) -> i64 {
-        if self.options.ends_now { LONGEST_PROFILE + MAX_GAP } else { MAX_GAP }
+        if self.options.ends_now { LONGEST_PROFILE_NANOS + MAX_GAP } else { MAX_GAP }
     }
 
     /// `None` if no series of its instance is selected.

@@ -44,7 +44,12 @@ pub(crate) struct SeriesGroup<'a> {
 
 impl<'a> Instance<'a> {
     /// The rows of each series must be sorted. Returns `None` if none is selected, or if the window is empty.
-    pub(super) fn of(rows: &'a mut InstanceRows, window: Extent, options: FoldOptions, mark_finder: &mut MarkFinder) -> Option<Self> {
+    pub(super) fn of(
+        rows: &'a mut InstanceRows,
+        window: Extent,
+        options: FoldOptions,
+        mark_finder: &mut MarkFinder,
+    ) -> Option<Self> {
         let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
         let range = Extent::of(options.range);
         let window = window.cut(range)?;

@@ -5,7 +5,7 @@
 
 use flamestore_model::labels::names;
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::senders::Timing;
+use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS, Timing};
 use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
@@ -18,12 +18,8 @@ use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
 /// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
 const DEFAULT_INTERVAL: i64 = 15 * SECOND;
-/// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
-pub(super) const LONGEST_PROFILE: i64 = 3_720 * SECOND;
 /// An interval that exceeds the duration of a scrape by one part in this many has only jitter, and no pause.
 const JITTER_FRACTION: i64 = 1000;
-/// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
-const MAX_DURATION: i64 = 86_400 * SECOND;
 /// An agent that may pause is believed to do so only up to this interval. Rarer profiles may be the runs of a job.
 const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND;
 /// The profiles of an agent that does not pause are usually at least this long: ten seconds, less rounding.
@@ -41,7 +37,7 @@ pub fn points_need_schedule(series: &SeriesPoints) -> bool {
 }
 
 pub(super) fn duration(stored_nanos: i64) -> Option<i64> {
-    (1..=MAX_DURATION).contains(&stored_nanos).then_some(stored_nanos)
+    (1..=MAX_DURATION_NANOS).contains(&stored_nanos).then_some(stored_nanos)
 }
 
 /// One profile of an instance.
@@ -200,7 +196,7 @@ impl Rules<'_> {
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
         };
-        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE)) };
+        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE_NANOS)) };
         // A longer profile keeps its amount and its cost for each instance.
         let compression = if self.kind == QuantityKind::Rate { length as f64 / extent.nanos() as f64 } else { 1.0 };
         Reading {
@@ -224,7 +220,7 @@ impl Rules<'_> {
         if duration.is_none() && self.timing.interval_nanos.is_none() && !self.timing.time_is_end(false) {
             marks.insert(Mark::GUESSED_DURATION);
         }
-        if length > LONGEST_PROFILE {
+        if length > LONGEST_PROFILE_NANOS {
             marks.insert(Mark::LONG_PROFILE);
         }
         if self.timing.may_pause
@@ -252,7 +248,7 @@ impl Rules<'_> {
     /// The length of time that a profile stands for. Sampling leaves no plan, but the distances are multiples of the interval.
     fn length(&self, schedule: Schedule<'_>, duration: Option<i64>, is_sampled: bool) -> i64 {
         if let Some(declared) = self.timing.interval_nanos {
-            return declared.min(LONGEST_PROFILE).max(duration.unwrap_or(0));
+            return declared.min(LONGEST_PROFILE_NANOS).max(duration.unwrap_or(0));
         }
         let Some(duration) = duration else {
             let interval = if is_sampled { schedule.shortest_interval() } else { schedule.usual_interval() };

@@ -5,7 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_flamegraph::ProfileMerge;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of};
 
-use super::rules::{GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule};
+use super::rules::{
+    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule,
+};
 
 /// A slice with less CPU time shows nothing, and fewer slices cannot tell start-up from lasting work.
 const MIN_SLICE_SECONDS: f64 = 0.2;
@@ -83,7 +85,9 @@ impl Path {
             Role::StartUp => Path { is_start_up: true, ..self },
             Role::Profiler => Path { is_in_profiler: true, ..self },
             Role::Own { name, is_constructor: true } => Path { is_in_profiler: false, nearest_own: Some(name), ..self },
-            Role::Own { name, .. } => Path { is_in_profiler: false, nearest_own: Some(name), nearest_method: Some(name), ..self },
+            Role::Own { name, .. } => {
+                Path { is_in_profiler: false, nearest_own: Some(name), nearest_method: Some(name), ..self }
+            }
             Role::Waste { .. } if self.is_in_profiler => self,
             Role::Waste { rule, .. } if self.found.is_some_and(|found| found.rule <= rule) => self,
             Role::Waste { rule, name } => {

@@ -132,7 +132,7 @@ mod tests {
             for &text in sent {
                 writer.sample(&[main], &[1], &[EncodedLabel::Text { key: "id", text }]);
             }
-            let file = bytes::Bytes::from(writer.finish());
+            let file = writer.finish();
             let normalized = normalize(decode(&file, 0).unwrap(), &NormalizeOptions::default());
             let mut stored = Vec::new();
             for (group, &value) in (0..).zip(values) {
