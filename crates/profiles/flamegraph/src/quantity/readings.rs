@@ -5,7 +5,7 @@
 
 use flamestore_model::labels::names;
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::senders::Timing;
+use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS, Timing};
 use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
@@ -18,12 +18,8 @@ use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
 /// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
 const DEFAULT_INTERVAL: i64 = 15 * SECOND;
-/// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
-pub(super) const LONGEST_PROFILE: i64 = 3_720 * SECOND;
 /// An interval that exceeds the duration of a scrape by one part in this many has only jitter, and no pause.
 const JITTER_FRACTION: i64 = 1000;
-/// A longer duration is a mistake of the sender, such as a missing start time, and counts as none.
-const MAX_DURATION: i64 = 86_400 * SECOND;
 /// An agent that may pause is believed to do so only up to this interval. Rarer profiles may be the runs of a job.
 const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND;
 /// The profiles of an agent that does not pause are usually at least this long: ten seconds, less rounding.
@@ -41,7 +37,7 @@ pub fn points_need_schedule(series: &SeriesPoints) -> bool {
 }
 
 pub(super) fn duration(stored_nanos: i64) -> Option<i64> {
-    (1..=MAX_DURATION).contains(&stored_nanos).then_some(stored_nanos)
+    (1..=MAX_DURATION_NANOS).contains(&stored_nanos).then_some(stored_nanos)
 }
 
 /// One profile of an instance.
@@ -158,6 +154,15 @@ pub(super) fn continued_until(readings: &[Reading], at: usize) -> i64 {
     if nearest.abs_diff(until) < tolerance { nearest } else { until }
 }
 
+/// The meaning of the regular gaps of an agent that may pause.
+#[derive(PartialEq, Eq)]
+enum Gaps {
+    Negligible,
+    Pauses,
+    /// A periodic job that is idle in between has the same times.
+    Ambiguous,
+}
+
 /// The facts about an instance that its readings depend on.
 struct Rules<'a> {
     profiles: &'a [Profile],
@@ -191,7 +196,7 @@ impl Rules<'_> {
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
         };
-        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE)) };
+        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE_NANOS)) };
         // A longer profile keeps its amount and its cost for each instance.
         let compression = if self.kind == QuantityKind::Rate { length as f64 / extent.nanos() as f64 } else { 1.0 };
         Reading {
@@ -202,11 +207,11 @@ impl Rules<'_> {
             measured_share,
             instances: instances * compression as f32,
             is_sampled: kept_share < 1.0,
-            marks: self.marks(duration, length),
+            marks: self.marks(schedule, duration, length),
         }
     }
 
-    fn marks(&self, duration: Option<i64>, length: i64) -> Marks {
+    fn marks(&self, schedule: Schedule<'_>, duration: Option<i64>, length: i64) -> Marks {
         let mut marks = Marks::default();
         if self.kind == QuantityKind::Level {
             return marks;
@@ -215,8 +220,14 @@ impl Rules<'_> {
         if duration.is_none() && self.timing.interval_nanos.is_none() && !self.timing.time_is_end(false) {
             marks.insert(Mark::GUESSED_DURATION);
         }
-        if length > LONGEST_PROFILE {
+        if length > LONGEST_PROFILE_NANOS {
             marks.insert(Mark::LONG_PROFILE);
+        }
+        if self.timing.may_pause
+            && duration == Some(length)
+            && schedule.fixed_interval().is_some_and(|interval| self.gaps(schedule.at, interval) == Gaps::Ambiguous)
+        {
+            marks.insert(Mark::POSSIBLE_PAUSES);
         }
         marks
     }
@@ -237,7 +248,7 @@ impl Rules<'_> {
     /// The length of time that a profile stands for. Sampling leaves no plan, but the distances are multiples of the interval.
     fn length(&self, schedule: Schedule<'_>, duration: Option<i64>, is_sampled: bool) -> i64 {
         if let Some(declared) = self.timing.interval_nanos {
-            return declared.min(LONGEST_PROFILE).max(duration.unwrap_or(0));
+            return declared.min(LONGEST_PROFILE_NANOS).max(duration.unwrap_or(0));
         }
         let Some(duration) = duration else {
             let interval = if is_sampled { schedule.shortest_interval() } else { schedule.usual_interval() };
@@ -250,19 +261,25 @@ impl Rules<'_> {
         }
         let interval = if is_sampled { schedule.shortest_interval() } else { schedule.fixed_interval() };
         if self.timing.may_pause {
-            return interval.filter(|interval| self.shows_pauses(schedule.at, *interval)).unwrap_or(duration);
+            return interval.filter(|interval| self.gaps(schedule.at, *interval) == Gaps::Pauses).unwrap_or(duration);
         }
         interval.filter(|interval| interval - duration > duration / JITTER_FRACTION).unwrap_or(duration)
     }
 
     /// Tells pauses from the gaps of a continuous agent. Its times are whole seconds, its first and last profiles are short,
     /// and those without samples are not stored.
-    fn shows_pauses(&self, at: usize, interval: i64) -> bool {
+    fn gaps(&self, at: usize, interval: i64) -> Gaps {
         let around = &self.durations[at.saturating_sub(1)..self.durations.len().min(at + 2)];
         let longest = around.iter().copied().fold(0, i64::max);
         let gap = interval - longest;
         let may_be_empty_profile = longest >= CONTINUOUS_DURATION && gap >= longest - SECOND;
-        gap > SECOND && gap >= interval / 6 && interval <= MAX_PAUSING_INTERVAL && !may_be_empty_profile
+        if gap <= SECOND || gap < interval / 6 {
+            Gaps::Negligible
+        } else if interval > MAX_PAUSING_INTERVAL || may_be_empty_profile {
+            Gaps::Ambiguous
+        } else {
+            Gaps::Pauses
+        }
     }
 }
 
