@@ -1,9 +1,14 @@
+import { existsSync } from 'node:fs';
 import { defineConfig } from '@playwright/test';
+
+/** The whole browser builds a window for each test, even if it is headless, and needs twice the CPU time. */
+const HEADLESS_SHELL = '/usr/bin/chromium-headless-shell';
 
 export default defineConfig({
   testDir: 'tests',
   testMatch: '*.spec.ts',
-  workers: 1,
+  // The test, the browser and the server mostly wait for each other. Each worker has servers of its own.
+  workers: 2,
   forbidOnly: Boolean(process.env.CI),
   // A busy machine takes ten times as long as an idle one.
   timeout: 300_000,
@@ -16,7 +21,7 @@ export default defineConfig({
     timezoneId: 'UTC',
     contextOptions: { reducedMotion: 'reduce' },
     launchOptions: {
-      executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium',
+      executablePath: process.env.CHROMIUM ?? (existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : '/usr/bin/chromium'),
       args: ['--disable-gpu', '--disable-dev-shm-usage'],
     },
   },

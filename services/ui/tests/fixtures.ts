@@ -101,7 +101,9 @@ export async function barriers(page: Page, rule?: string): Promise<string[]> {
   // Further rows are alike, and checking hundreds of them takes long.
   const rules = { 'label-content-name-mismatch': { enabled: true } };
   const { violations } = await new AxeBuilder({ page })
-    .options(rule ? { runOnly: [rule] } : { rules })
+    // The default mode opens another page to merge the results of frames, and the UI has no frames.
+    .setLegacyMode()
+    .options({ resultTypes: ['violations'], ...(rule ? { runOnly: [rule] } : { rules }) })
     .exclude('tbody tr:nth-child(n+16)')
     .analyze();
   return violations.map(({ id, nodes }) => `${id}: ${nodes.map((n) => n.html).join('\n')}`);
