@@ -8,7 +8,9 @@ use crate::shell::{self, Failure, Profile, root};
 const WITHOUT_BUILD: &[&str] = &["--server", "--list", "--show", "--record", "--help", "-h"];
 
 const INSTALL: &str = "\
-conformance needs Python 3.11 or later with grpcio. Install Python, and then run:
+conformance needs Python 3.11 or later with grpcio. If .ci/install has run, use its Python:
+    source .ci/env
+Otherwise install Python, and then run:
     python3 -m venv target/venv
     target/venv/bin/pip install --constraint tests/requirements.txt grpcio
     export FLAMESTORE_TEST_PYTHON=$PWD/target/venv/bin/python";
