@@ -39,7 +39,9 @@ class Refused(Exception):
 
 def helm(*args: str, values: Manifest | None = None, kubeconfig: str = os.devnull) -> str:
     command = ["helm", *args, f"--kubeconfig={kubeconfig}", *([] if values is None else ["--values=-"])]
-    done = subprocess.run(command, input=json.dumps(values), capture_output=True, text=True, check=False)
+    # By default, Helm spends a third of its time on garbage collection.
+    environment = os.environ | {"GOGC": "400"}
+    done = subprocess.run(command, input=json.dumps(values), env=environment, capture_output=True, text=True, check=False)
     if done.returncode:
         raise Refused(done.stderr)
     return done.stdout

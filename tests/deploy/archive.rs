@@ -22,6 +22,8 @@ fn the_archive_works_outside_of_the_repository() {
     fs::create_dir(&home).unwrap();
     let mut dist = Command::new(built("flamestore-xtask"));
     dist.args(["dist", "--binaries"]).arg(all_built()).arg("--out").arg(&out);
+    // Unoptimised programs have nearly a gigabyte, which takes a minute at the default level.
+    dist.env("GZIP", "-1");
     let said = run(dist.env("SOURCE_DATE_EPOCH", "1700000000"), LIMIT);
     run(Command::new("sha256sum").args(["--check", "SHA256SUMS"]).current_dir(&out), LIMIT);
     check_image(&out.join("image"));

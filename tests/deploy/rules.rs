@@ -18,11 +18,12 @@ fn has_promtool() -> bool {
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
+#[ignore = "needs Prometheus and Python"]
 fn the_unit_tests_of_the_rules_succeed() {
-    if has_promtool() {
+    if has_promtool() && tools::python_has("yaml") {
         run(Command::new("promtool").args(["check", "rules"]).args(files("deploy/prometheus/rules")), LIMIT);
-        run(Command::new("promtool").args(["test", "rules"]).args(files("deploy/prometheus/tests")), LIMIT);
+        let script = checkout("deploy/check/rules.py");
+        run(Command::new(tools::python()).arg(script).args(files("deploy/prometheus/tests")), LIMIT);
     }
 }
 

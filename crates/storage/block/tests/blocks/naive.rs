@@ -66,14 +66,18 @@ fn wants(filter: &StackFilter, stack: &[String]) -> bool {
 pub(crate) fn tree(datasets: &[Dataset], query: &TreeQuery) -> Stacks {
     let mut out = Stacks::new();
     for dataset in datasets {
+        let mut sums: BTreeMap<u32, i64> = BTreeMap::new();
         for series in &dataset.series {
             for profile in series.profiles.iter().filter(|p| matches(&query.select, series, p)) {
                 for (stack, value) in samples(&query.select, profile) {
-                    let names = names_of(dataset, stack);
-                    if !names.is_empty() && wants(&query.stacks, &names) {
-                        *out.entry(names).or_default() += value;
-                    }
+                    *sums.entry(stack).or_default() += value;
                 }
+            }
+        }
+        for (stack, sum) in sums {
+            let names = names_of(dataset, stack);
+            if !names.is_empty() && wants(&query.stacks, &names) {
+                *out.entry(names).or_default() += sum;
             }
         }
     }
@@ -84,8 +88,10 @@ pub(crate) fn points(datasets: &[Dataset], query: &TreeQuery) -> BTreeMap<Labels
     let mut out = BTreeMap::new();
     let filtered = query.select.filters_samples() || !query.stacks.wants_all();
     for (dataset, series) in datasets.iter().flat_map(|d| d.series.iter().map(move |s| (d, s))) {
+        let mut is_wanted: BTreeMap<u32, bool> = BTreeMap::new();
         let point = |p: &Profile| {
-            let wanted = |stack: u32| wants(&query.stacks, &names_of(dataset, stack));
+            let mut wanted =
+                |stack: u32| *is_wanted.entry(stack).or_insert_with(|| wants(&query.stacks, &names_of(dataset, stack)));
             let values: Vec<i64> =
                 samples(&query.select, p).filter(|(stack, _)| wanted(*stack)).map(|(_, v)| v).collect();
             let total = values.iter().fold(0i64, |sum, v| sum.saturating_add(*v));
