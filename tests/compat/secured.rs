@@ -173,7 +173,7 @@ fn check_flamectl(secured: &Secured) {
 }
 
 #[test]
-#[ignore = "needs the toolchains of all SDKs"]
+#[ignore = "long: repeats the test of a cluster; needs the toolchains of all SDKs"]
 fn sdks_push_to_one_process() {
     check_sdks(&Secured::one_process(&[]));
 }

@@ -10,8 +10,7 @@ use flamestore_tests::server::Server;
 use super::load::FLAGS;
 use flamestore_tests::load::Load;
 
-/// Minimum number of kills. Slow machines need more until flushes and compactions have been interrupted.
-const KILLS: usize = 50;
+const MIN_PUSHES: usize = 50;
 const MAX_KILLS: usize = 500;
 /// Duration of the load before each kill, in milliseconds.
 const LOAD_MS: std::ops::Range<u64> = 20..400;
@@ -19,13 +18,24 @@ const LOAD_MS: std::ops::Range<u64> = 20..400;
 #[test]
 #[ignore = "needs more time than a quick test"]
 fn acknowledged_profiles_count_once_after_every_kill() {
+    kill_repeatedly(20);
+}
+
+#[test]
+#[ignore = "long: repeats the test of 20 kills"]
+fn acknowledged_profiles_count_once_after_many_kills() {
+    kill_repeatedly(50);
+}
+
+/// Slow machines need more kills until flushes and compactions have been interrupted.
+fn kill_repeatedly(min_kills: usize) {
     let seed = SystemClock::default().now_nanos() as u64;
     println!("seed {seed}");
     let rng = SeededRng::new(seed);
     let mut server = Server::start(FLAGS);
     let load = Load::new();
     let mut kill = 0;
-    while kill < KILLS || (kill < MAX_KILLS && check_coverage(&server, &load).is_err()) {
+    while kill < min_kills || (kill < MAX_KILLS && check_coverage(&server, &load).is_err()) {
         let running = load.run(&[server.client()]);
         thread::sleep(Duration::from_millis(LOAD_MS.start + rng.next_u64() % (LOAD_MS.end - LOAD_MS.start)));
         server.kill();
@@ -50,7 +60,7 @@ fn check_coverage(server: &Server, load: &Load) -> Result<String, String> {
     let compactions = ending(".json.zst");
     let pushes = load.acknowledged();
     let found = format!("{pushes} pushes acknowledged, {blocks} blocks, {compactions} snapshots of the index");
-    if compactions > 3 && pushes > KILLS && blocks > 3 { Ok(found) } else { Err(found) }
+    if compactions > 3 && pushes > MIN_PUSHES && blocks > 3 { Ok(found) } else { Err(found) }
 }
 
 /// Checks that [`Load::compare`] detects the loss of a log.

@@ -85,25 +85,34 @@ fn now() -> i64 {
 #[test]
 #[ignore = "needs more time than a quick test"]
 fn pushes_queries_and_a_restart_stay_within_the_limit() {
-    for mib in [128, 256, 512] {
-        let limit = format!("-memory-limit={}", mib * MIB);
-        let mut server = Server::start(&[&limit, "-self-profiling.disable-push=true"]);
-        let at = now();
-        let watch = Watch::start(server.pid());
-        push_many(&server, 6, 2, at);
-        thread::scope(|scope| {
-            for _ in 0..4 {
-                scope.spawn(|| check(&server, 12, at, &format!("{mib} MiB")));
-            }
-        });
-        let peak = watch.peak_bytes();
-        drop(watch);
-        println!("{mib} MiB: at most {} MiB", peak / MIB);
-        assert!(peak < mib * MIB * 9 / 10, "{peak} bytes of {mib} MiB");
-        server.kill();
-        server.start_again();
-        check(&server, 12, at, &format!("{mib} MiB, after a restart"));
-    }
+    check_limit(128);
+}
+
+#[test]
+#[ignore = "long: repeats the test of 128 MiB"]
+fn pushes_queries_and_a_restart_stay_within_larger_limits() {
+    check_limit(256);
+    check_limit(512);
+}
+
+fn check_limit(mib: u64) {
+    let limit = format!("-memory-limit={}", mib * MIB);
+    let mut server = Server::start(&[&limit, "-self-profiling.disable-push=true"]);
+    let at = now();
+    let watch = Watch::start(server.pid());
+    push_many(&server, 6, 2, at);
+    thread::scope(|scope| {
+        for _ in 0..4 {
+            scope.spawn(|| check(&server, 12, at, &format!("{mib} MiB")));
+        }
+    });
+    let peak = watch.peak_bytes();
+    drop(watch);
+    println!("{mib} MiB: at most {} MiB", peak / MIB);
+    assert!(peak < mib * MIB * 9 / 10, "{peak} bytes of {mib} MiB");
+    server.kill();
+    server.start_again();
+    check(&server, 12, at, &format!("{mib} MiB, after a restart"));
 }
 
 #[test]

@@ -278,37 +278,45 @@ pub(crate) async fn summary_objects(world: &World) -> Vec<String> {
 
 #[test]
 fn summaries_give_the_answers_of_samples_after_late_profiles_and_deletions() {
-    for seed in 1..=2 {
-        runtime().block_on(async {
-            let mut world = filled(seed).await;
-            assert_eq!(blocks_read(&world).await, 0);
-            compare(&world, "at first").await;
+    check_late_profiles_and_deletions(1);
+}
 
-            let late_ms = START_MS + world.below(20) as i64 * HOUR_MS + 50 * MINUTE_MS;
-            let late = |service| (0..20).map(move |n| (service, late_ms + n * INTERVAL_MS));
-            let late = late(1).chain(late(9)).map(|(service, time_ms)| profile(&world, service, 5, time_ms, TYPE));
-            push(&world, late.collect()).await;
-            compare(&world, "with late profiles in memory").await;
-            world.engine().flush().await.unwrap();
-            compare(&world, "with late profiles in an unlisted block").await;
-            world.crash().await;
-            set_limits(&world, "10d");
-            compare(&world, "after a start").await;
-            maintain(&world).await;
-            assert_eq!(blocks_read(&world).await, 0);
+#[test]
+#[ignore = "long: repeats a test with another seed"]
+fn summaries_give_the_answers_of_samples_in_another_history() {
+    check_late_profiles_and_deletions(2);
+}
 
-            let admin = world.compactor().admin.clone();
-            let from_ms = START_MS + world.below(20 * HOUR_MS as u64) as i64;
-            admin
-                .delete(&tenant_of(0), "{service_name=\"svc-2\",pod=\"p0\"}", from_ms, from_ms + 2 * HOUR_MS)
-                .await
-                .unwrap();
-            compare(&world, "with a deletion").await;
-            maintain(&world).await;
-            assert_eq!(blocks_read(&world).await, 0);
-            compare(&world, "after the deletion").await;
-        });
-    }
+fn check_late_profiles_and_deletions(seed: u64) {
+    runtime().block_on(async {
+        let mut world = filled(seed).await;
+        assert_eq!(blocks_read(&world).await, 0);
+        compare(&world, "at first").await;
+
+        let late_ms = START_MS + world.below(20) as i64 * HOUR_MS + 50 * MINUTE_MS;
+        let late = |service| (0..20).map(move |n| (service, late_ms + n * INTERVAL_MS));
+        let late = late(1).chain(late(9)).map(|(service, time_ms)| profile(&world, service, 5, time_ms, TYPE));
+        push(&world, late.collect()).await;
+        compare(&world, "with late profiles in memory").await;
+        world.engine().flush().await.unwrap();
+        compare(&world, "with late profiles in an unlisted block").await;
+        world.crash().await;
+        set_limits(&world, "10d");
+        compare(&world, "after a start").await;
+        maintain(&world).await;
+        assert_eq!(blocks_read(&world).await, 0);
+
+        let admin = world.compactor().admin.clone();
+        let from_ms = START_MS + world.below(20 * HOUR_MS as u64) as i64;
+        admin
+            .delete(&tenant_of(0), "{service_name=\"svc-2\",pod=\"p0\"}", from_ms, from_ms + 2 * HOUR_MS)
+            .await
+            .unwrap();
+        compare(&world, "with a deletion").await;
+        maintain(&world).await;
+        assert_eq!(blocks_read(&world).await, 0);
+        compare(&world, "after the deletion").await;
+    });
 }
 
 #[test]

@@ -73,7 +73,7 @@ fn the_name_of_a_removed_tenant_can_be_used_again() {
 
 #[test]
 fn a_bucket_passes_between_a_cluster_and_a_single_process() {
-    run_plan(0..3, Plan::Only(Action::SingleProcess));
+    run_plan(0..1, Plan::Only(Action::SingleProcess));
 }
 
 #[test]
@@ -83,13 +83,13 @@ fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_
 
 #[test]
 fn a_single_process_leaves_a_running_cluster_alone() {
-    run_plan(0..3, Plan::Only(Action::StrayProcess));
+    run_plan(0..1, Plan::Only(Action::StrayProcess));
     run(1371..1372);
 }
 
 #[test]
 fn profiles_are_visible_after_a_restore_under_running_processes() {
-    run_plan(0..3, Plan::Only(Action::Restore));
+    run_plan(0..1, Plan::Only(Action::Restore));
     run(658..659);
 }
 
@@ -101,6 +101,14 @@ fn a_cluster_on_a_restored_copy_does_not_read_from_the_original() {
 #[test]
 fn a_wrong_clock_neither_restores_nor_loses_profiles() {
     run_plan(0..1, Plan::Only(Action::WrongClock));
+}
+
+#[test]
+#[ignore = "long: repeats tests with other seeds"]
+fn actions_keep_the_promises_with_more_seeds() {
+    for action in [Action::SingleProcess, Action::StrayProcess, Action::Restore] {
+        run_plan(1..3, Plan::Only(action));
+    }
 }
 
 #[test]
