@@ -4,6 +4,7 @@ mod command;
 mod runtimes;
 mod server;
 mod shares;
+mod wall;
 
 use std::collections::BTreeMap;
 use std::fs::{self, File};

@@ -67,7 +67,7 @@ pub(crate) struct Record {
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = push::parse_label)]
     labels: Vec<(String, String)>,
 
-    /// Profile types: cpu, memory, goroutines, mutex, block. Default: all that the program gives, or cpu with --output.
+    /// Profile types: cpu, wall, memory, goroutines, mutex, block. Default: all that the program gives except wall, or cpu with --output.
     #[arg(long = "type", value_name = "TYPE", value_delimiter = ',')]
     kinds: Vec<ProfileKind>,
 

@@ -170,6 +170,13 @@ const SENDERS: &[Sender] = &[
         types: "`cpu` is CPU time.",
     },
     Sender {
+        name: "flamectl record: wall",
+        labels: &[&[RECORDER_LABEL, (names::PERIOD_TYPE, "wall")]],
+        timing: CONTINUOUS,
+        marks: &[],
+        types: "`wall` is the time of each thread, running or waiting. Idle threads count, too.",
+    },
+    Sender {
         name: "flamectl record: Python",
         labels: &[&[RECORDER_LABEL, (names::SPY, "pyspy")]],
         timing: SILENT_WHEN_IDLE,

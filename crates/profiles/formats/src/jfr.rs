@@ -14,7 +14,7 @@ mod metadata;
 mod pools;
 mod sampling;
 mod series;
-mod threads;
+pub(crate) mod threads;
 
 use bytes::Bytes;
 use flamestore_model::Fault;

@@ -45,5 +45,6 @@ pub use caps::DecodeLimits;
 pub use detect::Format;
 pub use ingest::{IngestParams, IngestRequest};
 pub use ingested::{Identity, Ingested, Notes, RawProfile};
+pub use jfr::threads::{OTHER_POOLS, pool_of};
 pub use perf_script::parts::PerfParts;
 pub use text::to_utf8;

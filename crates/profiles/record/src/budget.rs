@@ -1,24 +1,25 @@
 //! The CPU time that recording a target may take: a share of one core, or of what the target uses if that is more.
 //!
 //! The cost of perf and of the flight recorder grows with the use of the target, so their rate follows from the share. py-spy
-//! also reads sleeping threads, so its rate follows from its measured cost.
+//! and thread dumps also read sleeping threads, so their rate follows from their measured cost.
 
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
 
+use crate::problem::{Problem, Reason};
 use crate::target::DEFAULT_CPU_BUDGET;
 
 /// 99 Hz does not keep step with timers of the program.
 pub(crate) const MAX_RATE: u32 = 99;
 /// The rest is for perf, the recorder, and the start of py-spy in each interval.
-const SHARE_OF_PY_SPY: f64 = 0.6;
+const MEASURED_SHARE: f64 = 0.6;
 /// An idle process gets as much as one that uses this many cores.
 const MIN_WEIGHT: f64 = 0.01;
 
 pub(crate) struct CpuBudget {
     pub(crate) percent: f64,
-    /// The cores that each process with a py-spy uses.
+    /// The cores that each process with an allowance uses.
     cores: Mutex<HashMap<u32, f64>>,
 }
 
@@ -35,12 +36,21 @@ impl CpuBudget {
         period_nanos(self.highest_rate())
     }
 
-    /// Notes the use of a process, and returns the cores that its py-spy may use.
+    /// Notes the use of a process, and returns the cores that py-spy or its thread dumps may use.
     pub(crate) fn allowance(&self, pid: u32, cores: f64) -> f64 {
         let mut all = self.cores.lock();
         all.insert(pid, cores);
         let weights: f64 = all.values().map(|cores| cores.max(MIN_WEIGHT)).sum();
-        SHARE_OF_PY_SPY * self.percent / 100.0 * weights.max(1.0) * cores.max(MIN_WEIGHT) / weights
+        MEASURED_SHARE * self.percent / 100.0 * weights.max(1.0) * cores.max(MIN_WEIGHT) / weights
+    }
+
+    /// Tells if the budget has lowered the rate of a profiler much.
+    pub(crate) fn advice(&self, profiler: &str, rate: u32) -> Option<Problem> {
+        let message = format!(
+            "{profiler} samples less often, to stay within the CPU budget of {} %: the values stay right, but are less precise",
+            self.percent
+        );
+        (rate < self.highest_rate() / 2).then(|| Problem::new(Reason::Limit, message))
     }
 
     pub(crate) fn leave(&self, pid: u32) {
@@ -59,7 +69,7 @@ mod tests {
     #[test]
     fn processes_share_the_budget_by_their_use() {
         let budget = CpuBudget::new(5.0);
-        let percent = |pid, cores| (100.0 * budget.allowance(pid, cores) / SHARE_OF_PY_SPY).round();
+        let percent = |pid, cores| (100.0 * budget.allowance(pid, cores) / MEASURED_SHARE).round();
         assert_eq!(percent(1, 0.1), 5.0);
         assert_eq!([percent(2, 0.4), percent(1, 0.1)], [4.0, 1.0]);
         assert_eq!(percent(3, 3.0), 15.0);

@@ -1,10 +1,10 @@
 //! Profiles a JVM with its flight recorder. Each interval is a recording with a time limit, which ends without the recorder.
 
 mod attach;
+mod dump;
 mod sight;
+mod wall;
 
-use std::fs;
-use std::io::Read;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,7 +16,6 @@ use flamestore_model::senders::THREAD_ID_LABEL;
 use crate::account::{Account, Seen, Usage};
 use crate::jvm::sight::JavaCode;
 use crate::problem::{Problem, Reason};
-use crate::process::open_regular;
 use crate::recorder::Recording;
 use crate::session::{Profiler, Taken};
 use crate::stacks::{MAX_PPROF_BYTES, Stacks};
@@ -25,8 +24,8 @@ use crate::tool::wait_for;
 use crate::tree::Claim;
 
 pub(crate) use attach::Jvm;
+pub(crate) use wall::ThreadDumps;
 
-const MAX_FILE_BYTES: u64 = 32 << 20;
 /// If the recorder is killed, the recording ends this long after the interval.
 const GRACE: Duration = Duration::from_secs(10);
 /// The default is 64. A JVM whose flight recorder has run before keeps its depth.
@@ -61,11 +60,7 @@ impl FlightRecorder {
     /// Ends a recording and returns its file. A JVM that has exited has written it already, unless it was killed.
     fn end(&self, name: &str) -> Vec<u8> {
         let _ = self.jvm.command(&format!("JFR.stop name={name}"));
-        let path = self.jvm.tmp(&format!("{name}.jfr"));
-        let mut bytes = Vec::new();
-        let _ = open_regular(&path).and_then(|file| file.take(MAX_FILE_BYTES).read_to_end(&mut bytes));
-        let _ = fs::remove_file(path);
-        bytes
+        self.jvm.take_file(&format!("{name}.jfr")).unwrap_or_default()
     }
 }
 
@@ -189,7 +184,7 @@ fn decode(file: Vec<u8>, period_nanos: i64) -> Result<Vec<(ProfileKind, Stacks)>
     let mut profiles = Vec::new();
     // Other recordings of the JVM add their events to the file.
     for profile in ingest::read(&request)?.profiles {
-        if let Ok(kind) = profile.name().parse() {
+        if let Some(kind) = KINDS.into_iter().find(|kind| kind.profile_name() == profile.name()) {
             profiles.push((kind, Stacks::decode(&profile.pprof)?));
         }
     }

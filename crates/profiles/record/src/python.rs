@@ -1,13 +1,14 @@
 //! Profiles Python with py-spy. It writes its samples only when it ends, so each interval has at least one run of its own.
 
+mod cost;
 mod run;
+mod wall;
 
 use std::sync::Arc;
-use std::time::Duration;
 
-use crate::account::{Account, Seen, Sight};
+use crate::account::{Account, Seen, Sight, Usage};
 use crate::perf::Leaf;
-use crate::problem::{Problem, Reason};
+use crate::problem::Problem;
 use crate::process::{Process, Runtime};
 use crate::recorder::Recording;
 use crate::session::{Profiler, Taken};
@@ -16,19 +17,18 @@ use crate::target::ProfileKind;
 use crate::tree::Claim;
 use run::Run;
 
+pub(crate) use wall::WallPySpy;
+
 /// py-spy pauses after some intervals in which the process has used fewer cores, and until it has used more.
 const IDLE_CORES: f64 = 0.003;
 const IDLE_INTERVALS: u32 = 4;
-/// The cost of a shorter run says little.
-const MIN_MEASURED: Duration = Duration::from_millis(500);
-/// A run that exceeds its allowance by this factor, and by more than the precision of the kernel's account, ends early.
-const TOLERATED_EXCESS: f64 = 1.5;
-const PRECISION_SECONDS: f64 = 0.03;
 
 pub(crate) struct PySpy {
     recording: Arc<Recording>,
     process: Process,
     account: Account,
+    /// The time before the first run, until it is in a profile. Naming it at once would leave that run unwatched.
+    start_up: Option<Usage>,
     /// That of the next run.
     rate: u32,
     /// `None` while the process is idle.
@@ -55,20 +55,19 @@ impl PySpy {
     pub(crate) fn start(recording: &Arc<Recording>, claim: Claim) -> Result<PySpy, Problem> {
         let process = claim.process;
         let rate = recording.budget.highest_rate();
-        let run = Some(Run::start(recording, process, rate)?);
+        let run = Some(Run::start(recording, process, ProfileKind::Cpu, rate)?);
         let mut account = Account::open(recording, claim);
-        let mut cpu = Stacks::cpu();
-        let start_up = account.cut(false);
-        account.add_start_up(&start_up, &mut cpu);
+        let start_up = Some(account.cut(false));
         Ok(PySpy {
             recording: recording.clone(),
             process,
             account,
+            start_up,
             rate,
             run,
             has_ended: false,
             idle_intervals: 0,
-            cpu,
+            cpu: Stacks::cpu(),
         })
     }
 
@@ -76,22 +75,11 @@ impl PySpy {
         nanos as f64 / 1e9 > IDLE_CORES * self.recording.target.interval.as_secs_f64()
     }
 
-    /// Sets the rate that fits the budget. Returns whether the run is far above it.
-    fn adjust_rate(&mut self) -> bool {
-        let Recording { budget, parts, .. } = &*self.recording;
-        let Some(run) = self.run.as_ref().filter(|run| parts.clock.since(run.started) >= MIN_MEASURED) else {
-            return false;
-        };
-        let seconds = parts.clock.since(run.started).as_secs_f64();
-        let allowed = budget.allowance(self.process.pid, self.account.used_nanos as f64 / 1e9 / seconds) * seconds;
-        let cost = run.cost_nanos() as f64 / 1e9;
-        self.rate = ((f64::from(run.rate) * allowed / cost) as u32).clamp(1, budget.highest_rate());
-        cost > TOLERATED_EXCESS * allowed + PRECISION_SECONDS && self.rate < run.rate
-    }
-
     /// Ends the run. The next one, if any, starts before that, so that they leave no gap.
     fn switch(&mut self, has_next: bool, is_last: bool) {
-        let next = has_next.then(|| Run::start(&self.recording, self.process, self.rate).ok()).flatten();
+        self.rate = self.run.as_ref().map_or(self.rate, |run| run.next_rate);
+        let next =
+            has_next.then(|| Run::start(&self.recording, self.process, ProfileKind::Cpu, self.rate).ok()).flatten();
         self.has_ended |= is_last || (has_next && next.is_none());
         let usage = self.account.cut(is_last);
         let ended = std::mem::replace(&mut self.run, next);
@@ -112,10 +100,10 @@ impl Profiler for PySpy {
             Some(run) => {
                 if run.sees_process(self.process) {
                     run.visible_nanos = self.account.used_nanos;
-                    self.adjust_rate()
+                    run.check_cost(&self.recording, self.process)
                 } else {
                     // The session pauses between the attempts of a py-spy that keeps failing.
-                    self.has_ended = self.recording.parts.clock.since(run.started) < MIN_MEASURED;
+                    self.has_ended = run.is_young(&self.recording);
                     !self.has_ended
                 }
             }
@@ -131,16 +119,13 @@ impl Profiler for PySpy {
         let is_last = is_last || self.has_ended;
         let is_busy = self.is_busy(self.account.used_nanos + self.cpu.total());
         self.idle_intervals = if is_busy { 0 } else { self.idle_intervals.saturating_add(1) };
-        let is_slowed = self.run.as_ref().is_some_and(|run| run.rate < self.recording.budget.highest_rate() / 2);
+        let advice = self.run.as_ref().and_then(|run| self.recording.budget.advice("py-spy", run.rate));
         self.switch(!is_last && self.idle_intervals < IDLE_INTERVALS, is_last);
-        let mut problems = Vec::from_iter(self.account.take_advice(&self.cpu));
-        if is_slowed && is_busy {
-            let message = format!(
-                "py-spy samples less often, to stay within the CPU budget of {} %: the values stay right, but are less precise",
-                self.recording.budget.percent
-            );
-            problems.push(Problem::new(Reason::Limit, message));
+        if let Some(start_up) = self.start_up.take() {
+            self.account.add_start_up(&start_up, &mut self.cpu);
         }
+        let mut problems = Vec::from_iter(self.account.take_advice(&self.cpu));
+        problems.extend(advice.filter(|_| is_busy));
         Ok(Taken { profiles: vec![(ProfileKind::Cpu, std::mem::replace(&mut self.cpu, Stacks::cpu()))], problems })
     }
 }

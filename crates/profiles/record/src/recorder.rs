@@ -63,6 +63,12 @@ impl Recording {
         }
     }
 
+    /// Returns the cores that one profiler of a process may use. Those of CPU time and of wall time share its allowance.
+    pub(crate) fn allowance(&self, pid: u32, used_cores: f64) -> f64 {
+        let cores = self.budget.allowance(pid, used_cores);
+        if self.target.wants(ProfileKind::Cpu) && self.target.wants(ProfileKind::Wall) { cores / 2.0 } else { cores }
+    }
+
     /// Runs a scraper on a runtime of its own, until `stop`.
     fn scrape(self: Arc<Self>, url: &Uri, runtime: Runtime, stop: &CancellationToken) {
         let RecorderParts { clock, rng, fetch, .. } = &*self.parts;

@@ -1,4 +1,4 @@
-//! Drives one profiler: takes a profile in each interval, and starts it again if it fails.
+//! Drives the profilers of one runtime: takes their profiles in each interval, and starts them again if one fails.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -8,11 +8,11 @@ use std::time::Duration;
 use flamestore_model::labels::names;
 use flamestore_model::senders::RECORDER_LABEL;
 
-use crate::jvm::{self, FlightRecorder, Jvm};
+use crate::jvm::{self, FlightRecorder, Jvm, ThreadDumps};
 use crate::perf::Perf;
 use crate::problem::{Problem, Reason};
 use crate::process::{Process, Runtime};
-use crate::python::PySpy;
+use crate::python::{PySpy, WallPySpy};
 use crate::recorder::Recording;
 use crate::stacks::Stacks;
 use crate::status::Reporter;
@@ -27,6 +27,8 @@ const MAX_WAIT: Duration = Duration::from_secs(60);
 const SETTLING: Duration = Duration::from_millis(1500);
 /// The earlier time of an older process is not recorded.
 pub(crate) const MAX_START_UP: Duration = Duration::from_secs(30);
+const INSTEAD_OF_WALL: &str = "for Go, record the type goroutines from the URL of /debug/pprof; for Node.js, use its SDK; \
+                               for native code, use the off-CPU profiles of an eBPF agent";
 
 pub(crate) trait Profiler {
     /// Called in every tick.
@@ -34,6 +36,22 @@ pub(crate) trait Profiler {
 
     /// Returns the profiles since the last call, without their times. Unless it `is_last`, the profiler goes on.
     fn take(&mut self, is_last: bool) -> Result<Taken, Problem>;
+}
+
+impl Profiler for Vec<Box<dyn Profiler>> {
+    fn is_running(&mut self) -> bool {
+        self.iter_mut().all(|profiler| profiler.is_running())
+    }
+
+    fn take(&mut self, is_last: bool) -> Result<Taken, Problem> {
+        let mut all = Taken::default();
+        for profiler in self {
+            let Taken { profiles, problems } = profiler.take(is_last)?;
+            all.profiles.extend(profiles);
+            all.problems.extend(problems);
+        }
+        Ok(all)
+    }
 }
 
 #[derive(Default)]
@@ -78,7 +96,7 @@ impl Session {
             self.is_new = age.is_some();
             let profiler = self.start(&mut was_ignored);
             drop(attaching.take());
-            let failure = profiler.and_then(|mut profiler| self.record(&mut *profiler, attempt, age)).err();
+            let failure = profiler.and_then(|mut profiler| self.record(&mut profiler, attempt, age)).err();
             if clock.since(attempt) > MAX_WAIT {
                 wait = TICK;
             }
@@ -93,17 +111,37 @@ impl Session {
         }
     }
 
-    fn start(&self, was_ignored: &mut bool) -> Result<Box<dyn Profiler>, Problem> {
+    fn start(&self, was_ignored: &mut bool) -> Result<Vec<Box<dyn Profiler>>, Problem> {
         let Session { recording, tree, process, is_new, .. } = self;
+        let wants = |kind: ProfileKind| recording.target.wants(kind);
+        let mut profilers = Vec::<Box<dyn Profiler>>::new();
+        // A claim that no profiler keeps still tells the session of the tree that this one reports the types.
         let claim = || tree.claim(*process, *is_new);
-        Ok(match self.runtime {
-            Runtime::Native | Runtime::Node => Box::new(Perf::start(recording, tree, *is_new)?),
-            Runtime::Python => Box::new(PySpy::start(recording, claim())?),
+        match self.runtime {
+            Runtime::Native | Runtime::Node => profilers.push(Box::new(Perf::start(recording, tree, *is_new)?)),
+            Runtime::Python => {
+                let claim = claim();
+                if wants(ProfileKind::Cpu) {
+                    profilers.push(Box::new(PySpy::start(recording, claim)?));
+                }
+                if wants(ProfileKind::Wall) {
+                    profilers.push(Box::new(WallPySpy::start(recording, *process)?));
+                }
+            }
             Runtime::Jvm => {
                 let claim = claim();
-                Box::new(FlightRecorder::start(recording.clone(), Jvm::attach(*process, was_ignored)?, claim, *is_new)?)
+                if jvm::KINDS.into_iter().any(wants) {
+                    let jvm = Jvm::attach(*process, was_ignored)?;
+                    profilers.push(Box::new(FlightRecorder::start(recording.clone(), jvm, claim, *is_new)?));
+                }
+                if wants(ProfileKind::Wall) {
+                    profilers.push(Box::new(ThreadDumps::start(recording, Jvm::attach(*process, was_ignored)?)?));
+                }
             }
-        })
+        }
+        // Wall time starts last and is taken first, so that it lacks the time that the other profiler needs for both.
+        profilers.reverse();
+        Ok(profilers)
     }
 
     fn is_alive(&self) -> bool {
@@ -152,6 +190,8 @@ impl Session {
                 RECORDER_LABEL,
             ];
             for (kind, mut stacks) in profiles.into_iter().filter(|(kind, _)| target.wants(*kind)) {
+                // The kernel has no account of earlier wall time.
+                let earlier_nanos = if kind == ProfileKind::Wall { 0 } else { earlier_nanos };
                 stacks.start_nanos = start_nanos - earlier_nanos;
                 stacks.duration_nanos = ended.saturating_sub(started).cast_signed() + earlier_nanos;
                 recording.submit(kind, &stacks, &labels);
@@ -182,7 +222,8 @@ impl Session {
     }
 
     fn kinds(&self) -> impl Iterator<Item = ProfileKind> {
-        jvm::KINDS.into_iter().filter(|kind| self.runtime == Runtime::Jvm || *kind == ProfileKind::Cpu)
+        let wall = (!self.runtime.uses_perf()).then_some(ProfileKind::Wall);
+        jvm::KINDS.into_iter().filter(|kind| self.runtime == Runtime::Jvm || *kind == ProfileKind::Cpu).chain(wall)
     }
 
     fn spy(&self) -> &'static str {
@@ -206,7 +247,11 @@ impl Session {
         }
         let wanted = self.recording.target.kinds.iter().filter(|_| !has_others);
         for kind in wanted.filter(|wanted| self.kinds().all(|kind| kind != **wanted)) {
-            let advice = "use its SDK, or for Go the URL of /debug/pprof";
+            let advice = if *kind == ProfileKind::Wall {
+                INSTEAD_OF_WALL
+            } else {
+                "use its SDK, or for Go the URL of /debug/pprof"
+            };
             let message = format!("the profiler of this runtime gives no {} profiles: {advice}", kind.as_str());
             problems.push(Problem::new(Reason::ProfileType, message));
         }

@@ -74,8 +74,16 @@ fn is_level(kind: &str) -> bool {
 
 impl Stacks {
     pub(crate) fn cpu() -> Self {
-        let cpu = ("cpu".to_owned(), "nanoseconds".to_owned());
-        Stacks { columns: vec![cpu.clone()], period_type: cpu, period: period_nanos(MAX_RATE), ..Stacks::default() }
+        Stacks::of_time("cpu")
+    }
+
+    pub(crate) fn wall() -> Self {
+        Stacks::of_time("wall")
+    }
+
+    fn of_time(kind: &str) -> Self {
+        let time = (kind.to_owned(), "nanoseconds".to_owned());
+        Stacks { columns: vec![time.clone()], period_type: time, period: period_nanos(MAX_RATE), ..Stacks::default() }
     }
 
     /// Reads a pprof, which may be compressed with gzip.

@@ -21,7 +21,7 @@ pub struct Target {
     pub service: String,
     pub tenant: TenantId,
     pub source: TargetSource,
-    /// Empty for all that the source has.
+    /// Empty for all that the source has, except wall time.
     pub kinds: Vec<ProfileKind>,
     /// They replace the labels that the recorder finds.
     pub labels: Vec<(String, String)>,
@@ -55,6 +55,9 @@ impl Target {
         if self.cpu_duration.is_some_and(|duration| !(*INTERVALS.start()..=self.interval).contains(&duration)) {
             return Err("the duration of a CPU profile must be from 1s to the interval".into());
         }
+        if matches!(self.source, TargetSource::Url(_)) && self.wants(ProfileKind::Wall) {
+            return Err("Go gives no wall profiles: the types goroutines, block and mutex show where it waits".into());
+        }
         Ok(())
     }
 
@@ -66,7 +69,7 @@ impl Target {
     }
 
     pub(crate) fn wants(&self, kind: ProfileKind) -> bool {
-        self.kinds.is_empty() || self.kinds.contains(&kind)
+        (self.kinds.is_empty() && kind != ProfileKind::Wall) || self.kinds.contains(&kind)
     }
 }
 
@@ -127,6 +130,7 @@ impl fmt::Display for TargetSource {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum ProfileKind {
     Cpu,
+    Wall,
     Memory,
     Goroutines,
     Mutex,
@@ -137,6 +141,7 @@ impl ProfileKind {
     pub const fn as_str(self) -> &'static str {
         match self {
             ProfileKind::Cpu => "cpu",
+            ProfileKind::Wall => "wall",
             ProfileKind::Memory => "memory",
             ProfileKind::Goroutines => "goroutines",
             ProfileKind::Mutex => "mutex",
@@ -159,13 +164,14 @@ impl FromStr for ProfileKind {
     fn from_str(word: &str) -> Result<Self, String> {
         Ok(match word {
             "cpu" | "process_cpu" => ProfileKind::Cpu,
+            "wall" => ProfileKind::Wall,
             "memory" | "heap" | "alloc_space" | "alloc_objects" | "inuse_space" | "inuse_objects" => {
                 ProfileKind::Memory
             }
             "goroutines" | "goroutine" => ProfileKind::Goroutines,
             "mutex" => ProfileKind::Mutex,
             "block" => ProfileKind::Block,
-            _ => return Err(format!("{word:?} is no profile type: use cpu, memory, goroutines, mutex or block")),
+            _ => return Err(format!("{word:?} is no profile type: use cpu, wall, memory, goroutines, mutex or block")),
         })
     }
 }

@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 /// The value for the pools beyond the limit.
-pub(super) const OTHER_POOLS: &str = "other";
+pub const OTHER_POOLS: &str = "other";
 const MAX_CHARS: usize = 64;
 
 /// Returns the name of a thread without its numbers, such as `http-nio-exec` for `http-nio-8080-exec-12`.
-pub(super) fn pool_of(thread: &str) -> String {
+pub fn pool_of(thread: &str) -> String {
     let thread: String = thread.chars().take(2 * MAX_CHARS).collect();
     let mut pool = String::new();
     let mut separator = "";

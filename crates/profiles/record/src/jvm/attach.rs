@@ -12,12 +12,13 @@ use nix::sys::signal::{Signal, kill};
 use nix::unistd::Pid;
 
 use crate::problem::{Problem, Reason};
-use crate::process::{self, Process};
+use crate::process::{self, Process, open_regular};
 use crate::tool::{summary, wait_for};
 
 const SOCKET_TIMEOUT: Duration = Duration::from_secs(5);
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(20);
-const MAX_ANSWER_BYTES: u64 = 64 << 10;
+/// The limit of an answer, and of a file that a command has written.
+const MAX_ANSWER_BYTES: u64 = 32 << 20;
 
 pub(crate) struct Jvm {
     pub(super) process: Process,
@@ -97,6 +98,14 @@ impl Jvm {
             .and_then(write)
             .map_err(|error| Problem::io("write to /tmp of the JVM", &error))?;
         Ok(created)
+    }
+
+    /// Reads and removes a file in `/tmp` of the JVM.
+    pub(super) fn take_file(&self, name: &str) -> io::Result<Vec<u8>> {
+        let file = Created(self.tmp(name));
+        let mut bytes = Vec::new();
+        open_regular(&file.0)?.take(MAX_ANSWER_BYTES).read_to_end(&mut bytes)?;
+        Ok(bytes)
     }
 
     fn connect(&self) -> io::Result<UnixStream> {
