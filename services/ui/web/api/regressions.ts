@@ -89,6 +89,7 @@ export interface Report {
 }
 
 export interface Deploy {
+  service: string;
   version: string;
   previousVersion: string;
   versionLabel: string;
@@ -151,8 +152,9 @@ function readCheck(value: unknown): ServiceCheck {
 }
 
 function readDeploy(value: unknown): Deploy {
-  const { version, previousVersion, versionLabel, timeMs } = fields(value);
+  const { service, version, previousVersion, versionLabel, timeMs } = fields(value);
   return {
+    service: string(service),
     version: string(version),
     previousVersion: string(previousVersion),
     versionLabel: string(versionLabel),

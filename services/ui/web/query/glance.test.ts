@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
 import { readSummary, type Series } from '../api/quantities';
-import { outliersOf, versionOf } from './glance';
+import { changedServices, outliersOf, versionOf } from './glance';
 import { MINUTE } from './time';
 
 /** A series with a value for each minute, from the minute `from` on. */
-function series(labels: Record<string, string>, from: number, values: number[], instances = 1): Series {
+function series(labels: Record<string, string>, from: number, values: number[]): Series {
   return {
     labels,
-    summary: readSummary({ instances, firstTime: from * MINUTE, lastTime: (from + values.length) * MINUTE }),
+    summary: readSummary({ firstTime: from * MINUTE, lastTime: (from + values.length) * MINUTE }),
     points: values.map((value, i) => ({
       time: (from + i) * MINUTE,
       value,
@@ -23,32 +23,23 @@ const flat = (value: number, minutes: number): number[] => Array(minutes).fill(v
 test('the version is the first label that changes, and a canary runs beside its predecessor', () => {
   const old = (minutes: number) => series({ version: '1', commit: 'a' }, 0, flat(1, minutes));
   const next = series({ version: '1', commit: 'b' }, 10, flat(1, 10));
-  const deploy = { versionLabel: 'commit', version: 'b', previousVersion: 'a', time: 10 * MINUTE };
-  expect(versionOf([old(10), next], ['version', 'commit'])).toEqual({ running: ['b'], deploy });
-  expect(versionOf([old(20), next], ['version', 'commit'])).toEqual({ running: ['b', 'a'], deploy });
+  const deploy = { service: 's', versionLabel: 'commit', version: 'b', previousVersion: 'a', time: 10 * MINUTE };
+  expect(versionOf([old(10), next], ['version', 'commit'], [deploy])).toEqual({ running: ['b'], deploy });
+  expect(versionOf([old(20), next], ['version', 'commit'], [deploy])).toEqual({ running: ['b', 'a'], deploy });
   // After a rollback, the old version runs again.
-  expect(versionOf([old(30), next], ['version', 'commit'])).toEqual({ running: ['a'], deploy: undefined });
-  expect(versionOf([next], ['release'])).toBeUndefined();
+  expect(versionOf([old(30), next], ['version', 'commit'], [deploy])).toEqual({ running: ['a'], deploy: undefined });
+  expect(versionOf([next], ['release'], [])).toBeUndefined();
 });
 
-test('a sidecar is neither a version of its application nor its predecessor', () => {
-  const pod = (container: string, v: string, from: number, minutes: number) =>
-    series({ namespace: 'shop', container, v }, from, flat(1, minutes));
-  const all = [pod('proxy', '1.27', 0, 20), pod('app', '1', 0, 10), pod('app', '2', 10, 10)];
-  expect(versionOf(all, ['v'])).toMatchObject({ running: ['2'], deploy: { previousVersion: '1' } });
-});
-
-test('a canary is not the predecessor of a deploy', () => {
-  const previous = (oldMinutes: number, canaryMinutes: number) => {
-    const old = series({ v: 'old' }, 0, flat(1, oldMinutes), 9);
-    const canary = series({ v: 'canary' }, 10, flat(1, canaryMinutes));
-    return versionOf([old, canary, series({ v: 'new' }, 40, flat(1, 20))], ['v'])?.deploy?.previousVersion;
-  };
-  expect([previous(42, 5), previous(30, 5), previous(41, 35)]).toEqual(['old', 'old', 'old']);
-  expect(previous(10, 30)).toBe('canary');
-  // One pod of the first version was never replaced.
-  const three = [series({ v: '1' }, 0, flat(1, 60), 10), series({ v: '2' }, 30, flat(1, 12), 9)];
-  expect(versionOf([...three, series({ v: '3' }, 40, flat(1, 20))], ['v'])?.deploy?.previousVersion).toBe('2');
+test('the newest change of a version is first, and a sidecar is none', () => {
+  const pod = (container: string, v: string, from: number) =>
+    series({ namespace: 'shop', container, v }, from, flat(1, 10));
+  const services = new Map([
+    ['meshed', [pod('proxy', '1.27', 0), pod('app', '1', 0)]],
+    ['early', [pod('app', '1', 0), pod('app', '2', 5)]],
+    ['late', [pod('app', '1', 0), pod('app', '2', 10)]],
+  ]);
+  expect(changedServices(services, ['v'])).toEqual(['late', 'early']);
 });
 
 test('an outlier is above the pods of its own time, and not only once', () => {

@@ -7,7 +7,7 @@ import { MINUTE } from './time';
 export interface Version {
   /** The versions at the end of the service's data, the newest first. */
   running: string[];
-  /** Absent if the range has no older version. */
+  /** The newest deploy of a version that still runs. */
   deploy: Deploy | undefined;
 }
 
@@ -24,52 +24,61 @@ function containerOf({ labels }: Series): string {
   return CONTAINER_LABELS.map((name) => labels[name]).find(Boolean) ?? '';
 }
 
-/**
- * `series` are those of one service, grouped by `labels` and `POD_LABELS`. A sidecar has versions of its own, so the
- * result is that of one container: the one with the newest deploy, or else the most expensive one.
- */
-export function versionOf(series: readonly Series[], labels: readonly string[]): Version | undefined {
-  const containers = [...new Set(series.map(containerOf))]
+/** The versions of each container, the most expensive container first. A sidecar has versions of its own. */
+function versionsByContainer(series: readonly Series[], labels: readonly string[]): Lifetime[][] {
+  const share = (own: Series[]) => sum(own.map(({ summary }) => summary.share));
+  return [...new Set(series.map(containerOf))]
     .map((name) => series.filter((one) => containerOf(one) === name))
-    .map((own) => ({
-      version: versionOfContainer(own, labels),
-      share: sum(own.map(({ summary }) => summary.share)),
-    }))
-    .filter(({ version }) => version);
-  const deployTime = (version: Version | undefined) => version?.deploy?.time ?? 0;
-  return containers.sort((a, b) => deployTime(b.version) - deployTime(a.version) || b.share - a.share)[0]?.version;
+    .sort((a, b) => share(b) - share(a))
+    .map((own) => lifetimes(own, labels))
+    .filter((versions) => versions.length > 0);
 }
 
-/** The first label that changes is the version, as in findings. */
-function versionOfContainer(series: readonly Series[], labels: readonly string[]): Version | undefined {
+interface Lifetime {
+  name: string;
+  first: number;
+  last: number;
+}
+
+/** The values of the first label that changes, the newest first. */
+function lifetimes(series: readonly Series[], labels: readonly string[]): Lifetime[] {
   const valuesOf = (label: string) => [...new Set(series.map((one) => one.labels[label] ?? ''))].filter(Boolean);
   const versionLabel = labels.find((one) => valuesOf(one).length > 1) ?? labels.find((one) => valuesOf(one).length > 0);
-  if (!versionLabel) return undefined;
-  const versions = valuesOf(versionLabel)
+  if (!versionLabel) return [];
+  return valuesOf(versionLabel)
     .map((name) => {
       const own = series.filter((one) => one.labels[versionLabel] === name).map(({ summary }) => summary);
       return {
         name,
         first: Math.min(...own.map((one) => one.firstTime)),
         last: Math.max(...own.map((one) => one.lastTime)),
-        instances: sum(own.map((one) => one.instances)),
       };
     })
     .sort((a, b) => b.first - a.first);
+}
+
+/** The services with several versions in a container. The one with the newest version is first. */
+export function changedServices(byService: ReadonlyMap<string, Series[]>, labels: readonly string[]): string[] {
+  const changes = [...byService].flatMap(([service, series]) =>
+    versionsByContainer(series, labels).flatMap(([newest, older]) => (newest && older ? { service, newest } : [])),
+  );
+  return [...new Set(changes.sort((a, b) => b.newest.first - a.newest.first).map(({ service }) => service))];
+}
+
+/** `series` are those of one service, grouped by `labels` and `POD_LABELS`. `deploys` are the server's for that service. */
+export function versionOf(
+  series: readonly Series[],
+  labels: readonly string[],
+  deploys: readonly Deploy[],
+): Version | undefined {
+  const [versions] = versionsByContainer(series, labels);
+  if (!versions) return undefined;
   const end = Math.max(...versions.map(({ last }) => last));
-  const running = versions.filter(({ last }) => end - last < SAME_TIME);
-  const [newest] = running;
-  // Of the versions that ran last before the deploy, the predecessor is the newest one that is not a canary.
-  const before = (newest?.first ?? 0) - SAME_TIME;
-  const older = versions.filter(({ first }) => first <= before);
-  const latest = Math.min(before, Math.max(...older.map(({ last }) => last)));
-  const candidates = older.filter(({ last }) => last >= latest);
-  const previous = candidates.find((one) => candidates.every(({ instances }) => 2 * one.instances >= instances));
-  return {
-    running: running.map(({ name }) => name),
-    deploy: newest &&
-      previous && { versionLabel, version: newest.name, previousVersion: previous.name, time: newest.first },
-  };
+  const current = series.filter(({ summary }) => end - summary.lastTime < SAME_TIME);
+  const [deploy] = deploys
+    .filter((one) => one.previousVersion && current.some((own) => own.labels[one.versionLabel] === one.version))
+    .sort((a, b) => b.time - a.time);
+  return { running: versions.filter(({ last }) => end - last < SAME_TIME).map(({ name }) => name), deploy };
 }
 
 export interface Outlier {

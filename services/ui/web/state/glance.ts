@@ -3,9 +3,12 @@
 import { fields, string } from '../api/decode';
 import type { Series } from '../api/quantities';
 import type { Selection } from '../api/querier';
-import { type Outlier, outliersOf, POD_LABELS, type Version, versionOf } from '../query/glance';
+import type { Deploy } from '../api/regressions';
+import { escaped } from '../flame/search';
+import { changedServices, type Outlier, outliersOf, POD_LABELS, type Version, versionOf } from '../query/glance';
 import { type Loaded, useLoad } from './load';
-import { client, querier, tenant } from './session';
+import { readQuery, withLabel, writeQuery } from './selection';
+import { client, querier, regressions, tenant } from './session';
 
 /** The names that agents give to the label of an instance, the most exact one first. */
 const INSTANCE_LABELS = [
@@ -20,6 +23,8 @@ const INSTANCE_LABELS = [
 ];
 /** Outliers are looked for among so many instances with the largest shares. */
 const MOST_INSTANCES = 40;
+/** The deploys of each service cost the server a query, so only so many services show theirs. */
+const MOST_DEPLOYED = 20;
 
 export const instanceLabel = (labels: readonly string[]) => INSTANCE_LABELS.find((name) => labels.includes(name));
 
@@ -32,7 +37,15 @@ async function versionLabels(signal: AbortSignal): Promise<string[]> {
     .filter(Boolean);
 }
 
-/** The versions of the services of some selections. */
+/** The server decides which version a deploy has replaced. If it fails, the versions have no deploys. */
+async function deploysOf(services: string[], selection: Selection | undefined, signal: AbortSignal): Promise<Deploy[]> {
+  if (!selection || services.length === 0) return [];
+  const names = services.slice(0, MOST_DEPLOYED).map(escaped).join('|');
+  const query = writeQuery(withLabel(readQuery(selection.selector), 'service_name', '=~', names));
+  return regressions.deploys(query, selection.range, signal).catch(() => []);
+}
+
+/** The versions of the services of some selections, which differ only in their types. */
 export function useVersions(selections: readonly Selection[]): Loaded<ReadonlyMap<string, Version | undefined>> {
   const ask = async (signal: AbortSignal) => {
     const labels = await versionLabels(signal);
@@ -43,7 +56,10 @@ export function useVersions(selections: readonly Selection[]): Loaded<ReadonlyMa
       const service = one.labels.service_name ?? '';
       byService.set(service, [...(byService.get(service) ?? []), one]);
     }
-    return new Map([...byService].map(([service, series]) => [service, versionOf(series, labels)]));
+    const deploys = await deploysOf(changedServices(byService, labels), selections[0], signal);
+    signal.throwIfAborted();
+    const own = (service: string) => deploys.filter((one) => one.service === service);
+    return new Map([...byService].map(([service, series]) => [service, versionOf(series, labels, own(service))]));
   };
   const subject = `${tenant.value} ${selections.map(({ selector }) => selector)}`;
   return useLoad(selections.length > 0 ? JSON.stringify(selections) : undefined, ask, subject, { priority: 'side' });
