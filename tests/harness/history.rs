@@ -87,7 +87,8 @@ impl Past {
         (self.start + 60 * minute) * 1000
     }
 
-    /// Pushes the CPU profiles of three pods. `version` has labels such as `version=1`, or is empty.
+    /// Pushes the CPU profiles of three pods. `version` has labels such as `version=1`, or is empty. It can name the pods
+    /// itself, with `#` for their numbers.
     pub fn push(&self, client: &Client, service: &str, version: &str, minutes: Range<i64>, work: Work) {
         let caller = &PROGRAM.iter().find(|(stack, _)| stack.contains(CAUSE)).expect("the function").0;
         let cause = &caller[..caller.find(CAUSE).expect("the function") + CAUSE.len()];
@@ -110,9 +111,13 @@ impl Past {
         let units = if name.ends_with(".cpu") { "sampleRate=100" } else { "units=bytes" };
         for minute in minutes.step_by(INTERVAL as usize) {
             for pod in 0..PODS {
-                let own = version.replace(['=', ','], "-");
-                let labels =
-                    if version.is_empty() { format!("pod={pod}") } else { format!("pod={own}-{pod},{version}") };
+                let labels = if version.is_empty() {
+                    format!("pod={pod}")
+                } else if version.contains('#') {
+                    version.replace('#', &pod.to_string())
+                } else {
+                    format!("pod={}-{pod},{version}", version.replace(['=', ','], "-"))
+                };
                 let name: String = form_urlencoded::byte_serialize(format!("{name}{{{labels}}}").as_bytes()).collect();
                 let [from, until] = [minute, minute + INTERVAL].map(|minute| self.time_ms(minute) / 1000);
                 let path = format!("/ingest?name={name}&format=folded&from={from}&until={until}&{units}");

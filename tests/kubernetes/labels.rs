@@ -1,8 +1,11 @@
 //! Profiles with the labels that eBPF agents give to pods.
 
+use std::process::Command;
+
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::CPU;
 use flamestore_tests::history::{CAUSE, END, FLAGS, Past, SLOWER, USUAL};
+use flamestore_tests::programs::built;
 use flamestore_tests::{Client, Server, base64};
 use serde_json::{Value, json};
 
@@ -30,6 +33,10 @@ fn of_service(service: &str, more: &[(&str, &str)]) -> Vec<(String, String)> {
 
 fn total(client: &Client, selector: &str) -> i64 {
     client.merged(CPU, selector, now_seconds() - 600, now_seconds() + 1).total
+}
+
+fn fields(list: &Value, names: &[&str]) -> Value {
+    list.as_array().unwrap().iter().map(|it| Value::from_iter(names.iter().map(|name| it[name].clone()))).collect()
 }
 
 fn assert_counted(client: &Client, reason: &str, profiles: u32) {
@@ -85,13 +92,40 @@ fn the_image_tag_is_a_version_and_a_sidecar_is_not_its_predecessor() {
         let proxy = "image_tag=1.27,namespace=shop,container=proxy";
         past.push_each(&client, &format!("{service}.cpu"), proxy, 140..END, |_| "proxy;forward 900\n".to_owned());
     }
-    let fields = |list: &Value, names: &[&str]| -> Value {
-        list.as_array().unwrap().iter().map(|it| Value::from_iter(names.iter().map(|name| it[name].clone()))).collect()
-    };
     let report = past.get(&client, "regressions", 180..END, "{}");
     let found = fields(&report["regressions"], &["service", "container", "function", "previousVersion", "version"]);
     assert_eq!(found, json!([["slower", "app", CAUSE, "1.0", "1.1"]]));
     let deploys = past.get(&client, "deploys", 180..END, "{}");
     let deploys = fields(&deploys["deploys"], &["service", "previousVersion", "version"]);
     assert_eq!(deploys, json!([["same", "1.0", "1.1"], ["slower", "1.0", "1.1"]]));
+}
+
+#[test]
+fn each_workload_is_judged_alone_and_a_new_digest_is_a_deploy_but_new_labels_are_none() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    // The agent adds the workload and the digest from minute 195 on. The job has too little data for a verdict.
+    for (labels, minutes, work) in [
+        ("pod=cart-bbbbbb-xxxx#,image_tag=main", 160..195, USUAL),
+        ("pod=cart-bbbbbb-xxxx#,image_tag=main,workload=cart,image_digest=a", 195..200, USUAL),
+        ("pod=cart-cccccc-xxxx#,image_tag=main,workload=cart,image_digest=b", 200..END, SLOWER),
+        ("pod=search-#,image_tag=7", 170..195, SLOWER),
+        ("pod=search-#,image_tag=7,workload=search,image_digest=c", 195..210, SLOWER),
+        ("pod=search-canary-#,image_tag=8,workload=search-canary,image_digest=d", 210..END, SLOWER),
+        ("pod=job-xxxx#,image_tag=1,workload=job,image_digest=e", 235..END, USUAL),
+    ] {
+        past.push(&client, "server", &format!("namespace=shop,{labels}"), minutes, work);
+    }
+    let report = past.get(&client, "regressions", 180..END, "{}");
+    let names = ["workload", "previousVersion", "version"];
+    assert_eq!(fields(&report["regressions"], &names), json!([["cart", "a", "b"]]), "{report:#}");
+    assert_eq!(fields(&report["deploys"], &names), json!([["cart", "a", "b"], ["search", "7", "8"]]));
+    assert!(report["regressions"][0]["baseline"]["fromMs"].as_i64().unwrap() < past.time_ms(195), "{report:#}");
+    for (version, code) in [("main", 1), ("8", 0), ("1", 10)] {
+        let mut gate = Command::new(built("flamectl"));
+        gate.args(["regressions", "--fail", "--url", client.url(), "--version", version]);
+        let output = gate.output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{version}: {output:?}");
+    }
 }

@@ -20,7 +20,7 @@ change the attributes of a sample, so the distributor removes them.
 {{- $workloads := list "k8s.job.name" "k8s.cronjob.name" "k8s.daemonset.name" "k8s.statefulset.name" "k8s.deployment.name" }}
 {{- $labels := dict "namespace" "k8s.namespace.name" "pod" "k8s.pod.name" "container" "k8s.container.name" "node" "k8s.node.name"
     "image_tag" "container.image.tag" }}
-{{- $kept := concat (keys $labels | sortAlpha) (list "workload" "job" "service.name" "process.executable.name") }}
+{{- $kept := concat (keys $labels | sortAlpha) (list "workload" "image_digest" "job" "service.name" "process.executable.name") }}
 receivers:
   profiling:
     reporter_interval: 15s
@@ -32,12 +32,15 @@ processors:
     pod_association:
       - sources: [{ from: resource_attribute, name: container.id }]
     extract:
-      metadata: {{ concat (values $labels | sortAlpha) $workloads (list "container.id") | toJson }}
+      metadata: {{ concat (values $labels | sortAlpha) $workloads (list "container.id" "container.image.repo_digests" "k8s.replicaset.name") | toJson }}
       annotations:
         - { from: pod, key: pyroscope.io/service_name, tag_name: annotated_name }
         - { from: pod, key: resource.opentelemetry.io/service.name, tag_name: otel_name }
         - { from: pod, key: profiles.grafana.com/service_name, tag_name: profiles_name }
-      labels: [{ from: pod, key: service_name, tag_name: labelled_name }]
+      labels:
+        - { from: pod, key: service_name, tag_name: labelled_name }
+        - { from: pod, key: workload, tag_name: labelled_workload }
+        - { from: pod, key: rollouts-pod-template-hash, tag_name: rollout_hash }
   transform:
     error_mode: ignore
     profile_statements:
@@ -47,8 +50,16 @@ processors:
       {{- range $label, $attribute := $labels }}
       - {{ include "flamestore.ebpfCopy" (list $label $attribute) }}
       {{- end }}
+      - >-
+        set(resource.attributes["image_digest"], Substring(Split(resource.attributes["container.image.repo_digests"][0], "sha256:")[1], 0, 12))
+        where resource.attributes["container.image.repo_digests"] != nil
+      {{- /* The processor does not know Argo Rollouts. */}}
+      - >-
+        set(resource.attributes["workload"], Substring(resource.attributes["k8s.replicaset.name"], 0,
+        Len(resource.attributes["k8s.replicaset.name"]) - Len(resource.attributes["rollout_hash"]) - 1))
+        where resource.attributes["rollout_hash"] != nil and resource.attributes["k8s.replicaset.name"] != nil
       {{- /* For the workload and the service, a later statement replaces the value of an earlier one. */}}
-      {{- range $workloads }}
+      {{- range append $workloads "labelled_workload" }}
       - {{ include "flamestore.ebpfCopy" (list "workload" .) }}
       {{- end }}
       - >-

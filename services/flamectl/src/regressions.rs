@@ -167,8 +167,9 @@ fn fetch(
         .finish();
     let text = client.get(&format!("{PATH}?{query}"))?;
     let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
+    let versions = args.version.as_deref().map(|version| gate::versions_meant(version, &report.deploys));
     report.regressions.retain(|one| {
-        (args.version.is_none() || one.version == args.version)
+        versions.as_ref().is_none_or(|meant| one.version.as_ref().is_some_and(|version| meant.contains(version)))
             && (one.kind == RegressionKind::Growth || one.after.share - one.before.share >= args.min_share)
     });
     Ok(report)

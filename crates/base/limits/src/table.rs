@@ -124,7 +124,7 @@ macro_rules! limits {
 const V2: Effect = Effect::None("there is only one storage layout and one write path");
 const SHARDS: Effect = Effect::None("placement follows the observed load, not a fixed number of shards");
 const ENFORCED: Effect = Effect::Enforced;
-const VERSION_LABELS: [&str; 15] = [
+const VERSION_LABELS: [&str; 16] = [
     "version",
     "service_version",
     "service.version",
@@ -140,6 +140,7 @@ const VERSION_LABELS: [&str; 15] = [
     "container.image.tag",
     "container_image_tag",
     "container.image.tags",
+    "image_digest",
 ];
 
 limits! {

@@ -34,7 +34,7 @@ pub async fn regressions(
     for (index, subject) in subjects.iter().enumerate() {
         // One profile type of a service is enough to find its deploys.
         let before = subjects[..index].last();
-        let lists_deploys = before.is_none_or(|it| it.service != subject.service || it.container != subject.container);
+        let lists_deploys = before.is_none_or(|it| it.program() != subject.program());
         calls.push(async move {
             let examine = ExamineRequest { request: request.clone(), subject: subject.clone(), lists_deploys };
             (subject, within(deadline, caller.run(examine)).await)

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 
 use flamestore_contract::DroppedLabels;
 use flamestore_limits::Limits;
-use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, POD_LABELS};
+use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, POD_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL, PROCESS_LABELS, THREAD_LABELS};
 use flamestore_model::{Label, LabelsBuilder};
@@ -88,6 +88,7 @@ pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, li
 fn is_needed(name: &str, limits: &Limits) -> bool {
     let lists: [&[&str]; 5] = [&NEEDED, &PROCESS_LABELS, &THREAD_LABELS, &NAMESPACE_LABELS, &CONTAINER_LABELS];
     lists.iter().any(|list| list.contains(&name))
+        || name == WORKLOAD_LABEL
         || NEEDED_PREFIXES.iter().any(|prefix| name.starts_with(prefix))
         || limits.version_labels.iter().any(|version| version == name)
 }

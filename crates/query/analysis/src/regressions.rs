@@ -6,10 +6,12 @@
 
 mod deploys;
 mod describe;
+mod digests;
 mod growth;
 mod history;
 mod screen;
 mod subjects;
+mod workloads;
 
 use flamestore_detect::{BASELINE_MS, Detected, Sufficiency};
 use flamestore_model::{Fault, Selector};

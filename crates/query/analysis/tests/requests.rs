@@ -164,7 +164,8 @@ async fn advice_and_endpoints_pass_between_processes() {
 
 #[tokio::test]
 async fn an_analysis_of_a_day_makes_at_most_twelve_reads() {
-    let subject = Subject { service: "shop".into(), container: None, profile_type: everything().profile_type };
+    let subject =
+        Subject { service: "shop".into(), container: None, workload: None, profile_type: everything().profile_type };
     let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
     let (report, reads) = Store::start().await.run(ExamineRequest { request, subject, lists_deploys: true }).await;
     let [found] = &report.regressions[..] else { panic!("{report:?}") };

@@ -1,5 +1,6 @@
 //! The versions of a service over time, with their load.
 
+use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use crate::history::{History, HistoryScope, LoadPoint, VersionSeries};
@@ -135,9 +136,13 @@ impl Fleet {
 
     /// Returns the index of the run that a new one replaces: the largest just before it.
     pub(crate) fn predecessor(&self, new: &Run) -> Option<usize> {
-        let last_ms = self.last_before(new.from_ms)?;
+        self.largest_before(&new.version, new.from_ms)
+    }
+
+    fn largest_before(&self, version: &str, from_ms: i64) -> Option<usize> {
+        let last_ms = self.last_before(from_ms)?;
         let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR / 6, last_ms).profiled;
-        let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != new.version && size(index) > 0.0);
+        let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != version && size(index) > 0.0);
         others.max_by(|a, b| size(a).total_cmp(&size(b)))
     }
 
@@ -148,6 +153,39 @@ impl Fleet {
     }
 }
 
+/// A time in which a version has data whenever the service has.
+#[derive(Debug)]
+pub struct Rollout {
+    pub version: String,
+    /// The version with which findings compare it. `None` at the start of the data.
+    pub previous: Option<String>,
+    pub from_ms: i64,
+    pub until_ms: i64,
+}
+
+/// Returns the newest starts of versions, the newest first. A rollback is one, however soon it follows.
+pub fn rollouts(series: Vec<VersionSeries>, step_ms: i64, until_ms: i64, limit: usize) -> Vec<Rollout> {
+    let Some(fleet) = Fleet::of(series, step_ms, until_ms) else { return Vec::new() };
+    let mut found = Vec::new();
+    for run in &fleet.runs {
+        for points in run.points.chunk_by(|a, b| fleet.last_before(b.time_ms) <= Some(a.time_ms + step_ms)) {
+            found.push(Rollout {
+                version: run.version.clone(),
+                previous: None,
+                from_ms: points[0].time_ms,
+                until_ms: points[points.len() - 1].time_ms + step_ms,
+            });
+        }
+    }
+    found.sort_by_key(|rollout| Reverse(rollout.from_ms));
+    found.truncate(limit);
+    for rollout in &mut found {
+        let previous = fleet.largest_before(&rollout.version, rollout.from_ms);
+        rollout.previous = previous.map(|index| fleet.runs[index].version.clone());
+    }
+    found
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -155,6 +193,15 @@ mod tests {
     fn series(version: &str, minutes: impl Iterator<Item = i64>) -> VersionSeries {
         let point = |minute| LoadPoint { time_ms: minute * MINUTE, value: 6.0, instances: 2.0 };
         VersionSeries { version: version.to_owned(), points: minutes.map(point).collect(), profile_ms: 5 * MINUTE }
+    }
+
+    #[test]
+    fn a_quick_rollback_is_a_rollout_and_a_brief_version_is_no_predecessor() {
+        let all = vec![series("1", (0..5).chain(20..30).chain(34..50)), series("2", 30..32), series("3", 32..34)];
+        let found = rollouts(all, MINUTE, DAY, 10);
+        let starts = Vec::from_iter(found.iter().map(|one| (one.version.as_str(), one.from_ms / MINUTE)));
+        assert_eq!(starts, [("1", 34), ("3", 32), ("2", 30), ("1", 0)]);
+        assert_eq!([1, 2, 3].map(|index| found[index].previous.as_deref()), [Some("1"), Some("1"), None]);
     }
 
     #[test]

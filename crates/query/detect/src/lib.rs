@@ -42,6 +42,7 @@ pub use allocations::{Allocator, allocator};
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
+pub use fleet::{Rollout, rollouts};
 pub use history::{History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;

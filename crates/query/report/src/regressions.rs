@@ -31,9 +31,14 @@ impl RegressionReport {
     pub fn sort(&mut self) {
         self.regressions.sort_by(Regression::cmp_by_cost);
         self.services.sort_by(|a, b| {
-            (&a.service, &a.container, &a.profile_type).cmp(&(&b.service, &b.container, &b.profile_type))
+            (&a.service, &a.container, &a.workload, &a.profile_type).cmp(&(
+                &b.service,
+                &b.container,
+                &b.workload,
+                &b.profile_type,
+            ))
         });
-        self.deploys.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
+        self.deploys.sort_by(|a, b| (a.time_ms, &a.service, &a.workload).cmp(&(b.time_ms, &b.service, &b.workload)));
     }
 }
 
@@ -47,7 +52,7 @@ pub const BYTES: &str = "bytes";
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Regression {
-    /// Depends only on the service, the container, the profile type, the function and the version.
+    /// Depends only on the service, the container, the workload, the profile type, the function and the version.
     pub id: String,
     /// The same for all causes of one deploy, and for the changes of a service without one.
     #[serde(default)]
@@ -57,6 +62,8 @@ pub struct Regression {
     /// Set if the service has several containers, each of which is examined alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub profile_type: String,
     pub function: String,
     /// The nearest own code that calls the function, unless that is own code itself.
@@ -106,6 +113,11 @@ pub struct RuntimeEffect {
 }
 
 impl Regression {
+    /// Returns the workload, unless the service is named after it.
+    pub fn distinct_workload(&self) -> Option<&String> {
+        self.workload.as_ref().filter(|name| self.service.rsplit('/').next() != Some(name.as_str()))
+    }
+
     /// Orders the more expensive one first. Costs in cores come before other units.
     pub fn cmp_by_cost(&self, other: &Regression) -> Ordering {
         let [own, others] = [self, other].map(|one| (one.cost_unit != CORES, one.cost_unit != BYTES, &one.cost_unit));
@@ -166,6 +178,8 @@ pub struct ServiceCheck {
     pub service: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub profile_type: String,
     pub status: CheckStatus,
     /// Explains each status but `Examined`.
@@ -190,10 +204,17 @@ pub enum CheckStatus {
 #[serde(rename_all = "camelCase")]
 pub struct DeployMark {
     pub service: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub version: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
     pub version_label: String,
+    /// Set if the versions are the digests of images with this tag.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image_tag: Option<String>,
     pub time_ms: i64,
     /// The end of the version's data that follows, within the range.
     pub last_ms: i64,

@@ -87,8 +87,14 @@ pub fn group(regression: &Regression) -> String {
     hash(regression, &[])
 }
 
-fn hash(Regression { service, container, version, .. }: &Regression, more: &[(&str, &String)]) -> String {
-    let own = [("service", Some(service)), ("container", container.as_ref()), ("version", version.as_ref())];
+fn hash(regression: &Regression, more: &[(&str, &String)]) -> String {
+    let Regression { service, container, version, .. } = regression;
+    let own = [
+        ("service", Some(service)),
+        ("container", container.as_ref()),
+        ("workload", regression.distinct_workload()),
+        ("version", version.as_ref()),
+    ];
     let own = own.into_iter().filter_map(|(name, value)| Some((name, value?)));
     format!("{:016x}", Labels::from_pairs(own.chain(more.iter().copied())).fingerprint().0)
 }
@@ -171,7 +177,11 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     let effects: String = regression.effects.iter().map(effect).collect();
     let container = regression.container.iter().filter(|name| !name.is_empty());
     let container: String = container.map(|name| format!(" (container {name})")).collect();
-    format!("{service}{container}{version}: {change}, {} more, {period}{place}{effects}", amount(regression.cost))
+    let workload = regression.distinct_workload().map(|name| format!(" (workload {name})")).unwrap_or_default();
+    format!(
+        "{service}{workload}{container}{version}: {change}, {} more, {period}{place}{effects}",
+        amount(regression.cost)
+    )
 }
 
 fn time(ms: i64) -> String {

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_config::sections::DiscoverySection;
-use flamestore_model::kubernetes::with_underscores;
+use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL, short_digest, with_underscores};
 use flamestore_model::labels::names;
 use flamestore_model::time_text;
 use flamestore_record::{ProfileEndpoint, ScrapeTarget};
@@ -23,7 +23,9 @@ const MAX_TEXT_BYTES: usize = 512;
 const MAX_POD_LABELS: usize = 100;
 /// These annotations become labels.
 const SOURCE_LABELS: [&str; 3] = ["service_repository", "service_git_ref", "service_root_path"];
-const DIGEST_CHARS: usize = 12;
+/// The containers that service meshes inject.
+const MESH_PROXIES: [&str; 6] =
+    ["linkerd-proxy", "istio-proxy", "kuma-sidecar", "consul-dataplane", "envoy-sidecar", "envoy"];
 
 struct ProfileType {
     /// Its word in annotations.
@@ -95,6 +97,7 @@ pub(super) fn targets(pod: &Pod, config: &DiscoverySection) -> Vec<PodTarget> {
         if annotation("scrape") != Some("true") {
             continue;
         }
+        let main = container_named(pod, annotation("container")).unwrap_or(main);
         let found = port(pod, main, annotation("port_name"), annotation("port")).and_then(|(container, port)| {
             let path = annotation("path").unwrap_or(profile_type.path);
             Ok((container, port, url(annotation("scheme"), SocketAddr::new(ip, port), path)?))
@@ -125,10 +128,15 @@ pub(super) fn targets(pod: &Pod, config: &DiscoverySection) -> Vec<PodTarget> {
     by_port.into_iter().map(target).collect()
 }
 
-/// A mesh can put its proxy first, and then names the application for kubectl.
+/// A mesh can put its proxy first, and does not always name the application for kubectl.
 fn main_container(pod: &Pod) -> Option<&ContainerSpec> {
-    let named = pod.annotation("kubectl.kubernetes.io/default-container");
-    pod.spec.containers.iter().find(|container| Some(&*container.name) == named).or(pod.spec.containers.first())
+    container_named(pod, pod.annotation("kubectl.kubernetes.io/default-container"))
+        .or_else(|| pod.spec.containers.iter().find(|container| !MESH_PROXIES.contains(&container.name.as_str())))
+        .or(pod.spec.containers.first())
+}
+
+fn container_named<'a>(pod: &'a Pod, name: Option<&str>) -> Option<&'a ContainerSpec> {
+    pod.spec.containers.iter().find(|container| Some(container.name.as_str()) == name)
 }
 
 /// The name selects the container, and the number overrides that of its port. An error starts with the key of the annotation.
@@ -191,32 +199,38 @@ fn service_name(pod: &Pod, container: &ContainerSpec) -> String {
     name.map_or_else(|| format!("{}/{}", pod.metadata.namespace, container.name), str::to_owned)
 }
 
-/// The labels of the pod cannot replace those that discovery sets.
+/// The labels of the pod cannot replace those that discovery sets, except for the workload.
 fn labels(pod: &Pod, container: &ContainerSpec, service: &str, address: &str) -> Vec<(String, String)> {
     let of_pod = pod.metadata.labels.iter().take(MAX_POD_LABELS);
     let mut labels: BTreeMap<String, &str> = of_pod.map(|(name, value)| (with_underscores(name), &**value)).collect();
     labels.remove("job");
     let source = SOURCE_LABELS.into_iter().filter_map(|name| Some((name, pod.annotation(&format!("{PREFIX}{name}"))?)));
     let image_id = pod.status_of(&container.name).map_or("", |status| &status.image_id);
+    // Some runtimes report a digest for each architecture, so that of the specification is better.
+    let digest = short_digest(&container.image).or_else(|| short_digest(image_id));
+    if let Some(digest) = digest {
+        labels.insert(DIGEST_LABEL.to_owned(), digest);
+    }
+    if let Some(workload) = pod.workload() {
+        labels.entry(WORKLOAD_LABEL.to_owned()).or_insert(workload);
+    }
     let own = [
         (names::SERVICE_NAME, service),
         ("namespace", &pod.metadata.namespace),
         ("pod", &pod.metadata.name),
         ("container", &container.name),
         ("instance", address),
-        ("image_tag", image_tag(&container.image, image_id)),
+        (TAG_LABEL, image_tag(&container.image).or(digest).unwrap_or("latest")),
     ];
     labels.extend(source.chain(own).map(|(name, value)| (name.to_owned(), value)));
     let short = labels.into_iter().filter(|(_, value)| value.len() <= MAX_TEXT_BYTES);
     short.map(|(name, value)| (name, value.to_owned())).collect()
 }
 
-/// Returns the start of the digest if the tag tells no version.
-fn image_tag<'a>(image: &'a str, image_id: &'a str) -> &'a str {
+/// Returns `None` if the tag tells no version.
+fn image_tag(image: &str) -> Option<&str> {
     let name = image.split('@').next().unwrap_or_default().rsplit('/').next().unwrap_or_default();
-    let digest = |text: &'a str| text.split_once("sha256:")?.1.get(..DIGEST_CHARS);
-    let tag = name.split_once(':').map(|(_, tag)| tag).filter(|tag| *tag != "latest");
-    tag.or_else(|| digest(image)).or_else(|| digest(image_id)).unwrap_or("latest")
+    name.split_once(':').map(|(_, tag)| tag).filter(|tag| *tag != "latest")
 }
 
 #[cfg(test)]
@@ -230,6 +244,7 @@ mod tests {
         let pod = json!({
             "metadata": {"name": "cart-1", "namespace": "shop", "annotations": annotations, "labels": labels},
             "spec": {"containers": [
+                {"name": "linkerd-proxy", "image": "linkerd:2"},
                 {"name": "cart", "image": "example.org:5000/cart:1.10", "ports": [{"name": "web", "containerPort": 80}]},
                 {"name": "proxy", "image": "proxy", "ports": [{"name": "http-metrics", "containerPort": 9090}]},
             ]},
@@ -279,7 +294,10 @@ mod tests {
             goroutine.labels,
             [("__name__", "goroutine"), ("job", "pyroscope.scrape.pyroscope_scrape_goroutine")]
         );
-        assert!(labels_of(proxy).contains("container=proxy image_tag=0123456789ab instance=[fd00::7]:9090"));
+        assert!(
+            labels_of(proxy)
+                .contains("container=proxy image_digest=0123456789ab image_tag=0123456789ab instance=[fd00::7]:9090")
+        );
         assert_eq!(proxy.scrape.endpoints.len(), 1, "mutex is not among the configured types");
         assert_eq!(proxy.started_nanos, Some(9_000_000_000));
     }
@@ -291,6 +309,13 @@ mod tests {
         assert_eq!(targets_of(&cpu, label.clone())[0].service, "of-label");
         assert_eq!(targets_of(&[cpu[0], cpu[1], ("service_name", "given")], label)[0].service, "given");
         assert_eq!(targets_of(&[("cpu.scrape", "false"), cpu[1]], json!({})), []);
+    }
+
+    #[test]
+    fn an_undeclared_port_belongs_to_the_application_and_not_to_the_mesh() {
+        let cpu = [("cpu.scrape", "true"), ("cpu.port", "6060"), ("cpu.container", "proxy")];
+        assert_eq!(targets_of(&cpu[..2], json!({}))[0].service, "shop/cart");
+        assert_eq!(targets_of(&cpu, json!({}))[0].service, "shop/proxy");
     }
 
     #[test]

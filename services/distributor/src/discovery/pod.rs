@@ -5,6 +5,9 @@ use std::collections::BTreeMap;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+/// A CronJob names a Job after the minutes since 1970.
+const SCHEDULE_DIGITS: usize = 8;
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 pub(super) struct Pod {
@@ -23,6 +26,15 @@ pub(super) struct Metadata {
     deletion_timestamp: Option<String>,
     pub(super) labels: BTreeMap<String, String>,
     pub(super) annotations: BTreeMap<String, String>,
+    owner_references: Vec<Owner>,
+}
+
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+struct Owner {
+    kind: String,
+    name: String,
+    controller: bool,
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -87,6 +99,23 @@ impl Pod {
         self.metadata.annotations.get(name).map(|value| value.trim()).filter(|value| !value.is_empty())
     }
 
+    /// Returns the name of the object that outlasts a deploy. Names tell the owner of an owner, so the right to read pods suffices.
+    pub(super) fn workload(&self) -> Option<&str> {
+        let owner = self.metadata.owner_references.iter().find(|owner| owner.controller)?;
+        let (start, end) = owner.name.rsplit_once('-').unwrap_or((owner.name.as_str(), ""));
+        let is_generated = match owner.kind.as_str() {
+            // Argo Rollouts gives the label a prefix.
+            "ReplicaSet" => {
+                self.metadata.labels.iter().any(|(name, value)| name.ends_with("pod-template-hash") && value == end)
+            }
+            "Job" => end.len() == SCHEDULE_DIGITS && end.bytes().all(|byte| byte.is_ascii_digit()),
+            // A static pod belongs to its node.
+            "Node" => return None,
+            _ => false,
+        };
+        Some(if is_generated { start } else { owner.name.as_str() })
+    }
+
     /// Its phase may still be `Running`, while another pod has its address.
     pub(super) fn has_ended(&self) -> bool {
         let containers = &self.status.container_statuses;
@@ -98,5 +127,29 @@ impl Pod {
     pub(super) fn status_of(&self, container: &str) -> Option<&ContainerStatus> {
         let PodStatus { container_statuses, init_container_statuses, .. } = &self.status;
         container_statuses.iter().chain(init_container_statuses).find(|status| status.name == container)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn the_workload_outlasts_revisions_and_runs() {
+        for (kind, name, label, workload) in [
+            ("ReplicaSet", "my-cart-5d8f7c", "pod-template-hash", Some("my-cart")),
+            ("ReplicaSet", "my-cart-5d8f7c", "rollouts-pod-template-hash", Some("my-cart")),
+            ("ReplicaSet", "my-cart", "app", Some("my-cart")),
+            ("StatefulSet", "cart-db", "app", Some("cart-db")),
+            ("Job", "report-29979720", "app", Some("report")),
+            ("Job", "migrate-db", "app", Some("migrate-db")),
+            ("Node", "node-1", "app", None),
+        ] {
+            let owners = json!([{"kind": "Other", "name": "x"}, {"kind": kind, "name": name, "controller": true}]);
+            let pod = json!({"metadata": {"ownerReferences": owners, "labels": {label: "5d8f7c"}}});
+            assert_eq!(serde_json::from_value::<Pod>(pod).unwrap().workload(), workload, "{name}");
+        }
     }
 }

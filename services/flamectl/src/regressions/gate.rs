@@ -1,10 +1,14 @@
 //! Decides whether a rollout may go on.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::ProfileType;
-use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState, ServiceCheck};
+use flamestore_model::kubernetes::short_digest;
+use flamestore_report::regressions::{
+    CheckStatus, DeployMark, Regression, RegressionReport, RegressionState, ServiceCheck,
+};
 
 use crate::columns::plain;
 use crate::failure::{Exit, Failure};
@@ -31,6 +35,7 @@ impl Gate<'_> {
     fn counts(&self, regression: &Regression, report: &RegressionReport) -> bool {
         let is_doubtful = report.services.iter().any(|check| {
             (&check.service, &check.profile_type) == (&regression.service, &regression.profile_type)
+                && check.workload == regression.workload
                 && check.status == CheckStatus::Partial
         });
         !is_doubtful
@@ -45,13 +50,15 @@ impl Gate<'_> {
         if report.services.is_empty() {
             return Err("no service has profiles in the range".to_owned());
         }
-        let is_deployed = |service: &str, min_duration: Duration| {
-            self.version.is_none_or(|version| {
-                let mut deploys = report.deploys.iter().filter(|one| one.service == service && one.version == version);
+        let versions = self.version.map(|version| versions_meant(version, &report.deploys));
+        let is_deployed = |check: &ServiceCheck, min_duration: Duration| {
+            versions.as_ref().is_none_or(|meant| {
+                let mut deploys =
+                    report.deploys.iter().filter(|one| concerns(one, check) && meant.contains(&one.version));
                 deploys.any(|one| Duration::from_millis(one.last_ms.abs_diff(one.time_ms)) >= min_duration)
             })
         };
-        let checks: Vec<_> = report.services.iter().filter(|one| is_deployed(&one.service, Duration::ZERO)).collect();
+        let checks: Vec<_> = report.services.iter().filter(|one| is_deployed(one, Duration::ZERO)).collect();
         let version = self.version.unwrap_or_default();
         if checks.is_empty() {
             return Err(format!("no service changed to version {version} since {}", times::shown(report.from_ms)));
@@ -60,7 +67,7 @@ impl Gate<'_> {
         let has_rate = |service: &str| checks.iter().any(|check| check.service == service && is_rate(check));
         for check in checks.iter().filter(|check| is_rate(check) || !has_rate(&check.service)) {
             let service = &check.service;
-            if !is_deployed(service, self.min_duration) {
+            if !is_deployed(check, self.min_duration) {
                 return Err(format!("{service} {version} has run for less than --min-duration"));
             }
             if let Some(reason) = check.reason.as_ref().filter(|_| check.status == CheckStatus::Insufficient) {
@@ -69,6 +76,22 @@ impl Gate<'_> {
         }
         Ok(())
     }
+}
+
+/// Returns the versions that `--version` stands for. A tag that has moved means the newest image of each workload.
+pub(super) fn versions_meant(version: &str, deploys: &[DeployMark]) -> BTreeSet<String> {
+    let mut newest = BTreeMap::new();
+    for deploy in deploys.iter().filter(|one| one.image_tag.as_deref() == Some(version)) {
+        newest.insert((&deploy.service, &deploy.container, &deploy.workload), deploy.version.as_str());
+    }
+    newest.into_values().chain([version]).chain(short_digest(version)).map(str::to_owned).collect()
+}
+
+/// Servers up to 0.4 do not name the container of a deploy.
+fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
+    deploy.service == check.service
+        && deploy.workload == check.workload
+        && (deploy.container.is_none() || deploy.container == check.container)
 }
 
 /// Fails if regressions may be missing.
@@ -96,6 +119,7 @@ mod tests {
     fn exit(statuses: [CheckStatus; 2], state: Option<RegressionState>) -> Exit {
         let check = |(profile_type, status): (&str, CheckStatus)| ServiceCheck {
             container: None,
+            workload: None,
             service: "app".into(),
             profile_type: profile_type.into(),
             status,

@@ -66,7 +66,10 @@ fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
         after,
         format!("{}/{}", instances.affected, instances.total),
         times::shown(regression.since_ms),
-        plain(&regression.service),
+        match regression.distinct_workload() {
+            Some(workload) => plain(&format!("{} ({workload})", regression.service)),
+            None => plain(&regression.service),
+        },
         plain(regression.version.as_deref().unwrap_or("-")),
         plain(&(regression.function.clone() + &regression.details())),
     ]

@@ -43,16 +43,32 @@ pub(super) struct SubjectKey {
     service: String,
     container: Option<String>,
     profile_type: String,
+    workload: Option<String>,
 }
 
 impl SubjectKey {
     fn of_subject(subject: &Subject) -> Self {
         let profile_type = subject.profile_type.to_string();
-        SubjectKey { service: subject.service.clone(), container: subject.container_name(), profile_type }
+        SubjectKey {
+            service: subject.service.clone(),
+            container: subject.container_name(),
+            profile_type,
+            workload: subject.workload_name(),
+        }
     }
 
-    fn of_finding(Regression { service, container, profile_type, .. }: &Regression) -> Self {
-        SubjectKey { service: service.clone(), container: container.clone(), profile_type: profile_type.clone() }
+    /// A finding of version 0.4 names no workload. It belongs to the first one of its service, until an analysis names it.
+    fn of_finding(finding: &Regression, subjects: &BTreeMap<SubjectKey, Subject>) -> Self {
+        let key = SubjectKey {
+            service: finding.service.clone(),
+            container: finding.container.clone(),
+            profile_type: finding.profile_type.clone(),
+            workload: finding.workload.clone(),
+        };
+        match subjects.range(key.clone()..).next() {
+            Some((next, _)) if key == (SubjectKey { workload: None, ..next.clone() }) => next.clone(),
+            _ => key,
+        }
     }
 }
 
@@ -150,7 +166,7 @@ impl<'a> Evaluation<'a> {
             batches.extend(self.screen(wave, screens).await);
         }
         for tracked in known {
-            let key = SubjectKey::of_finding(&tracked.regression);
+            let key = SubjectKey::of_finding(&tracked.regression, &subjects);
             if let Some(screened) = screens.get_mut(&key)
                 && tracked.is_open()
                 && tracked.confirmed_at_ms.max(screened.analysed_ms) < self.until_ms - RECENT_MS

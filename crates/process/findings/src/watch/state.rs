@@ -153,6 +153,7 @@ impl Tracked {
             && (&own.service, &own.container, &own.profile_type)
                 == (&other.service, &other.container, &other.profile_type)
             && (function_of(&own.function) == other.function || own.version == other.version)
+            && share_workload(own, other)
             && starts_together(own, other)
     }
 
@@ -177,7 +178,13 @@ pub(crate) fn is_same_regression(a: &Regression, b: &Regression) -> bool {
     let work = |one: &Regression| one.runtime_work.or_else(|| RuntimeWork::of(&one.function));
     (&a.service, &a.container, &a.profile_type, &a.version) == (&b.service, &b.container, &b.profile_type, &b.version)
         && (function_of(&a.function) == function_of(&b.function) || (work(a).is_some() && work(a) == work(b)))
+        && share_workload(a, b)
         && starts_together(a, b)
+}
+
+/// Findings of versions up to 0.4 name no workload.
+fn share_workload(a: &Regression, b: &Regression) -> bool {
+    a.workload == b.workload || a.workload.is_none() || b.workload.is_none()
 }
 
 fn starts_together(a: &Regression, b: &Regression) -> bool {

@@ -31,6 +31,7 @@ impl StoredHistory<'_> {
             },
             service: service.clone(),
             container: self.subject.container_name(),
+            workload: self.subject.workload_name(),
             profile_type: profile_type.to_string(),
             function: found.function.clone(),
             caller: found.caller.clone(),

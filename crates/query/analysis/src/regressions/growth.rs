@@ -38,7 +38,7 @@ impl Session {
                 ));
             }
             let service = service.unwrap_or_default().to_owned();
-            let subject = Subject { service, container: None, profile_type: profile_type.clone() };
+            let subject = Subject { service, container: None, workload: None, profile_type: profile_type.clone() };
             let history = self.history_of_series(&subject, selection.wanted.selector.clone(), &series);
             report =
                 flamestore_detect::slopes(&history, range.from_nanos / 1_000_000, range.to_nanos / 1_000_000).await?;

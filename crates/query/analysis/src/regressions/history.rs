@@ -10,6 +10,7 @@ use flamestore_detect::{
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
+use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::measure::Measure;
 use flamestore_model::short_types::StoredTypes;
@@ -20,8 +21,9 @@ use flamestore_model::{
 use flamestore_tasks::blocking;
 use foldhash::HashSet;
 
+use super::digests::Digests;
 use super::subjects::is_about_type;
-use super::{RegressionRequest, Subject};
+use super::{RegressionRequest, Subject, workloads};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
 use crate::quantities::{finished, quantity_query, without_end};
@@ -54,6 +56,7 @@ pub(super) struct StoredHistory<'a> {
     pub(super) version_label: Option<String>,
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
+    pub(super) digests: Digests,
     instance_label: Option<String>,
     /// No profile is older.
     oldest_ms: i64,
@@ -81,8 +84,10 @@ impl Session {
             history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
         }
         let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
-        let select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
-        history.choose_labels(&self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?, candidates);
+        let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
+        select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
+        let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
+        history.choose_labels(&series, candidates);
         Ok(history)
     }
 
@@ -98,6 +103,7 @@ impl Session {
         let mut history = self.open_history(subject, Vec::new());
         let series: Vec<LabelSet> =
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
+        let series = history.select_workload(series);
         history.choose_labels(&series, &candidates);
         history.loaded = Some(points);
         history
@@ -126,6 +132,7 @@ impl Session {
             selector,
             version_label: None,
             versions: 0,
+            digests: Digests::default(),
             instance_label: None,
             oldest_ms: 0,
             loaded: None,
@@ -134,10 +141,25 @@ impl Session {
 }
 
 impl StoredHistory<'_> {
+    /// Narrows the selector to the workload of the subject. Returns the series that remain.
+    fn select_workload(&mut self, mut series: Vec<LabelSet>) -> Vec<LabelSet> {
+        let Some(name) = &self.subject.workload else { return series };
+        for condition in workloads::conditions(name, &series) {
+            series.retain(|set| workloads::holds(&condition, set));
+            if !self.selector.matchers.contains(&condition) {
+                self.selector.matchers.push(condition);
+            }
+        }
+        series
+    }
+
     fn choose_labels(&mut self, series: &[LabelSet], candidates: &[String]) {
         if let Some((label, versions)) = version_label(series, candidates) {
             self.version_label = Some(label.to_owned());
-            self.versions = versions;
+            if label == DIGEST_LABEL {
+                self.digests = Digests::of(series);
+            }
+            self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, candidates);
     }
@@ -230,7 +252,7 @@ impl StoredHistory<'_> {
         let pairs = [(&self.version_label, &scope.version), (&self.instance_label, &scope.instance)];
         let matchers =
             pairs.into_iter().filter_map(|(label, value)| Some(Matcher::equal(label.as_ref()?, value.as_ref()?)));
-        matchers.fold(self.selector.clone(), Selector::and)
+        matchers.map(|matcher| self.digests.widen(matcher)).fold(self.selector.clone(), Selector::and)
     }
 
     fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
@@ -268,7 +290,7 @@ impl StoredHistory<'_> {
         let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit: MAX_VERSIONS, ..Default::default() };
         let Quantities { total, groups, .. } = self.quantities(scope, options).await?;
         let series = if self.version_label.is_some() { groups } else { vec![total] };
-        Ok(series.into_iter().filter(|series| !series.points.is_empty()).collect())
+        Ok(self.digests.join(series.into_iter().filter(|series| !series.points.is_empty()).collect()))
     }
 }
 
@@ -284,14 +306,7 @@ impl History for StoredHistory<'_> {
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
-        let convert = |series: &QuantitySeries| VersionSeries {
-            version: group_name(series).to_owned(),
-            profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
-            points: (series.points.iter())
-                .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
-                .collect(),
-        };
-        Ok(self.by_version(scope, step_ms).await?.iter().map(convert).collect())
+        Ok(self.by_version(scope, step_ms).await?.iter().map(version_series).collect())
     }
 
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
@@ -326,6 +341,16 @@ impl History for StoredHistory<'_> {
             each(trees.next().await?.tree()?.value);
         }
         Ok(())
+    }
+}
+
+pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
+    VersionSeries {
+        version: group_name(series).to_owned(),
+        profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
+        points: (series.points.iter())
+            .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
+            .collect(),
     }
 }
 

@@ -100,7 +100,9 @@ impl Session {
             let selector = subject.selector();
             let series = loaded.as_mut().map(|all| {
                 let of_service = all.entry(subject.service.clone()).or_default();
-                of_service.extract_if(.., |series| selector.matches(&series.labels)).collect()
+                of_service
+                    .extract_if(.., |series| selector.matches(&series.labels) && subject.has_workload_of(series))
+                    .collect()
             });
             let points = series.map(|series| LoadedPoints { from_ms, until_ms, series });
             let session = self.fork();

@@ -2,19 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS};
+use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, TypeWanted, value_of,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TypeWanted,
+    value_of,
 };
 use flamestore_report::regressions::{CheckStatus, ServiceCheck};
 use serde::{Deserialize, Serialize};
 
-use super::{RegressionRequest, deploys};
+use super::{RegressionRequest, deploys, workloads};
 use crate::caller::Caller;
 
 /// One profile type of one service.
@@ -23,6 +24,9 @@ pub struct Subject {
     pub service: String,
     /// Set if the service has several, so that a sidecar is never compared with its application.
     pub container: Option<Container>,
+    /// Set if the service has workloads. It is empty for the series that belong to none.
+    #[serde(default)]
+    pub workload: Option<String>,
     pub profile_type: ProfileType,
 }
 
@@ -38,6 +42,7 @@ impl Subject {
         ServiceCheck {
             service: self.service.clone(),
             container: self.container_name(),
+            workload: self.workload_name(),
             profile_type: self.profile_type.to_string(),
             status,
             reason,
@@ -48,7 +53,21 @@ impl Subject {
         self.container.as_ref().map(|container| container.name.clone())
     }
 
-    /// Selects its series of all types.
+    pub fn workload_name(&self) -> Option<String> {
+        self.workload.clone().filter(|name| !name.is_empty())
+    }
+
+    /// Returns the fields that all profile types of a program share.
+    pub fn program(&self) -> (&str, Option<&Container>, Option<&str>) {
+        (&self.service, self.container.as_ref(), self.workload.as_deref())
+    }
+
+    pub(super) fn has_workload_of(&self, series: &SeriesPoints) -> bool {
+        let name = workloads::name_of(series.labels.get(WORKLOAD_LABEL).unwrap_or_default());
+        self.workload.as_deref().is_none_or(|own| own == name)
+    }
+
+    /// Selects the series of its service and container, of all types and workloads.
     pub(super) fn selector(&self) -> Selector {
         let container = self.container.iter().map(|Container { label, name }| Matcher::equal(label, name));
         container.fold(Selector::default().and(Matcher::equal(names::SERVICE_NAME, &self.service)), Selector::and)
@@ -56,7 +75,7 @@ impl Subject {
 }
 
 impl Caller {
-    /// Returns the subjects that have profiles in the range, by service and container. The CPU type of each is first.
+    /// Returns the subjects that have profiles in the range, by program. The CPU type of each is first.
     pub async fn subjects(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
         let series = self.service_series(request, USUAL_DURATION_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
@@ -67,10 +86,11 @@ impl Caller {
             chosen.into_iter().map(move |profile_type| Subject {
                 service: service.to_owned(),
                 container: None,
+                workload: None,
                 profile_type,
             })
         });
-        self.by_container(subjects.collect(), request, USUAL_DURATION_MS).await
+        self.divide(subjects.collect(), request, USUAL_DURATION_MS).await
     }
 
     /// Returns the services that have profiles in a range, which can be longer than a request may be.
@@ -95,13 +115,13 @@ impl Caller {
         let changed = all.by_service().filter(|(service, _)| versions[service].len() > 1);
         let subject = |(service, stored): (&str, &BTreeSet<ProfileType>)| {
             let profile_type = usual_types(stored).into_iter().chain(stored.iter().cloned()).next()?;
-            Some(Subject { service: service.to_owned(), container: None, profile_type })
+            Some(Subject { service: service.to_owned(), container: None, workload: None, profile_type })
         };
-        self.by_container(changed.filter_map(subject).collect(), &request, deploys::LOOKBACK_MS).await
+        self.divide(changed.filter_map(subject).collect(), &request, deploys::LOOKBACK_MS).await
     }
 
-    /// Divides the subjects that have several containers.
-    async fn by_container(
+    /// Divides the subjects by container and by workload.
+    async fn divide(
         &self,
         subjects: Vec<Subject>,
         request: &RegressionRequest,
@@ -110,8 +130,13 @@ impl Caller {
         if subjects.is_empty() {
             return Ok(subjects);
         }
-        let labels: Vec<String> = CONTAINER_LABELS.into_iter().chain(NAMESPACE_LABELS).map(str::to_owned).collect();
-        let series = self.service_series(request, lookback_ms, &labels).await?;
+        let mut labels: Vec<String> =
+            CONTAINER_LABELS.into_iter().chain(NAMESPACE_LABELS).chain([WORKLOAD_LABEL]).map(str::to_owned).collect();
+        let mut series = self.service_series(request, lookback_ms, &labels).await?;
+        if lacks_some_workloads(&series) {
+            labels.push(workloads::POD_LABEL.to_owned());
+            series = self.service_series(request, lookback_ms, &labels).await?;
+        }
         let mut by_subject: BTreeMap<_, Vec<&LabelSet>> = BTreeMap::new();
         for set in &series {
             let key = [names::SERVICE_NAME, names::PROFILE_TYPE].map(|name| value_of(set, name).unwrap_or_default());
@@ -120,16 +145,19 @@ impl Caller {
         let mut divided = Vec::new();
         for subject in subjects {
             let profile_type = subject.profile_type.to_string();
-            let found = by_subject.get(&[subject.service.as_str(), &profile_type]).map(|sets| containers(sets));
-            match found.filter(|found| !found.is_empty()) {
-                Some(found) => {
-                    divided.extend(found.into_iter().map(|it| Subject { container: Some(it), ..subject.clone() }))
-                }
-                None => divided.push(subject),
+            let sets = by_subject.get(&[subject.service.as_str(), &profile_type]).cloned().unwrap_or_default();
+            let found = containers(&sets);
+            if found.is_empty() {
+                divided.extend(by_workload(subject.clone(), &sets));
+            }
+            for container in found {
+                let mut own = sets.clone();
+                own.retain(|set| value_of(set, &container.label).unwrap_or_default() == container.name);
+                divided.extend(by_workload(Subject { container: Some(container), ..subject.clone() }, &own));
             }
         }
-        // The sort is stable, so the CPU type of each container stays first.
-        divided.sort_by(|a, b| (&a.service, &a.container).cmp(&(&b.service, &b.container)));
+        // The sort is stable, so the CPU type of each program stays first.
+        divided.sort_by(|a, b| a.program().cmp(&b.program()));
         Ok(divided)
     }
 
@@ -149,6 +177,25 @@ impl Caller {
         let wanted = LabelsWanted::Of([&labels, further].concat());
         self.run(LabelQuery { select, wanted }).await
     }
+}
+
+/// Returns whether a profile type of a service has series with a workload and series without one.
+fn lacks_some_workloads(series: &[LabelSet]) -> bool {
+    let mut first_seen = BTreeMap::new();
+    series.iter().any(|set| {
+        let key = [names::SERVICE_NAME, names::PROFILE_TYPE].map(|name| value_of(set, name));
+        let has_workload = value_of(set, WORKLOAD_LABEL).is_some();
+        *first_seen.entry(key).or_insert(has_workload) != has_workload
+    })
+}
+
+/// A single workload is named too, so that its findings keep their ids while a job of the same service comes and goes.
+fn by_workload(subject: Subject, series: &[&LabelSet]) -> Vec<Subject> {
+    let found = workloads::names(series);
+    if found.is_empty() {
+        return vec![subject];
+    }
+    found.into_iter().map(|name| Subject { workload: Some(name.to_owned()), ..subject.clone() }).collect()
 }
 
 /// Returns the containers of a service if it has several. Without a namespace they may be those of Docker, where each replica

@@ -1,0 +1,70 @@
+//! The digests of images as versions. The label can appear while a pod runs, which is no deploy.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use flamestore_flamegraph::quantity::QuantitySeries;
+use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL};
+use flamestore_model::{LabelSet, Matcher, value_of};
+
+use super::history::group_name;
+use super::workloads::POD_LABEL;
+
+/// It is empty if another label names the versions.
+#[derive(Clone, Default)]
+pub(super) struct Digests {
+    /// The tag that the images share.
+    pub(super) tag: Option<String>,
+    /// The digests of the pods that also ran without the label. Together with that time, they are one version, which is named
+    /// after the first.
+    pub(super) initial: BTreeSet<String>,
+}
+
+impl Digests {
+    pub(super) fn of(series: &[LabelSet]) -> Self {
+        let mut by_pod: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();
+        for set in series {
+            if let Some(pod) = value_of(set, POD_LABEL) {
+                by_pod.entry(pod).or_default().insert(value_of(set, DIGEST_LABEL));
+            }
+        }
+        // A pod of a StatefulSet keeps its name. Its labels do not tell which of several digests was the first.
+        let relabelled = by_pod.into_values().filter(|digests| digests.len() == 2 && digests.contains(&None));
+        Digests {
+            tag: series.iter().find_map(|set| value_of(set, TAG_LABEL)).map(str::to_owned),
+            initial: relabelled.flatten().flatten().map(str::to_owned).collect(),
+        }
+    }
+
+    /// Extends a condition that selects the initial version to all its series.
+    pub(super) fn widen(&self, condition: Matcher) -> Matcher {
+        if condition.name != DIGEST_LABEL || !self.initial.contains(&condition.value) {
+            return condition;
+        }
+        Matcher::any_of(DIGEST_LABEL, self.initial.iter().map(String::as_str).chain([""])).unwrap_or(condition)
+    }
+
+    /// Adds up the points and joins the times of the groups of the initial version.
+    pub(super) fn join(&self, mut groups: Vec<QuantitySeries>) -> Vec<QuantitySeries> {
+        let Some(name) = self.initial.first() else { return groups };
+        let mut parts: Vec<QuantitySeries> = groups
+            .extract_if(.., |group| group_name(group).is_empty() || self.initial.contains(group_name(group)))
+            .collect();
+        let Some(mut joined) = parts.pop() else { return groups };
+        joined.labels = vec![(DIGEST_LABEL.to_owned(), name.clone())];
+        for part in parts {
+            joined.summary.first_ms = joined.summary.first_ms.min(part.summary.first_ms);
+            joined.summary.last_ms = joined.summary.last_ms.max(part.summary.last_ms);
+            for point in part.points {
+                match joined.points.binary_search_by_key(&point.time_ms, |known| known.time_ms) {
+                    Ok(index) => {
+                        joined.points[index].value += point.value;
+                        joined.points[index].instances += point.instances;
+                    }
+                    Err(index) => joined.points.insert(index, point),
+                }
+            }
+        }
+        groups.push(joined);
+        groups
+    }
+}
