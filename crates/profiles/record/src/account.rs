@@ -7,6 +7,8 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
+use flamestore_symtab::Quality;
+
 use crate::perf::{Leaf, Sampled, Window, stacks_of};
 use crate::problem::{Problem, Reason};
 use crate::process::Scheduled;
@@ -18,6 +20,8 @@ use crate::tree::Claim;
 /// Threads with less time, or with time for fewer samples, are settled together.
 const MIN_THREAD_NANOS: i64 = 300_000_000;
 const MIN_THREAD_PERIODS: i64 = 5;
+/// Reading the DWARF of a runtime takes about this long, so less native time gets no lines and no inlined calls.
+const MIN_NANOS_FOR_DWARF: i64 = 1_000_000_000;
 
 /// The samples of py-spy or of the flight recorder. Each has the value of its period.
 #[derive(Default)]
@@ -175,9 +179,10 @@ impl Account {
         if nanos <= 0 {
             return 0;
         }
+        let wanted = if nanos < MIN_NANOS_FOR_DWARF { Quality::GoTable } else { Quality::Dwarf };
         let root = Location::named(root);
         let mut native = Stacks::cpu();
-        for (sample, mut stack) in samples.iter().zip(stacks_of(samples, &self.recording.parts.binaries)) {
+        for (sample, mut stack) in samples.iter().zip(stacks_of(samples, &self.recording.parts.binaries, wanted)) {
             stack.push(root.clone());
             native.add_row(Row { stack, labels: labels_of(sample.thread()) }, &[sample.nanos]);
         }

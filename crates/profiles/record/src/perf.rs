@@ -15,6 +15,8 @@ use std::sync::{Arc, mpsc};
 use std::thread::JoinHandle;
 use std::time::Duration;
 
+use flamestore_symtab::Quality;
+
 use crate::perf::node::Owner;
 use crate::perf::stream::Record;
 use crate::perf::unwind::COPIED_BYTES;
@@ -197,7 +199,7 @@ impl Profiler for Perf {
         if has_failed && samples.is_empty() {
             return Err(failure(&self.tool.messages().replace(READY, ""), self.tree.root.pid));
         }
-        let stacks = stacks_of(&samples, &self.recording.parts.binaries);
+        let stacks = stacks_of(&samples, &self.recording.parts.binaries, Quality::Dwarf);
         let mut problems = advice::of_stacks(&samples, &stacks);
         if window.lacks_kernel && system_nanos > (nanos / 10).max(advice::MIN_NANOS) {
             let message = "the time in the kernel is missing: record as root or with CAP_PERFMON, or run \

@@ -50,6 +50,16 @@ pub fn memory_for(info: &FileInfo) -> usize {
 
 /// Writes the table of an ELF file. After a fault, the written bytes are useless.
 pub fn convert(file: &dyn ReadAt, options: &ConvertOptions<'_>, table: &mut dyn Write) -> Result<Converted, Fault> {
+    convert_up_to(Quality::Dwarf, file, options, table)
+}
+
+/// Like [`convert`], without the sources that are better than `max_quality`, which take the most time.
+pub fn convert_up_to(
+    max_quality: Quality,
+    file: &dyn ReadAt,
+    options: &ConvertOptions<'_>,
+    table: &mut dyn Write,
+) -> Result<Converted, Fault> {
     // The sorter takes four shares, each of two page caches two, and each of three other caches one. The rest is for the parsers.
     let share = options.max_memory_bytes.clamp(MIN_MEMORY_BYTES, MAX_MEMORY_BYTES) / 16;
     let budget = Rc::new(Budget::new(file.len(), options.is_cancelled));
@@ -57,7 +67,7 @@ pub fn convert(file: &dyn ReadAt, options: &ConvertOptions<'_>, table: &mut dyn 
     let upload = Upload::split(file)?;
     let files = upload.open(2 * share, &budget)?;
     let mut collector = Collector::new(options.scratch, 4 * share, share, &budget)?;
-    let quality = read_sources(&files, options, share, &mut collector)?;
+    let quality = read_sources(&files, max_quality, options, share, &mut collector)?;
     let mappings = layout::mappings(&files.elf);
     drop(files);
 
@@ -75,6 +85,7 @@ pub fn convert(file: &dyn ReadAt, options: &ConvertOptions<'_>, table: &mut dyn 
 /// Returns the best source that has names. A damaged source is a fault only if there is none.
 fn read_sources(
     files: &Files<'_>,
+    max_quality: Quality,
     options: &ConvertOptions<'_>,
     share: usize,
     collector: &mut Collector<'_>,
@@ -84,6 +95,7 @@ fn read_sources(
     for source in [Quality::Dwarf, Quality::GoTable, Quality::Symbols, Quality::DynamicSymbols] {
         let (before, mut quality) = (collector.records(), source);
         let outcome = match source {
+            _ if source > max_quality => Ok(()),
             Quality::Dwarf if dwarf::is_present(elf) => {
                 dwarf::read(files, options.scratch, share, collector, &mut quality)
             }

@@ -27,7 +27,7 @@ mod table;
 mod testing;
 
 pub use companion::{Companion, Link, trailer};
-pub use convert::{ConvertOptions, Converted, MIN_MEMORY_BYTES, convert, memory_for};
+pub use convert::{ConvertOptions, Converted, MIN_MEMORY_BYTES, convert, convert_up_to, memory_for};
 pub use demangle::{demangle, demangle_with_cost};
 pub use elf::call_frames::{CallFrames, LoadedSection};
 pub use inspect::{FileInfo, Quality, inspect};

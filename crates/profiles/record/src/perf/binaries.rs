@@ -6,10 +6,13 @@ use std::io::BufWriter;
 use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
+use std::ptr;
 use std::sync::{Arc, OnceLock};
 
 use flamestore_model::{CodeAddress, MappedBytes, SourceFrame};
-use flamestore_symtab::{CallFrames, Chunk, ConvertOptions, FileInfo, MIN_MEMORY_BYTES, TableIndex, convert, inspect};
+use flamestore_symtab::{
+    CallFrames, Chunk, ConvertOptions, FileInfo, MIN_MEMORY_BYTES, Quality, TableIndex, convert_up_to, inspect,
+};
 use parking_lot::Mutex;
 
 use crate::perf::image::Mapping;
@@ -17,7 +20,7 @@ use crate::perf::unwind::UnwindTable;
 use crate::process::{file_name, open_regular};
 use crate::stacks::{Frame, Location};
 
-/// Each has up to two open files.
+/// Each has up to three open files.
 const MAX_BINARIES: usize = 300;
 /// The unwind tables of files that no process maps any more are dropped beyond this size.
 const MAX_UNUSED_TABLE_BYTES: usize = 16 << 20;
@@ -46,6 +49,8 @@ pub(super) struct Binary {
     root: PathBuf,
     /// `None` if the file was overwritten before its conversion.
     names: OnceLock<Option<Names>>,
+    /// The names without DWARF, which serve until a caller wants all.
+    symbols: OnceLock<Option<Names>>,
     unwind_table: OnceLock<Option<UnwindTable>>,
 }
 
@@ -63,8 +68,8 @@ struct Names {
     table: Option<(TableIndex, File)>,
 }
 
-/// The chunk of the last lookup, with its binary and its position in the table.
-pub(super) type LastChunk = Option<(*const Binary, u64, Chunk)>;
+/// The chunk of the last lookup, with its table and its position in it.
+pub(super) type LastChunk = Option<(*const TableIndex, u64, Chunk)>;
 
 impl Binaries {
     pub(crate) fn new(scratch_dir: PathBuf) -> Self {
@@ -106,7 +111,14 @@ impl Binaries {
             if open.len() < MAX_BINARIES {
                 open.insert(
                     key,
-                    Arc::new(Binary { file, id: key, root, names: OnceLock::new(), unwind_table: OnceLock::new() }),
+                    Arc::new(Binary {
+                        file,
+                        id: key,
+                        root,
+                        names: OnceLock::new(),
+                        symbols: OnceLock::new(),
+                        unwind_table: OnceLock::new(),
+                    }),
                 );
             }
         }
@@ -114,25 +126,29 @@ impl Binaries {
     }
 
     /// Lookups are fastest in the order of their addresses.
-    pub(super) fn locate(&self, mapping: &Mapping, address: u64, last: &mut LastChunk) -> Arc<Location> {
+    pub(super) fn locate(
+        &self,
+        mapping: &Mapping,
+        address: u64,
+        wanted: Quality,
+        last: &mut LastChunk,
+    ) -> Arc<Location> {
         if mapping.path.starts_with('[') {
             return Location::named(&mapping.path);
         }
-        let names =
-            match mapping.binary.as_ref().map(|binary| (binary, binary.names.get_or_init(|| self.names(binary)))) {
-                Some((_, None)) => return Location::named(&format!("[{}, overwritten]", file_name(&mapping.path))),
-                Some((binary, Some(names))) => Some((binary, names)),
-                None => None,
-            };
-        let frames = names.and_then(|(binary, names)| {
+        let names = match mapping.binary.as_ref().map(|binary| self.names(binary, wanted)) {
+            Some(None) => return Location::named(&format!("[{}, overwritten]", file_name(&mapping.path))),
+            found => found.flatten(),
+        };
+        let frames = names.and_then(|names| {
             let (index, table) = names.table.as_ref()?;
             let bytes = |bytes: u64| u32::try_from(bytes).unwrap_or(u32::MAX);
             let around = MappedBytes { before: bytes(address - mapping.start), after: bytes(mapping.limit - address) };
             let address =
                 index.address(CodeAddress::Offset((address - mapping.start).checked_add(mapping.offset)?, around))?;
             let range = index.chunk_of(address)?;
-            if last.as_ref().is_none_or(|(of, start, _)| (*of, *start) != (Arc::as_ptr(binary), range.start)) {
-                *last = Some((Arc::as_ptr(binary), range.start, Chunk::decode(&read(table, range)?).ok()?));
+            if last.as_ref().is_none_or(|(of, start, _)| (*of, *start) != (ptr::from_ref(index), range.start)) {
+                *last = Some((ptr::from_ref(index), range.start, Chunk::decode(&read(table, range)?).ok()?));
             }
             Some(last.as_ref()?.2.frames(address)).filter(|frames| !frames.is_empty())
         });
@@ -153,26 +169,33 @@ impl Binaries {
                 limit: mapping.limit,
                 offset: mapping.offset,
                 file: mapping.path.clone(),
-                build_id: names.map(|(_, names)| names.build_id.clone()).unwrap_or_default(),
+                build_id: names.map(|names| names.build_id.clone()).unwrap_or_default(),
             },
         })
     }
 
-    fn names(&self, binary: &Binary) -> Option<Names> {
+    fn names<'a>(&self, binary: &'a Binary, wanted: Quality) -> Option<&'a Names> {
+        let has_all = wanted == Quality::Dwarf || binary.names.get().is_some();
+        let names = if has_all { &binary.names } else { &binary.symbols };
+        names.get_or_init(|| self.read_names(binary, wanted)).as_ref()
+    }
+
+    fn read_names(&self, binary: &Binary, wanted: Quality) -> Option<Names> {
         let names = inspect(&binary.file).map(|info| {
             let _one_at_a_time = self.converting.lock();
-            let table =
-                debug_file(binary, &info).and_then(|file| self.table(&file)).or_else(|| self.table(&binary.file));
+            let table = debug_file(binary, &info)
+                .and_then(|file| self.table(&file, wanted))
+                .or_else(|| self.table(&binary.file, wanted));
             Names { build_id: info.build_id.map(|id| id.to_string()).unwrap_or_default(), table }
         });
         (id_of(&binary.file) == Some(binary.id)).then(|| names.unwrap_or_default())
     }
 
-    fn table(&self, file: &File) -> Option<(TableIndex, File)> {
+    fn table(&self, file: &File, wanted: Quality) -> Option<(TableIndex, File)> {
         let scratch = || fs::create_dir_all(&self.scratch_dir).and_then(|()| tempfile::tempfile_in(&self.scratch_dir));
         let options = ConvertOptions { max_memory_bytes: MIN_MEMORY_BYTES, scratch: &scratch, is_cancelled: &|| false };
         let table = scratch().ok()?;
-        let converted = convert(file, &options, &mut BufWriter::new(&table)).ok()?;
+        let converted = convert_up_to(wanted, file, &options, &mut BufWriter::new(&table)).ok()?;
         Some((TableIndex::decode(&read(&table, converted.index)?).ok()?, table))
     }
 }

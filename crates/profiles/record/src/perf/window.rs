@@ -4,6 +4,8 @@ use std::collections::HashMap;
 use std::ptr;
 use std::sync::Arc;
 
+use flamestore_symtab::Quality;
+
 use crate::perf::binaries::Binaries;
 use crate::perf::image::{Image, KERNEL, Trace};
 use crate::perf::node;
@@ -60,7 +62,7 @@ impl Sampled<'_> {
 }
 
 /// Returns the stack of each sample, the leaf first.
-pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries) -> Vec<Vec<Arc<Location>>> {
+pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Quality) -> Vec<Vec<Arc<Location>>> {
     let mut stacks = Vec::new();
     for of_image in samples.chunk_by(|a, b| ptr::eq(a.image, b.image)) {
         let image = of_image[0].image;
@@ -69,7 +71,7 @@ pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries) -> Vec<Vec
             Runtime::Jvm => frames::JAVA_CODE,
             _ => frames::GENERATED_CODE,
         });
-        let locations = locations(of_image, binaries);
+        let locations = locations(of_image, binaries, wanted);
         for Sampled { trace, .. } in of_image {
             let mut stack: Vec<_> = trace.addresses.iter().map(|it| locations.get(it).unwrap_or(&unnamed)).collect();
             stack.dedup_by(|a, b| Arc::ptr_eq(a, &unnamed) && Arc::ptr_eq(b, &unnamed));
@@ -82,7 +84,7 @@ pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries) -> Vec<Vec
 }
 
 /// The samples have the same image. Generated code without a name has no location.
-fn locations(samples: &[Sampled<'_>], binaries: &Binaries) -> HashMap<u64, Arc<Location>> {
+fn locations(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Quality) -> HashMap<u64, Arc<Location>> {
     let image = samples[0].image;
     let mut addresses: Vec<u64> = samples.iter().flat_map(|sample| &sample.trace.addresses).copied().collect();
     addresses.sort_unstable();
@@ -92,7 +94,7 @@ fn locations(samples: &[Sampled<'_>], binaries: &Binaries) -> HashMap<u64, Arc<L
     let mut chunk = None;
     for address in addresses {
         if let Some(mapping) = image.mapping(address) {
-            found.entry(address).or_insert_with(|| binaries.locate(mapping, address, &mut chunk));
+            found.entry(address).or_insert_with(|| binaries.locate(mapping, address, wanted, &mut chunk));
         }
     }
     found
