@@ -38,7 +38,9 @@ pub use function_diff::{FunctionDiffRow, FunctionTableDiff};
 pub use functions::{FunctionTable, FunctionTableRow};
 pub use levels::Flamegraph;
 pub use merge::TreeMerger;
-pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
+pub use profile_merge::{
+    BinaryLines, CodeCost, FileLines, FrameTree, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode,
+};
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};
 pub use shared::{SharedStacks, SharedSums, SharedTree};

@@ -29,23 +29,25 @@ pub fn call_sites(tree: &Tree, is_own: impl Fn(&str) -> bool) -> Vec<CallSite> {
         own_nodes.push(*known[*name as usize].get_or_insert_with(|| is_own(tree.name_of(node))));
     }
     let values = tree.self_values().iter().map(|value| *value as f64).collect();
-    Program { parents: tree.parents(), functions: tree.name_ids(), is_own: own_nodes, values }.call_sites()
+    CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own: own_nodes, values }.call_sites()
 }
 
 /// A call tree. The columns have one entry for each node, and parents precede their children.
-pub(crate) struct Program<'a> {
-    pub(crate) parents: &'a [u32],
-    pub(crate) functions: &'a [u32],
-    pub(crate) is_own: Vec<bool>,
+#[derive(Debug)]
+pub struct CallTree<'a> {
+    pub parents: &'a [u32],
+    pub functions: &'a [u32],
+    pub is_own: Vec<bool>,
     /// The self values.
-    pub(crate) values: Vec<f64>,
+    pub values: Vec<f64>,
 }
 
 /// An own function, and a function of a library that it calls.
 type LibraryCall = (u32, u32);
 
-impl Program<'_> {
-    pub(crate) fn call_sites(&self) -> Vec<CallSite> {
+impl CallTree<'_> {
+    /// Returns the site of the stacks that end in each node.
+    pub fn call_sites(&self) -> Vec<CallSite> {
         let wrappers = self.wrappers();
         let mut sites = vec![CallSite::default(); self.parents.len()];
         for node in 1..sites.len() {

@@ -26,7 +26,7 @@ mod sides;
 mod spread;
 mod stacks;
 
-pub use call_sites::{CallSite, call_sites};
+pub use call_sites::{CallSite, CallTree, call_sites};
 pub use comparer::{Comparer, Located};
 pub use comparison::Comparison;
 pub use explanation::{CauseStacks, Explanation, StackSet};

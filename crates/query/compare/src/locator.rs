@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_model::frame::{RuntimeWork, without_position};
 
-use crate::call_sites::{CallSite, Program};
+use crate::call_sites::{CallSite, CallTree};
 use crate::keys::Layout;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
@@ -51,7 +51,7 @@ pub(crate) struct Locator<'a> {
     stacks: &'a Stacks,
     layout: &'a Layout,
     names: &'a [Arc<str>],
-    program: Program<'a>,
+    program: CallTree<'a>,
     /// By function.
     is_own: &'a [bool],
     /// By node.
@@ -61,7 +61,7 @@ pub(crate) struct Locator<'a> {
 
 impl<'a> Locator<'a> {
     pub(crate) fn new(stacks: &'a Stacks, layout: &'a Layout, names: &'a [Arc<str>], is_own: &'a [bool]) -> Self {
-        let program = Program {
+        let program = CallTree {
             parents: &stacks.parent,
             functions: &stacks.function,
             is_own: stacks.function.iter().map(|function| is_own[*function as usize]).collect(),

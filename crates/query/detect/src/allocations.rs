@@ -1,8 +1,8 @@
 //! Finds the function whose allocations explain more garbage collection.
 
-use flamestore_compare::Sides;
+use flamestore_compare::{Located, Sides};
 
-use crate::contrast::explain;
+use crate::contrast::{explain, locate};
 use crate::detection::Detected;
 use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
@@ -44,6 +44,9 @@ pub async fn allocator<H: History>(
     let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
     let Some((cause, change)) = largest else { return Ok(None) };
-    let caller = Place::of(trees, &cause.names, &Ownership::read(history, sides[1]).await?).caller;
-    Ok(Some(Allocator { function: cause.names.after.to_string(), caller, change }))
+    let ownership = Ownership::read(history, sides[1]).await?;
+    let Located { inner, site } =
+        locate(trees, std::slice::from_ref(&cause.names), explanation.scale, &ownership, reader.max_bytes).remove(0);
+    let function = inner.as_ref().unwrap_or(&cause.names.after).to_string();
+    Ok(Some(Allocator { caller: Place::of(trees, &function, site, &ownership).caller, function, change }))
 }

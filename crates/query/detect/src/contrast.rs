@@ -6,8 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_compare::{CauseStacks, Comparer, Explanation, Setting, Side, Sides, StackSet};
+use flamestore_compare::{CauseStacks, Comparer, Explanation, Located, Setting, Side, Sides, StackSet};
 use flamestore_flamegraph::Tree;
+use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
 
 use crate::ShareEstimate;
@@ -113,21 +114,43 @@ pub(crate) struct Contrast {
     pub(crate) moved: Vec<(Key, Option<Key>)>,
 }
 
-/// Returns the causes of the difference between two trees. `profiled` turns their totals into the cost of an instance.
+/// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
 pub(crate) fn explain(
     trees: Sides<&Tree>,
     profiled: Sides<f64>,
     measure: ValueMeaning,
     max_bytes: usize,
 ) -> Explanation {
-    let mut comparer = Comparer::new(measure.quantity, max_bytes);
     let ValueMeaning { unit_seconds, unit_bytes, .. } = measure;
-    comparer.add_slice(Side::Left, trees.before, profiled.before);
-    comparer.add_slice(Side::Right, trees.after, profiled.after);
-    let profiled = [profiled.before, profiled.after];
-    let setting =
-        Setting { profiled, instances: [1.0; 2], same_time: false, same_instances: false, unit_seconds, unit_bytes };
-    comparer.finish(setting).explanation
+    let setting = Setting {
+        profiled: [profiled.before, profiled.after],
+        instances: [1.0; 2],
+        unit_seconds,
+        unit_bytes,
+        ..Setting::default()
+    };
+    joined(trees, max_bytes).finish(setting).explanation
+}
+
+/// Leads from each of some functions to the own code that has its change.
+pub(crate) fn locate(
+    trees: Sides<&Tree>,
+    functions: &[Sides<Arc<str>>],
+    scale: f64,
+    ownership: &Ownership<'_>,
+    max_bytes: usize,
+) -> Vec<Located> {
+    let mut comparer = joined(trees, max_bytes);
+    comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
+    comparer.locate(functions, scale)
+}
+
+/// The time of a slice matters only beside other slices.
+fn joined(trees: Sides<&Tree>, max_bytes: usize) -> Comparer {
+    let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
+    comparer.add_slice(Side::Left, trees.before, 1.0);
+    comparer.add_slice(Side::Right, trees.after, 1.0);
+    comparer
 }
 
 /// Returns the keys of a cause.
@@ -221,10 +244,16 @@ impl Contrast {
         let mut trials = this.trials(trees, &explanation, grid);
         if !trials.is_empty() {
             let ownership = Ownership::read(reader.history, &this.windows.after.scope).await?;
-            for Trial { suspect, names, .. } in &mut trials {
+            let functions = Vec::from_iter(trials.iter().map(|trial| trial.names.clone()));
+            let all = locate(trees, &functions, explanation.scale, &ownership, reader.max_bytes);
+            for (Trial { suspect, function, .. }, Located { inner, site }) in trials.iter_mut().zip(all) {
                 // A function that only calls the runtime more often can have other growth by chance.
                 if suspect.place.work.is_none() {
-                    suspect.place = Place::of(trees, names, &ownership);
+                    if let Some(inner) = inner {
+                        *function = vec![Key::total(&inner)];
+                        suspect.function = inner;
+                    }
+                    suspect.place = Place::of(trees, &suspect.function, site, &ownership);
                 }
                 if let Some(key) = this.small_caller(suspect) {
                     let Sides { before, after } = this.shares(&[key]);
@@ -254,7 +283,11 @@ impl Contrast {
         for trial in trials {
             // Work of the runtime is an effect, so its cause may still be missing.
             let is_effect = |other: &Suspect| other.place.work.is_some() && trial.suspect.place.work.is_none();
-            if trial.exceeds_processes(jump, instances) && (!trial.is_fallback || this.suspects.iter().all(is_effect)) {
+            let is_named = this.suspects.iter().any(|other| other.function == trial.suspect.function);
+            if !is_named
+                && trial.exceeds_processes(jump, instances)
+                && (!trial.is_fallback || this.suspects.iter().all(is_effect))
+            {
                 this.suspects.push(trial.suspect);
             }
         }

@@ -8,6 +8,16 @@ use hashbrown::HashMap;
 use crate::profile_merge::ProfileMerge;
 use crate::profile_merge::marks::{CodeCost, Mark};
 
+/// The stacks of a profile with one node for each frame. Node 0 is the root, and parents precede their children.
+#[derive(Debug)]
+pub struct FrameTree<G> {
+    pub parents: Vec<u32>,
+    /// The key in `groups` of each node but the root.
+    pub keys: Vec<u32>,
+    pub self_values: Vec<f64>,
+    pub groups: BTreeMap<u32, G>,
+}
+
 impl ProfileMerge {
     /// Returns the total of each library whose frames look like own code, for [`OwnCode::foreign`].
     pub fn own_totals(&self, own: OwnCode<'_>) -> Vec<(String, f64)> {
@@ -25,29 +35,27 @@ impl ProfileMerge {
         groups.into_iter().map(|(group, key)| (group, costs[key])).filter(|(_, cost)| cost.total != 0).collect()
     }
 
-    /// Folds the groups of the frames of each stack, from its root to its leaf. Returns the sum of the stacks for each result.
-    pub fn sum_by_stack<G: Ord + Copy, S: Ord + Copy + Default>(
-        &self,
-        group_of: impl FnMut(Frame<'_>) -> Option<G>,
-        add_frame: impl Fn(S, G) -> S,
-    ) -> BTreeMap<S, i64> {
-        let (marks, keys) = self.marks_of_groups(group_of);
-        let groups: BTreeMap<usize, G> = keys.into_iter().map(|(group, key)| (key, group)).collect();
-        let mut states = vec![S::default(); self.values.len()];
-        let mut sums = BTreeMap::new();
+    /// Returns the stacks with the group of each frame.
+    pub fn frame_tree<G: Ord>(&self, mut group_of: impl FnMut(Frame<'_>) -> G) -> FrameTree<G> {
+        let (marks, keys) = self.marks_of_groups(|frame| Some(group_of(frame)));
+        let groups = keys.into_iter().map(|(group, key)| (key as u32, group)).collect();
+        let mut tree = FrameTree { parents: vec![0], keys: vec![0], self_values: vec![0.0], groups };
+        let mut innermost = vec![0; self.values.len()];
         for (node, value) in self.values.iter().enumerate().skip(1) {
             let location = self.tables.location[node];
             let first = marks.partition_point(|mark| mark.location < location);
             let end = marks.partition_point(|mark| mark.location <= location);
+            innermost[node] = innermost[self.tables.parent[node] as usize];
             // The first frame of a location is its innermost one.
-            let frames = marks[first..end].iter().rev().map(|mark| groups[&mark.key]);
-            states[node] = frames.fold(states[self.tables.parent[node] as usize], &add_frame);
-            if *value > 0 {
-                let sum: &mut i64 = sums.entry(states[node]).or_default();
-                *sum = sum.saturating_add(*value);
+            for mark in marks[first..end].iter().rev() {
+                tree.parents.push(innermost[node]);
+                innermost[node] = tree.keys.len() as u32;
+                tree.keys.push(mark.key as u32);
+                tree.self_values.push(0.0);
             }
+            tree.self_values[innermost[node] as usize] += (*value).max(0) as f64;
         }
-        sums
+        tree
     }
 
     fn program(&self) -> ProfiledProgram {

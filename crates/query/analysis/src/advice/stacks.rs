@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_flamegraph::ProfileMerge;
+use flamestore_compare::{CallSite, CallTree};
+use flamestore_flamegraph::{FrameTree, ProfileMerge};
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of};
 
 use super::rules::{
@@ -48,122 +49,148 @@ pub(super) struct Waste {
     pub(super) share: f64,
 }
 
-/// The meaning of a frame. Names are indexes in [`Roles::names`].
+/// The meaning of a frame.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Role {
     StartUp,
     Profiler,
     WithoutCode,
-    Own { name: usize, is_constructor: bool },
-    Waste { rule: usize, name: usize },
+    Own,
+    Waste { rule: usize },
+    Other,
+}
+
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Function {
+    role: Role,
+    name: String,
+}
+
+impl Function {
+    /// `foreign` are the libraries that only look like own code.
+    fn of(frame: Frame<'_>, own: OwnCode<'_>, foreign: &BTreeSet<&str>) -> Function {
+        let origin = frame.origin(own);
+        let name = function_of(frame.name).into_owned();
+        let file = frame.file_beside_name();
+        // Generated code has no library, and nobody can edit it. A bundle has own code too.
+        let is_own = matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
+            && !origin.library.is_empty()
+            && !foreign.contains(&*origin.library);
+        let role = match number_of_rule(&name, &origin.library, file) {
+            _ if is_start_up(&name, &origin.library, file) => Role::StartUp,
+            _ if is_without_code(&name, &origin.library) => Role::WithoutCode,
+            _ if is_profiler(&origin.library) => Role::Profiler,
+            Some(rule) => Role::Waste { rule },
+            None if is_own => Role::Own,
+            None => Role::Other,
+        };
+        Function { role, name }
+    }
 }
 
 /// The state of a walk along a stack, from its root to the current frame.
-#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Default)]
 struct Path {
     is_start_up: bool,
     /// Own code ends this, because an SDK also calls the code that it gives labels.
     is_in_profiler: bool,
     is_without_code: bool,
-    nearest_own: Option<usize>,
-    /// The same without constructors, such as that of an exception.
-    nearest_method: Option<usize>,
     found: Option<Found>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Found {
     rule: usize,
-    name: usize,
-    caller: Option<usize>,
+    node: u32,
 }
 
 impl Path {
-    fn with(self, role: Role) -> Path {
+    fn with(self, role: Role, node: u32) -> Path {
         match role {
             Role::WithoutCode => Path { is_without_code: true, ..self },
             Role::StartUp => Path { is_start_up: true, ..self },
             Role::Profiler => Path { is_in_profiler: true, ..self },
-            Role::Own { name, is_constructor: true } => Path { is_in_profiler: false, nearest_own: Some(name), ..self },
-            Role::Own { name, .. } => {
-                Path { is_in_profiler: false, nearest_own: Some(name), nearest_method: Some(name), ..self }
+            Role::Own => Path { is_in_profiler: false, ..self },
+            Role::Waste { rule } if !self.is_in_profiler && self.found.is_none_or(|found| rule < found.rule) => {
+                Path { found: Some(Found { rule, node }), ..self }
             }
-            Role::Waste { .. } if self.is_in_profiler => self,
-            Role::Waste { rule, .. } if self.found.is_some_and(|found| found.rule <= rule) => self,
-            Role::Waste { rule, name } => {
-                let caller = match RULES[rule].id {
-                    // The function in which a collection runs did not cause it.
-                    GARBAGE_COLLECTION => None,
-                    STACK_TRACE => self.nearest_method,
-                    _ => self.nearest_own,
-                };
-                Path { found: Some(Found { rule, name, caller }), ..self }
-            }
+            Role::Waste { .. } | Role::Other => self,
         }
     }
 }
 
-struct Roles<'a> {
-    own: OwnCode<'a>,
-    /// The libraries that only look like own code.
-    foreign: BTreeSet<String>,
-    names: Vec<String>,
+/// The stacks of a profile, with the own code that is responsible for each.
+struct Stacks {
+    tree: FrameTree<Function>,
+    sites: Vec<CallSite>,
 }
 
-impl Roles<'_> {
-    /// Returns the sum of the stacks for each path, and the names that these refer to.
-    fn sum_paths(profile: &ProfileMerge, own: OwnCode<'_>) -> (BTreeMap<Path, i64>, Vec<String>) {
+impl Stacks {
+    fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Stacks {
         let totals = profile.own_totals(own);
         let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
-        let mut roles = Roles { own, foreign: foreign.into_iter().map(str::to_owned).collect(), names: Vec::new() };
-        let sums = profile.sum_by_stack(|frame| roles.of(frame), Path::with);
-        (sums, roles.names)
+        let foreign = BTreeSet::from_iter(foreign);
+        let tree = profile.frame_tree(|frame| Function::of(frame, own, &foreign));
+        let is_own = (0..).zip(&tree.keys).map(|(node, key)| node > 0 && tree.groups[key].role == Role::Own).collect();
+        let calls =
+            CallTree { parents: &tree.parents, functions: &tree.keys, is_own, values: tree.self_values.clone() };
+        Stacks { sites: calls.call_sites(), tree }
     }
 
-    fn of(&mut self, frame: Frame<'_>) -> Option<Role> {
-        let origin = frame.origin(self.own);
-        let function = function_of(frame.name);
-        let file = frame.file_beside_name();
-        let name = self.names.len();
-        let role = match number_of_rule(&function, &origin.library, file) {
-            _ if is_start_up(&function, &origin.library, file) => return Some(Role::StartUp),
-            _ if is_without_code(&function, &origin.library) => return Some(Role::WithoutCode),
-            _ if is_profiler(&origin.library) => return Some(Role::Profiler),
-            Some(rule) => Role::Waste { rule, name },
-            // Generated code has no library, and nobody can edit it. A bundle has own code too.
-            None if !matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
-                || origin.library.is_empty()
-                || self.foreign.contains(&origin.library) =>
-            {
-                return None;
-            }
-            None => Role::Own { name, is_constructor: function.contains(".<init>") },
+    fn function(&self, node: u32) -> &Function {
+        &self.tree.groups[&self.tree.keys[node as usize]]
+    }
+
+    /// Returns the own functions of a stack, from the innermost one.
+    fn owners(&self, node: u32) -> impl Iterator<Item = &String> {
+        let outer = |own: &u32| Some(self.sites[self.tree.parents[*own as usize] as usize].own);
+        let nodes = std::iter::successors(Some(self.sites[node as usize].own), outer).take_while(|own| *own != 0);
+        nodes.map(|own| &self.function(own).name)
+    }
+
+    fn place(&self, Found { rule, node }: Found) -> Place {
+        let caller = match RULES[rule].id {
+            // The function in which a collection runs did not cause it, and nor did the constructor of an exception.
+            GARBAGE_COLLECTION => None,
+            STACK_TRACE => self.owners(node).find(|name| !name.contains(".<init>")),
+            _ => self.owners(node).next(),
         };
-        self.names.push(function.into_owned());
-        Some(role)
+        Place { rule, caller: caller.cloned(), function: self.function(node).name.clone() }
     }
 }
 
 impl Slice {
     pub(super) fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Slice {
-        let (sums, names) = Roles::sum_paths(profile, own);
-        let without_code = sums.iter().filter(|(path, _)| path.is_without_code).map(|(_, value)| *value as f64).sum();
-        let mut waste = BTreeMap::new();
-        for (path, value) in sums {
-            if let Some(Found { rule, name, caller }) = path.found.filter(|_| !path.is_start_up) {
-                let place =
-                    Place { rule, caller: caller.map(|caller| names[caller].clone()), function: names[name].clone() };
-                *waste.entry(place).or_default() += value as f64;
+        let stacks = Stacks::of(profile, own);
+        let mut paths = vec![Path::default()];
+        let mut without_code = 0.0;
+        let mut sums = BTreeMap::<Found, f64>::new();
+        for (node, value) in (0..).zip(&stacks.tree.self_values).skip(1) {
+            let path = paths[stacks.tree.parents[node as usize] as usize].with(stacks.function(node).role, node);
+            paths.push(path);
+            if path.is_without_code {
+                without_code += value;
             }
+            if let Some(found) = path.found
+                && !path.is_start_up
+                && *value > 0.0
+            {
+                *sums.entry(found).or_default() += value;
+            }
+        }
+        let mut waste = BTreeMap::new();
+        for (found, value) in sums {
+            *waste.entry(stacks.place(found)).or_default() += value;
         }
         Slice { total: profile.total() as f64, without_code, waste }
     }
 }
 
-/// Returns the own function that is nearest to the leaves of most stacks.
+/// Returns the own function that is responsible for most stacks.
 pub(super) fn largest_own_code(profile: &ProfileMerge, own: OwnCode<'_>) -> Option<String> {
-    let (sums, names) = Roles::sum_paths(profile, own);
-    largest(sums.into_iter().filter_map(|(path, value)| Some((&names[path.nearest_own?], value as f64)))).cloned()
+    let stacks = Stacks::of(profile, own);
+    let values = (0..).zip(&stacks.tree.self_values).filter(|(_, value)| **value > 0.0);
+    largest(values.filter_map(|(node, value)| Some((stacks.owners(node).next()?, *value)))).cloned()
 }
 
 /// Returns an item for each caller that has enough waste of a rule, and one for the other callers if they have it together.
