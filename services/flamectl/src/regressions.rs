@@ -175,15 +175,19 @@ fn fetch(
         .finish();
     let text = client.get(&format!("{PATH}?{query}"))?;
     let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
-    report.regressions.retain(|one| is_selected(one, args));
-    report.lock_regressions.retain(|one| is_selected(one, args));
+    let versions = args.version.as_deref().map(|version| gate::versions_meant(version, &report.deploys));
+    for list in [&mut report.regressions, &mut report.lock_regressions] {
+        list.retain(|one| {
+            versions.as_ref().is_none_or(|meant| one.version.as_ref().is_some_and(|version| meant.contains(version)))
+                && is_large_enough(one, args.min_share)
+        });
+    }
     Ok(report)
 }
 
-fn is_selected(one: &Regression, args: &Regressions) -> bool {
-    let is_amount = one.kind == RegressionKind::Growth || one.waiting.is_some();
-    (args.version.is_none() || one.version == args.version)
-        && (is_amount || one.after.share - one.before.share >= args.min_share)
+/// Leaks and locks are amounts, so their shares do not count.
+fn is_large_enough(one: &Regression, min_share: f64) -> bool {
+    one.kind == RegressionKind::Growth || one.waiting.is_some() || one.after.share - one.before.share >= min_share
 }
 
 fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorChoice) -> Result<(), Failure> {

@@ -28,7 +28,7 @@ pub trait History: Sync {
         step_ms: i64,
     ) -> impl Future<Output = Result<Vec<VersionSeries>, Self::Error>> + Send;
 
-    /// Returns the name and the timeline of each instance, or none if no label names them. The versions may be joined.
+    /// Returns the name and the timeline of each instance, or none if no label names them. Callers add up its versions.
     /// A store should answer with one read.
     fn instance_timelines(
         &self,

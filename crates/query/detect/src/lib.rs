@@ -47,6 +47,7 @@ pub use allocations::{Allocator, allocator};
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
+pub use fleet::{Rollout, rollouts};
 pub use growth_report::growth_report;
 pub use history::{History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning, VersionSeries};
 pub use recheck::{Recheck, recheck};
