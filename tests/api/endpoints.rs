@@ -50,6 +50,7 @@ fn each_span_name_of_each_service_has_its_cost_its_change_and_its_slowest_spans(
     has(run(&server, &["endpoints", "--from", &from, "--until", &until]).text(), &rows);
     let answer = call(&client, "endpoints", json!({"from": from, "until": until}));
     has(&answer, &rows);
+    has(&answer, &["Values are CPU time"]);
     has(&follow(&client, &answer), &["900 ms", "handle"]);
     has(run(&server, &["spans", "--from", &from, "--until", &until]).text(), &["900 ms 525 ms", "10 ms <1 sample"]);
 }

@@ -55,6 +55,9 @@ pub(crate) fn run(client: &Client, args: &Endpoints) -> Result<Exit, Failure> {
         Form::Json => write_json(&mut out, &response)?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
+            if let Some(note) = report.note() {
+                eprintln!("{note}");
+            }
             let titles = EndpointReport::COLUMNS.map(str::to_uppercase);
             columns::write(&mut out, titles.each_ref().map(String::as_str), &report.cells())?;
         }

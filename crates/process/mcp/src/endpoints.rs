@@ -35,6 +35,7 @@ impl Toolbox {
         let mut notes = vec![format!(
             "Costs from {period}. spans and usual count only the spans that have samples. id is the slowest one."
         )];
+        notes.extend(report.note());
         if report.omitted_services > 0 {
             notes.push(format!("{} cheaper services are left out: select them.", report.omitted_services));
         }

@@ -1,6 +1,8 @@
 //! The response of `/api/v1/endpoints`. `docs/reference/openapi.yaml` describes its fields.
 
 use flamestore_model::ProfileType;
+use flamestore_model::meaning::Meaning;
+use flamestore_model::meaning::table::{CPU_TIME, WALL_TIME};
 use flamestore_model::measure::{Column, Gauge, Measure};
 use serde::{Deserialize, Serialize};
 
@@ -49,6 +51,19 @@ pub struct EndpointRow {
 
 impl EndpointReport {
     pub const COLUMNS: [&str; 8] = ["cost", "change", "spans", "usual", "slowest", "id", "service", "name"];
+
+    /// Says which kind of time the values are, because a reader takes them for the durations of requests.
+    pub fn note(&self) -> Option<String> {
+        let profile_type = ProfileType::parse(&self.profile_type).ok()?;
+        if CPU_TIME.includes(&profile_type) {
+            return Some("Values are CPU time: a request that waits takes longer.".to_owned());
+        }
+        if WALL_TIME.includes(&profile_type) {
+            return Some("Values are wall-clock time, running or waiting.".to_owned());
+        }
+        let meaning = Meaning::of(&profile_type).filter(|meaning| !meaning.title.is_empty())?;
+        Some(format!("Values are of the type {}.", meaning.title))
+    }
 
     pub fn cells(&self) -> Vec<[String; 8]> {
         let costs = self.rows.iter().flat_map(|row| row.earlier.into_iter().chain([row.cost]));
