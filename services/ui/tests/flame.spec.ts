@@ -173,7 +173,7 @@ test('a phone folds the controls, and its table shows the function of a long nam
   ] as const) {
     const head = page.locator('.functions .function-name', { hasText: name }).locator('.name-head');
     const visible = await head.evaluate((element, length) => {
-      const text = element.querySelector('bdi')?.firstChild;
+      const text = element.querySelector('bdi')?.lastChild;
       if (!(text instanceof Text)) return undefined;
       const range = new Range();
       range.setStart(text, text.length - length);

@@ -12,6 +12,7 @@ import './style/base.css';
 import './style/controls.css';
 import './style/tables.css';
 import './style/charts.css';
+import './style/overview.css';
 import './style/flame.css';
 import './style/costs.css';
 import './style/source.css';

@@ -1,11 +1,13 @@
 /** `adhocprofiles.v1.AdHocProfileService`: files that people drop in. */
 
+import type { FunctionValue } from '../flame/functions';
 import { type FlameGraph, fromLevels } from '../flame/graph';
 import { type Unit, unitOfRendered } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
 
 const SERVICE = 'adhocprofiles.v1.AdHocProfileService/';
+const MOST_FUNCTIONS = 10_000;
 
 export interface Upload {
   id: string;
@@ -19,6 +21,8 @@ export interface AdhocProfile {
   types: string[];
   unit: Unit;
   graph: FlameGraph;
+  /** The functions of the whole file, also those that the graph has in `other`. Version 0.4 sends none. */
+  functions: FunctionValue[] | undefined;
 }
 
 /** The JSON text of a rendered flame graph. */
@@ -33,11 +37,26 @@ function rendered(text: unknown): { unit: Unit; graph: FlameGraph } {
   };
 }
 
+/** A row of the table of one file, or of a difference. */
+function readFunction(value: unknown): FunctionValue {
+  const row = fields(value);
+  return {
+    name: string(row.name),
+    self: number(row.self),
+    total: number(row.total),
+    left: number(row.leftTotal),
+    right: number(row.rightTotal),
+    leftSelf: number(row.leftSelf),
+    rightSelf: number(row.rightSelf),
+  };
+}
+
 function profile(body: unknown): AdhocProfile {
   const answer = fields(body);
   const types = list(answer.profileTypes, string);
   const type = string(answer.profileType) || (types[0] ?? '');
-  return { name: string(answer.name), type, types, ...rendered(answer.flamebearerProfile) };
+  const functions = answer.functions ? list(fields(answer.functions).functions, readFunction) : undefined;
+  return { name: string(answer.name), type, types, functions, ...rendered(answer.flamebearerProfile) };
 }
 
 async function base64(file: Blob): Promise<string> {
@@ -73,7 +92,9 @@ export class Adhoc {
   }
 
   async get(id: string, type: string, maxNodes: number, signal?: AbortSignal): Promise<AdhocProfile> {
-    return profile(await this.ask('Get', { id, maxNodes, ...(type && { profileType: type }) }, signal));
+    return profile(
+      await this.ask('Get', { id, maxNodes, maxFunctions: MOST_FUNCTIONS, ...(type && { profileType: type }) }, signal),
+    );
   }
 
   async diff(
@@ -83,6 +104,12 @@ export class Adhoc {
     maxNodes: number,
     signal?: AbortSignal,
   ): Promise<AdhocProfile> {
-    return profile(await this.ask('Diff', { leftId, rightId, maxNodes, ...(type && { profileType: type }) }, signal));
+    return profile(
+      await this.ask(
+        'Diff',
+        { leftId, rightId, maxNodes, maxFunctions: MOST_FUNCTIONS, ...(type && { profileType: type }) },
+        signal,
+      ),
+    );
   }
 }

@@ -2,14 +2,13 @@
 
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+import { type Place, readPlace } from './place';
 import type { Selection } from './querier';
 
 const MOST_ROWS = 20;
 
-export interface GrowthRow {
+export interface GrowthRow extends Place {
   name: string;
-  /** The nearest own caller of other code; else empty. */
-  caller: string;
   perHour: number;
   /** The number of processes that the growth is of. */
   processes: number;
@@ -24,7 +23,9 @@ export interface Growth {
   processes: number;
   /** The number of processes that start with a fall of the level. */
   assumedRestarts: number;
-  /** The number of instances of which no process was read. */
+  /** The reason why the profiler cannot see a leak; else empty. */
+  notJudged: string;
+  /** The number of instances that were not read, because their totals grow less. */
   unreadInstances: number;
   perHour: number;
   /** The largest growth is first. */
@@ -32,10 +33,10 @@ export interface Growth {
 }
 
 function readRow(value: unknown): GrowthRow {
-  const { name, caller, perHour, processes, isSteady } = fields(value);
+  const { name, perHour, processes, isSteady } = fields(value);
   return {
     name: string(name),
-    caller: string(caller),
+    ...readPlace(value),
     perHour: number(perHour),
     processes: number(processes),
     isSteady: isSteady === true,
@@ -58,6 +59,7 @@ export async function loadGrowth(
     seconds: number(answer.seconds),
     processes: number(answer.processes),
     assumedRestarts: number(answer.assumedRestarts),
+    notJudged: string(answer.notJudged),
     unreadInstances: number(answer.unreadInstances),
     perHour: number(answer.perHour),
     rows: list(answer.rows, readRow),

@@ -31,6 +31,8 @@ export interface SeriesSummary extends Summary {
   /** The data is so short for the range that it reads as an amount. Levels never do. */
   isShortRun: boolean;
   profiles: number;
+  /** The running time of all instances together. */
+  profiledSeconds: number;
   firstTime: number;
   lastTime: number;
   /** The highest value of the steps, and their standard deviation. */
@@ -103,6 +105,7 @@ export function readSummary(value: unknown): SeriesSummary {
     rangeMean: number(s.rangeMean),
     isShortRun: s.isShortRun === true,
     profiles: number(s.profiles),
+    profiledSeconds: number(s.profiledSeconds),
     firstTime: number(s.firstTime),
     lastTime: number(s.lastTime),
     highest: number(s.highest),

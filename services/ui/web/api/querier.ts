@@ -257,10 +257,10 @@ export class Querier {
     name: string,
     maxNodes: number,
     signal?: AbortSignal,
-  ): Promise<Sandwich & { meaning: Values }> {
+  ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary }> {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes };
-    const { answer, meaning, scale } = await this.merge(selection, options, signal);
-    return { ...readSandwich(name, answer.sandwich, scale), meaning };
+    const { answer, meaning, summary, scale } = await this.merge(selection, options, signal);
+    return { ...readSandwich(name, answer.sandwich, scale), meaning, summary };
   }
 
   /** The call graph for Graphviz. */

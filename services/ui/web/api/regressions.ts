@@ -5,6 +5,7 @@ import type { Period } from '../query/time';
 import { type Unit, unitOf } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+import { type Place, readPlace } from './place';
 
 const KINDS = ['deploy', 'change', 'growth'] as const;
 const STATES = ['open', 'resolved', 'accepted'] as const;
@@ -24,7 +25,7 @@ export interface QueryWindow extends Period {
 }
 
 /** Texts that do not apply are empty, and times 0. */
-export interface Regression {
+export interface Regression extends Place {
   id: string;
   /** The same for all causes of one deploy. */
   group: string;
@@ -33,8 +34,10 @@ export interface Regression {
   service: string;
   type: ProfileType;
   function: string;
-  /** The nearest own code that calls the function. */
-  caller: string;
+  /** The part of the service that was judged alone. */
+  workload: string;
+  /** Of a lock: the threads that wait in the function, in all instances. */
+  waiting: { before: number; after: number } | undefined;
   /** The work of the runtime that takes more time, if nothing else does. */
   runtimeWork: string;
   /** The part that the function adds to the allocations, if these explain `runtimeWork`. */
@@ -60,6 +63,9 @@ export interface Regression {
   baseline: QueryWindow;
   comparison: QueryWindow;
 }
+
+/** The user can change the own caller, and not the library that it calls. */
+export const ownFunction = (regression: Regression) => regression.caller || regression.function;
 
 /** The stored result of the continuous evaluation. */
 export interface Current {
@@ -122,7 +128,11 @@ function readRegression(value: unknown): Regression {
     service: string(r.service),
     type: profileType(string(r.profileType)),
     function: string(r.function),
-    caller: string(r.caller),
+    ...readPlace(value),
+    workload: string(r.workload),
+    waiting: r.waiting
+      ? { before: number(fields(r.waiting).before), after: number(fields(r.waiting).after) }
+      : undefined,
     runtimeWork: string(r.runtimeWork),
     allocations: number(r.allocations),
     effects: list(r.effects, (one) => ({ work: string(fields(one).work), cost: number(fields(one).cost) })),

@@ -1,4 +1,5 @@
 import type { Comparison, FunctionChange } from '../api/comparison';
+import { includesWaiting, shortTypeOf } from '../query/profile-type';
 import { formatRate, formatTimes } from '../query/units';
 
 /** A caller or callee is named, or has a colour, if it accounts for more than this part of a function's change. */
@@ -32,9 +33,10 @@ export function describeChange(
   if (kind === 'moved') return related ? `moved ${row.after > row.before ? 'from' : 'to'} ${name(related)}` : 'moved';
   const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
   return [
+    includesWaiting(type) && shortTypeOf(type) !== 'wall' && (kind === 'slower' ? 'waits more' : 'waits less'),
     describeSize(row),
     growthPerHour !== 0 && `grows by ${formatRate(growthPerHour, type)}/h`,
-    callers.length > 0 && `called by ${callers.join(', ')}`,
+    !row.caller && callers.length > 0 && `called by ${callers.join(', ')}`,
   ]
     .filter(Boolean)
     .join(' · ');

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
-import { type Amounts, type Comparison, type FunctionChange, isCause, unitOfSides } from '../api/comparison';
+import { type Amounts, basisOf, type Comparison, type FunctionChange, isCause, unitOfSides } from '../api/comparison';
+import { describePlace } from '../api/place';
 import { shortName } from '../flame/names';
 import { countOf } from '../state/chart';
 import { describeChange, toneOf } from './change-note';
@@ -25,7 +26,7 @@ function sumsOf(comparison: Comparison): Sum[] {
   return [
     ...(otherCauses ? [{ kind: 'rest', name: 'other causes', note: '', ...otherCauses } as const] : []),
     ...(causes.length > 0 || isLoad ? [{ kind: 'rest', name: titleOfRest(comparison), note, ...rest } as const] : []),
-    { kind: 'whole', name: 'total, per instance', note: '', ...whole },
+    { kind: 'whole', name: `total, ${basisOf(comparison)}`, note: '', ...whole },
   ];
 }
 
@@ -55,9 +56,11 @@ export function ChangeTable({ comparison, rows: functions, isBreakdown, overTime
     setOpened(opened.includes(name) ? opened.filter((one) => one !== name) : [...opened, name]);
   const nameCell = (row: FunctionChange) => {
     const count = followers.get(row)?.length ?? 0;
+    const place = describePlace(row.name, row, shortName).join(' · ');
     return (
       <>
-        <FunctionLink name={row.name} />
+        <FunctionLink name={row.caller || row.name} />
+        {place && <span class="change-note place">{place}</span>}
         <span class="change-note">
           <span class="clip" title={describeChange(row, comparison, String)}>
             {describeChange(row, comparison, shortName)}
@@ -89,7 +92,7 @@ export function ChangeTable({ comparison, rows: functions, isBreakdown, overTime
     {
       id: 'name',
       title: 'Function',
-      key: (row) => row.name,
+      key: (row) => (isSum(row) ? row.name : row.caller || row.name),
       cell: (row) => (isSum(row) ? sumCell(row) : nameCell(row)),
     },
     ...sideColumns(rows, unitOfSides(comparison), (row) => row, { tone: (row) => (isSum(row) ? '' : toneOf(row)) }),

@@ -3,7 +3,7 @@ import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
 import { type Code, type CodeOf, KINDS } from '../flame/kinds';
 import { shortName } from '../flame/names';
 import type { Unit } from '../query/profile-type';
-import { columnUnit, formatChange, formatDifference, formatShare, formatValue } from '../query/units';
+import { columnUnit, formatChange, formatDifference, formatShare, formatValue, pairUnit } from '../query/units';
 
 /** The meaning of a node's value in an inverted graph. */
 function describeInverted(graph: FlameGraph, node: number): string[] {
@@ -27,7 +27,7 @@ function describeValues(graph: FlameGraph, unit: Unit, node: number): string[] {
   if (d) {
     const left = d.left[node] ?? 0;
     const right = d.right[node] ?? 0;
-    const common = columnUnit(unit, [left, right]);
+    const common = pairUnit(left, right, columnUnit(unit, [left, right]));
     return [
       `before ${formatValue(left, common)}`,
       `after ${formatValue(right, common)}`,

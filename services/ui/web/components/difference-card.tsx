@@ -5,8 +5,9 @@ import { weighted } from '../flame/graph';
 import { functionOf } from '../flame/names';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
-import { location, set } from '../state/location';
+import { href, location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
+import { carriedParams } from '../state/selection';
 import { querier, tenant } from '../state/session';
 import { Changes, MOST_CHANGES } from './changes';
 import { ExportMenu } from './export-menu';
@@ -22,12 +23,12 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
     querier.diff(left, right, nodes, signal),
   ]);
   const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
-  const { rest, isLoad } = comparison.breakdown;
+  const { whole, rest, isLoad } = comparison.breakdown;
   const loadFactor = isLoad ? rest.after / rest.before : 1;
   const graph = weighted(
     { ...sums, loadFactor },
-    comparison.left.perInstance / (leftTotal || 1),
-    comparison.right.perInstance / (rightTotal || 1),
+    (comparison.areRuns ? whole.before : comparison.left.perInstance) / (leftTotal || 1),
+    (comparison.areRuns ? whole.after : comparison.right.perInstance) / (rightTotal || 1),
   );
   return { comparison, graph, sums, left, right };
 }
@@ -42,6 +43,16 @@ export function useDifference(before: Selection | undefined, after: Selection | 
     },
     typeId,
   );
+}
+
+/** Explore lists the functions that keep growing. */
+function growthAddress({ type, selector, range }: Selection): string {
+  return href('explore', {
+    ...carriedParams(),
+    query: type + selector,
+    from: String(range.start),
+    until: String(range.end),
+  });
 }
 
 interface Props {
@@ -70,13 +81,14 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
             </div>
           ) : (
             <>
-              {isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range) ? (
+              {!comparison.areRuns &&
+              (isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range)) ? (
                 <header class="card-head verdict">
                   <h2>No verdict</h2>
                   <span>One side has less than a minute of profiles, so the differences may be noise.</span>
                 </header>
               ) : (
-                <Verdict comparison={comparison} />
+                <Verdict comparison={comparison} growthLink={growthAddress(right)} />
               )}
               <UnnamedFrames graph={sums} selection={left} side="left" />
               <UnnamedFrames graph={sums} selection={right} side="right" />

@@ -1,8 +1,8 @@
 import type { ComponentChildren } from 'preact';
-import { type Amounts, type Call, type Comparison, type FunctionChange, unitOfSides } from '../api/comparison';
+import { type Amounts, basisOf, type Call, type Comparison, type FunctionChange, unitOfSides } from '../api/comparison';
 import type { Selection } from '../api/querier';
 import { functionOf } from '../flame/names';
-import { columnUnit, formatDifference, formatValue } from '../query/units';
+import { columnUnit, formatDifference, formatSides } from '../query/units';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, tenant } from '../state/session';
@@ -51,7 +51,7 @@ function Details({ row, comparison }: { row: FunctionChange; comparison: Compari
     [row.total, row.self].flatMap(({ before, after }) => [before, after]),
   );
   const sides = ({ before, after }: Amounts) =>
-    `${formatValue(before, unit)} → ${formatValue(after, unit)} per instance, ${formatDifference(before, after, unit)}`;
+    `${formatSides(before, after, unit)} ${basisOf(comparison)}, ${formatDifference(before, after, unit)}`;
   return (
     <div class="function-change">
       <p class={toneOf(row)}>{describeChange(row, comparison, String)}</p>

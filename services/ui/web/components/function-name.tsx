@@ -1,15 +1,20 @@
 import type { CodeOf } from '../flame/kinds';
-import { functionEnd } from '../flame/names';
+import { functionEnd, pathEnd, readableName } from '../flame/names';
 import { set } from '../state/location';
 import { KindMark } from './kinds';
 
 /** A whole name on one line. If it lacks room, the arguments are cut first, and then the beginning of the path. */
-export function FunctionName({ name }: { name: string }) {
+export function FunctionName({ name: stored }: { name: string }) {
+  const name = readableName(stored);
+  const start = pathEnd(name);
   const end = functionEnd(name);
   return (
-    <span class="function-name" title={name}>
+    <span class="function-name" title={stored}>
       <span class="name-head">
-        <bdi>{name.slice(0, end)}</bdi>
+        <bdi>
+          {start > 0 && <span class="quiet">{name.slice(0, start)}</span>}
+          {name.slice(start, end)}
+        </bdi>
       </span>
       {end < name.length && <span class="name-tail">{name.slice(end)}</span>}
     </span>

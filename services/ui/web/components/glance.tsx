@@ -1,11 +1,12 @@
 import { type Selection, typeFields } from '../api/querier';
+import { ownFunction, type Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
 import type { ProfileType } from '../query/profile-type';
 import { formatChange } from '../query/units';
 import { instanceLabel, useOutliers, useVersions } from '../state/glance';
 import { href } from '../state/location';
-import { regressionAddress, useCurrent } from '../state/regressions';
+import { regressionAddress } from '../state/regressions';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
 import { SAME } from '../state/sides';
 import { deployAddress } from './deploys';
@@ -42,16 +43,16 @@ interface Props {
   choice: Choice;
   type: ProfileType;
   labels: readonly string[];
+  open: readonly Regression[];
 }
 
 /** The version of one service, its open regressions, and an instance that stands out. */
-export function Glance({ labels, selection, choice, type }: Props) {
+export function Glance({ labels, selection, choice, type, open }: Props) {
   const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const version = useVersions([whole]).data?.get(choice.service);
   const [outlier] = useOutliers(whole, labels);
   const label = instanceLabel(labels) ?? '';
-  const open = useCurrent().data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service);
-  const [first, ...more] = open ?? [];
+  const [first, ...more] = open;
   const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
   return (
     <ul class="glance" aria-label="Service at a glance">
@@ -59,7 +60,7 @@ export function Glance({ labels, selection, choice, type }: Props) {
         <li>
           <b class="grew">{formatCost(first)}</b>{' '}
           <a class="clip" href={regressionAddress(first)} data-page title={first.summary}>
-            {shortName(first.function)}
+            {shortName(ownFunction(first))}
           </a>
           {more.length > 0 && (
             <a href={href('', { ...carriedParams(), find: choice.service })} data-page>

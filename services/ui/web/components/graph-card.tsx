@@ -4,7 +4,7 @@ import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
 import type { MergedGraph, Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
-import type { ProfileType } from '../query/profile-type';
+import { includesWaiting, type ProfileType, shortTypeOf } from '../query/profile-type';
 import { formatRate, formatShare, formatValue } from '../query/units';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
@@ -76,6 +76,7 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
       {summary && (
         <div class="mean">
           <Mean>{formatRate(summary.mean, type)}</Mean>{' '}
+          {includesWaiting(type) && (shortTypeOf(type) === 'wall' ? 'running or waiting ' : 'waiting ')}
           {summary.isShortRun && !selection.profiles?.length ? 'while it ran' : 'on average'}
           {/* One profile or a short run is not expected to cover the range. */}
           {details(summary, type, isIncomplete(summary) && !summary.isShortRun && !selection.profiles?.length)}
@@ -144,10 +145,10 @@ export function GraphCard({
                 unit={unitOfValues(graph.meaning, type)}
                 label={`Flame graph of ${name}: ${type.title}`}
                 actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
-                table={(text) =>
-                  kinds && look().arrangement.own ? (
+                table={(text, stacks) =>
+                  kinds && (look().arrangement.own || stacks !== graph) ? (
                     <GraphFunctions
-                      graph={graph}
+                      graph={stacks}
                       unit={unitOfValues(graph.meaning, type)}
                       search={text}
                       kinds={kinds}
@@ -159,14 +160,14 @@ export function GraphCard({
                 onDetail={(path) =>
                   set({ at: formatPath(path), nodes: String(Math.min(NODES.at(-1) ?? nodes, nodes * 8)) })
                 }
-                summary={
+                summary={(stacks) => (
                   <>
                     {findings}
                     {kinds && !look().arrangement.own && (
-                      <OwnCode graph={graph} kinds={kinds} unit={unitOfValues(graph.meaning, type)} />
+                      <OwnCode graph={stacks} kinds={kinds} unit={unitOfValues(graph.meaning, type)} />
                     )}
                   </>
-                }
+                )}
                 display={
                   <>
                     {hasSums(selection, type) && <span class="quiet">Values</span>}

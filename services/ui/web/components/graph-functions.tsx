@@ -12,6 +12,8 @@ import { type SideTitles, sideColumns } from './side-columns';
 
 interface Props {
   graph: FlameGraph;
+  /** The functions of the stacks before they were cut to the graph. */
+  exact?: readonly FunctionValue[] | undefined;
   unit: Unit;
   search: string;
   /** A graph that came from a file has none, and its functions cannot be opened. */
@@ -25,13 +27,13 @@ const ofSelf = (row: FunctionValue) => row.rightSelf - row.leftSelf;
 /** In a difference, a function that grew by itself is before its callers. */
 const rank = (row: FunctionValue) => ofTotal(row) + ofSelf(row);
 
-/** The functions of a graph for which the server has no table. */
-export function GraphFunctions({ graph, unit, search, kinds, sides }: Props) {
+/** The functions of a graph, searched and sorted in the browser. */
+export function GraphFunctions({ graph, exact, unit, search, kinds, sides }: Props) {
   const own = look().arrangement.own ? kinds : undefined;
-  const rows = useMemo(
-    () => functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph).sort((a, b) => rank(b) - rank(a)),
-    [graph, own],
-  );
+  const rows = useMemo(() => {
+    const all = exact ?? functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph);
+    return [...all].sort((a, b) => rank(b) - rank(a));
+  }, [graph, exact, own]);
   const columns = graph.difference
     ? sideColumns(rows, unit, (row) => ({ before: row.left, after: row.right }), { titles: sides })
     : costColumns(rows, graph.total, unit);

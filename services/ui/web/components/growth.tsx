@@ -1,4 +1,5 @@
 import { type Growth, loadGrowth } from '../api/growth';
+import { describePlace } from '../api/place';
 import type { Selection } from '../api/querier';
 import { shortName } from '../flame/names';
 import { columnUnit, formatSigned, type Unit } from '../query/units';
@@ -9,12 +10,12 @@ import { Answer } from './notices';
 
 const MOST_FUNCTIONS = 5;
 
-function Rows({ growth: { seconds, processes, perHour, rows }, unit }: { growth: Growth; unit: Unit }) {
-  if (seconds === 0) return <p class="quiet">No process ran long enough in this range to tell.</p>;
+function Rows({ growth: { seconds, processes, perHour, rows, notJudged }, unit }: { growth: Growth; unit: Unit }) {
+  if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
   if (steady.length === 0) {
     const read = processes === 1 ? 'the process that was' : `the ${processes} processes that were`;
-    return <p class="quiet">No function grows steadily in {read} read.</p>;
+    return <p class="quiet">{notJudged || `No function grows steadily in ${read} read.`}</p>;
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   return (
@@ -22,9 +23,9 @@ function Rows({ growth: { seconds, processes, perHour, rows }, unit }: { growth:
       {steady.map((row) => (
         <li key={`${row.name} ${row.caller}`}>
           <span>
-            <FunctionLink name={row.name} />
-            {row.caller && <span class="change-note">called by {shortName(row.caller)}</span>}
-            {row.processes < processes && (
+            <FunctionLink name={row.caller || row.name} />
+            <span class="change-note place">{describePlace(row.name, row, shortName).join(' · ')}</span>
+            {row.processes < processes && row.instanceNames.length === 0 && (
               <span class="change-note">
                 in {row.processes} of {processes} processes
               </span>
@@ -60,9 +61,7 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}
       {growth.data && growth.data.unreadInstances > 0 && (
-        <p class="quiet">
-          Instances that were not read: {growth.data.unreadInstances}. To check one, select it by its label.
-        </p>
+        <p class="quiet">Instances that grow less, and were not read: {growth.data.unreadInstances}.</p>
       )}
     </section>
   );

@@ -3,7 +3,7 @@ import { fixedLink } from '../state/link';
 import { changed, href, location, type Page } from '../state/location';
 import { readWanted } from '../state/regressions';
 import { allMatchers, readQuery, writeQuery } from '../state/selection';
-import { mayOpen, preferences, setPreferences, type Theme } from '../state/session';
+import { mayOpen, setTheme, type Theme, theme } from '../state/session';
 import { Account } from './account';
 import { CopyButton } from './frame-actions';
 import { Icon } from './icon';
@@ -54,7 +54,7 @@ function carried(page: Page): URLSearchParams {
 /** Above the login page, the header has no pages and no account. */
 export function Header({ login }: { login: boolean }) {
   const pages = login ? [] : PAGES.filter(([page]) => mayOpen(page));
-  const theme = THEMES[preferences.value.theme];
+  const themeButton = THEMES[theme.value];
   const current = location.value.page === 'compare' ? 'diff' : location.value.page;
   const nav = useRef<HTMLElement>(null);
   // On a phone the row of pages is wider than the screen.
@@ -82,11 +82,11 @@ export function Header({ login }: { login: boolean }) {
       <button
         type="button"
         class="control icon"
-        title={theme.title}
-        aria-label={theme.title}
-        onClick={() => setPreferences({ theme: theme.next })}
+        title={themeButton.title}
+        aria-label={themeButton.title}
+        onClick={() => setTheme(themeButton.next)}
       >
-        <Icon name={preferences.value.theme} />
+        <Icon name={theme.value} />
       </button>
     </header>
   );

@@ -1,4 +1,4 @@
-import { formatShare } from '../query/units';
+import { formatShare, listedUnit } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
 import { readQuery, withLabel, writeQuery } from '../state/selection';
@@ -17,6 +17,10 @@ export function Swatch({ color }: { color: string | undefined }) {
 export function Legend({ chart }: { chart: Chart }) {
   const { lines, rest, type, group } = chart;
   const colors = colorsOf(lines);
+  const unit = listedUnit(
+    [...lines, rest].map((line) => line?.summary),
+    type,
+  );
   const narrow = (value = '') => {
     const choice = readQuery(location.value.params.get('query'));
     set({ query: writeQuery(withLabel(choice, group, '=', value)), group: null, focus: null });
@@ -28,7 +32,7 @@ export function Legend({ chart }: { chart: Chart }) {
         <bdi>{name}</bdi>
       </span>{' '}
       <span class="quiet">
-        <Listed summary={summary} type={type} /> · {formatShare(summary.share, 1)}
+        <Listed summary={summary} type={type} unit={unit} /> · {formatShare(summary.share, 1)}
       </span>
     </>
   );

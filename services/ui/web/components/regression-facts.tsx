@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
 import { formatInstant } from '../query/time';
-import { formatShare } from '../query/units';
+import { formatShare, formatSides } from '../query/units';
 import { regressions, utc } from '../state/session';
 import { Facts } from './facts';
 import { FunctionLink } from './function-name';
@@ -13,18 +13,21 @@ function describeState({ state, ended, acceptedBy }: Regression): string {
   return state === 'resolved' && ended ? `resolved ${formatInstant(ended, utc.value)}` : state;
 }
 
+function sizeOf(regression: Regression): [title: string, text: string] {
+  const { before, after, waiting, unit } = regression;
+  if (waiting) return ['Waiting', formatSides(waiting.before, waiting.after, unit)];
+  if (regression.function === ALL_FUNCTIONS) return ['Increase', formatSlowdown(regression)];
+  return [
+    'Share of the service',
+    `${formatShare(before.share, 1)} → ${formatShare(after.share, 1)} ± ${formatShare(after.error, 1)}`,
+  ];
+}
+
 export function RegressionFacts({ regression }: { regression: Regression }) {
-  const { type, kind, before, after, since, state, caller } = regression;
+  const { type, kind, since, state, caller, endpoint, instanceNames, waiting } = regression;
   const everywhere = regression.function === ALL_FUNCTIONS;
   const notes = notesOf(regression).join(' · ');
-  const size: [string, string][] = everywhere
-    ? [['Increase', formatSlowdown(regression)]]
-    : [
-        [
-          'Share of the service',
-          `${formatShare(before.share, 1)} → ${formatShare(after.share, 1)} ± ${formatShare(after.error, 1)}`,
-        ],
-      ];
+  const call = regression.call || (caller && regression.function);
   return (
     <section class="card regression-facts" aria-label="Facts">
       <Facts
@@ -36,16 +39,17 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
               {describeState(regression)}
             </span>,
           ],
-          ...size,
+          sizeOf(regression),
           [kind === 'deploy' ? 'Deploy' : 'Change', describeCause(regression)],
-          ['Affected', formatAffected(regression)],
+          ['Affected', [formatAffected(regression), instanceNames.join(', ')].filter(Boolean).join(': ')],
           ['Since', formatInstant(since, utc.value)],
           ['Profile', type.title],
-          ...(caller ? [['Called by', <FunctionLink key="caller" name={caller} />] as const] : []),
+          ...(call ? [['Calls', <FunctionLink key="call" name={call} />] as const] : []),
+          ...(endpoint ? [['Endpoint', endpoint] as const] : []),
           ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
         ]}
       />
-      {!everywhere && <p class="quiet">The share includes callees. ± is the 95 % interval.</p>}
+      {!everywhere && !waiting && <p class="quiet">The share includes callees. ± is the 95 % interval.</p>}
     </section>
   );
 }

@@ -42,7 +42,13 @@ function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {
         {(all ? entries : first).map((causes) => (
           <li class="regression-entry" key={causes[0]?.group}>
             {causes.map((one, i) => (
-              <RegressionRow key={`${one.id} ${one.since}`} regression={one} above={causes[i - 1]} period={period} />
+              <RegressionRow
+                key={`${one.id} ${one.since}`}
+                regression={one}
+                listed={of}
+                above={causes[i - 1]}
+                period={period}
+              />
             ))}
           </li>
         ))}

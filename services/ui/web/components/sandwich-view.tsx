@@ -12,6 +12,7 @@ import { describeCode } from './describe';
 import { Flame } from './flame';
 import { KindLegend } from './kinds';
 import { LineCosts } from './line-costs';
+import { Marks } from './marks';
 import { Answer } from './notices';
 import { Sums, unitOfValues } from './sums';
 
@@ -76,6 +77,7 @@ export function SandwichView({ selection, name, type, question }: Props) {
           ← All functions
         </button>
         <h2 class="name">{name}</h2>
+        <Marks of={[answer.data?.summary]} />
         <span class="fill" />
         {kinds && answer.data && <KindLegend kinds={kinds} />}
         <Sums selection={selection} type={type} meaning={answer.data?.meaning} />

@@ -1,9 +1,11 @@
 import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
 import type { Regression } from '../api/regressions';
+import { ownFunction } from '../api/regressions';
 import { isDemo } from '../demo/fleet';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
+import { withoutFalseSpike } from '../query/last-step';
 import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
 import { formatChange, formatListed, haveOneUnit, listedUnit } from '../query/units';
@@ -18,7 +20,7 @@ import { type Column, FunctionTable } from './function-table';
 import { VersionLink } from './glance';
 import { Marks } from './marks';
 import { formatCost } from './regression-row';
-import { formatInstances } from './side-summary';
+import { formatScaling } from './side-summary';
 import { Sparkline } from './sparkline';
 import type { Finding } from './verdict';
 
@@ -60,7 +62,7 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
   const scaled = Math.abs(instances / yesterday.instances - 1) > NOTABLE_INSTANCES;
   const notes = [
     ...(finding ? [finding.cause ? `${shortName(finding.cause)} ${finding.tone}` : finding.text] : []),
-    ...(scaled ? [`${formatInstances(yesterday.instances).split(' ')[0]} → ${formatInstances(instances)}`] : []),
+    ...(scaled ? [formatScaling(yesterday.instances, instances)] : []),
     ...(isIncomplete(yesterday) ? ['baseline incomplete'] : []),
   ];
   const tone = trend === 'usual' || finding?.tone === 'quiet' ? 'quiet' : finding?.tone === trend ? trend : '';
@@ -146,7 +148,12 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       id: 'time',
       title: 'Over time',
       minor: true,
-      cell: (row) => <Sparkline series={row.today} range={overview.range} />,
+      cell: ({ today, type }) => (
+        <Sparkline
+          series={today && type.cumulative ? withoutFalseSpike(today, overview.range, now.value) : today}
+          range={overview.range}
+        />
+      ),
     },
     // Each type has a column, because the values of two types have no common order.
     ...types.map((type, i): Column<Row> => {
@@ -229,7 +236,8 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
         return (
           first && (
             <a class="service-change" href={regressionAddress(first)} data-page title={first.summary}>
-              <b class="grew">{formatCost(first)}</b> <span class="quiet clip">{shortName(first.function)}</span>{' '}
+              <b class="grew">{formatCost(first, open)}</b>{' '}
+              <span class="quiet clip">{shortName(ownFunction(first))}</span>{' '}
               {more.length > 0 && <span class="quiet">and {more.length} more</span>}
             </a>
           )

@@ -1,5 +1,5 @@
 import type { Amounts } from '../api/comparison';
-import { columnUnit, formatDifference, formatValue, type Unit } from '../query/units';
+import { columnUnit, formatDifference, formatValue, pairUnit, type Unit } from '../query/units';
 import type { Column } from './function-table';
 
 export interface SideTitles {
@@ -28,7 +28,10 @@ export function sideColumns<Row>(
     numeric: true,
     minor: true,
     key: (row) => amountsOf(row)[id],
-    cell: (row) => formatValue(amountsOf(row)[id], common),
+    cell: (row) => {
+      const sides = amountsOf(row);
+      return formatValue(sides[id], pairUnit(sides.before, sides.after, common));
+    },
   });
   return [
     side('before', titles.before),

@@ -8,6 +8,11 @@ export function formatInstances(instances: number): string {
   return countOf(Number(instances.toFixed(instances < 10 ? 1 : 0)), 'instance');
 }
 
+/** `2 → 4 instances` */
+export function formatScaling(before: number, after: number): string {
+  return `${formatInstances(before).split(' ')[0]} → ${formatInstances(after)}`;
+}
+
 /** The text after a mean: the cost for each instance if there are several, and the coverage if it is low. */
 export function details(summary: Summary, type: ProfileType, coverage = isIncomplete(summary)): string {
   const instances = formatInstances(summary.instances);

@@ -1,5 +1,6 @@
 import type { Point } from '../api/quantities';
 import { isOfOneFunction, narrowsStacks, type Selection } from '../api/querier';
+import type { Deploy } from '../api/regressions';
 import type { ProfileType } from '../query/profile-type';
 import { rangeOfHistory, rangeOfTimeline } from '../query/summary-ranges';
 import type { Period } from '../query/time';
@@ -27,6 +28,8 @@ interface Props {
   labels: readonly string[];
   /** The time of the chosen profile, once it is known. */
   chosenTime: Period | undefined;
+  /** The deploys of the service, if the page has loaded them. */
+  deploys: readonly Deploy[] | undefined;
 }
 
 function Distribution({ selection, type, of }: Pick<Props, 'selection' | 'type'> & { of: 'profiles' | 'spans' }) {
@@ -75,7 +78,12 @@ function Neighbours({ points, chosen }: { points: readonly Point[]; chosen: stri
   );
 }
 
-function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chosenTime'> & { group: string }) {
+function Rates({
+  selection,
+  chosenTime,
+  deploys,
+  group,
+}: Pick<Props, 'selection' | 'chosenTime' | 'deploys'> & { group: string }) {
   const range = isOfOneFunction(selection) ? rangeOfHistory(selection.range) : rangeOfTimeline(selection.range);
   // A chosen profile is a point of the timeline, which goes on showing the others.
   const all = { ...selection, range, profiles: [], values: undefined };
@@ -98,7 +106,8 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
           <Timeline
             chart={data}
             deploysOf={selection}
-            height={data.group ? 150 : 88}
+            deploys={deploys}
+            height={data.group ? 150 : 124}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
             onStep={(start) =>
               open({
@@ -118,7 +127,7 @@ function Rates({ selection, chosenTime, group }: Pick<Props, 'selection' | 'chos
 }
 
 /** Shows the values over time: as rates, or as a distribution of single profiles or spans. */
-export function TimelineCard({ labels, chosenTime, ...props }: Props) {
+export function TimelineCard({ labels, chosenTime, deploys, ...props }: Props) {
   const { type } = props;
   const { params } = location.value;
   const group = params.get('group') ?? '';
@@ -151,7 +160,7 @@ export function TimelineCard({ labels, chosenTime, ...props }: Props) {
         )}
       </header>
       {kind === 'rate' ? (
-        <Rates key={type.id} selection={props.selection} chosenTime={chosenTime} group={group} />
+        <Rates key={type.id} selection={props.selection} chosenTime={chosenTime} deploys={deploys} group={group} />
       ) : (
         <Distribution key={`${type.id} ${kind}`} {...props} of={kind} />
       )}

@@ -5,8 +5,8 @@ import 'uplot/dist/uPlot.min.css';
 import type { Selection } from '../api/querier';
 import type { Deploy } from '../api/regressions';
 import { describeAnnotation } from '../query/annotation';
-import { formatMoment, formatPeriod } from '../query/time';
-import { formatRate, formatShare } from '../query/units';
+import { formatMoment, formatPeriod, type Range } from '../query/time';
+import { columnUnit, formatRate, formatShare, formatValue, rateUnit } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { scheme, utc } from '../state/session';
 import { DeployMarks, describeDeploy, useDeploys } from './deploys';
@@ -15,6 +15,8 @@ interface Props {
   chart: Chart;
   /** The deploys of this selection are marked, if it names one service. */
   deploysOf?: Selection;
+  /** Those deploys, if the page has loaded them. */
+  deploys?: readonly Deploy[] | undefined;
   height?: number;
   /** The colours of the series, if they mean something. */
   colors?: readonly string[];
@@ -61,7 +63,10 @@ const allLines = ({ lines, rest }: Chart): Line[] => (rest ? [...lines, rest] : 
 /** A column in the middle of each step, so that the column nearest to the pointer is that of the step below it. */
 function columns(chart: Chart): uPlot.AlignedData {
   const { start, end, step } = chart.range;
-  const times = Array.from({ length: Math.ceil((end - start) / step) }, (_, i) => (start + (i + 0.5) * step) / 1000);
+  const times = Array.from(
+    { length: Math.ceil((end - start) / step) },
+    (_, i) => Math.min(end, start + (i + 0.5) * step) / 1000,
+  );
   const rows = allLines(chart).map(({ points }) => {
     const values = new Map(points.map(({ time, value }) => [time, value]));
     return times.map((_, i) => values.get(start + i * step) ?? null);
@@ -85,7 +90,13 @@ function notesByStep({ annotated }: Chart): Map<number, string[]> {
   return notes;
 }
 
-const formatOf = ({ shares, type }: Chart, value: number) => (shares ? formatShare(value, 1) : formatRate(value, type));
+/** Values that stand below each other have one unit. */
+function formatAll({ shares, type }: Chart, values: readonly number[]): string[] {
+  if (shares) return values.map((value) => formatShare(value, 1));
+  if (values.length === 1) return values.map((value) => formatRate(value, type));
+  const unit = columnUnit(rateUnit(type), values);
+  return values.map((value) => formatValue(value, unit));
+}
 
 /** The text beside the pointer: the time of a step, its highest values, its deploys and its annotations. */
 function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): string {
@@ -93,9 +104,12 @@ function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): 
   const at = ({ name, points }: Line) =>
     points.filter(({ time }) => time === start).map(({ value }) => ({ name, value }));
   const highest = lines.flatMap(at).sort((a, b) => b.value - a.value);
-  const rows = [...highest.slice(0, TIP_LINES), ...(rest ? at(rest) : [])].map(
-    ({ name, value }) => `${group || lines.length > 1 ? `${name}: ` : ''}${formatOf(chart, value)}`,
+  const listed = [...highest.slice(0, TIP_LINES), ...(rest ? at(rest) : [])];
+  const texts = formatAll(
+    chart,
+    listed.map(({ value }) => value),
   );
+  const rows = listed.map(({ name }, i) => `${group || lines.length > 1 ? `${name}: ` : ''}${texts[i]}`);
   const when = formatPeriod({ start, end: Math.min(range.end, start + range.step) }, utc.value);
   const deployed = deploys.filter(({ time }) => time >= start && time < start + range.step).map(describeDeploy);
   const notes = notesByStep(chart).get(start) ?? [];
@@ -120,16 +134,16 @@ function timeTick(seconds: number): string {
 }
 
 /** A level line over each step that has data, joined to its neighbours; a step without data stays empty. */
-function steps(seconds: number): uPlot.Series.PathBuilder {
+function steps({ start, end, step }: Range): uPlot.Series.PathBuilder {
   return (u, series, first, last) => {
     const [stroke, fill] = [new Path2D(), new Path2D()];
     const values = u.data[series] ?? [];
     const bottom = u.valToPos(0, 'y', true);
     for (let i = first; i <= last; i += 1) {
       const value = values[i];
-      const time = u.data[0][i];
-      if (typeof value !== 'number' || time === undefined) continue;
-      const [left, right] = [u.valToPos(time - seconds / 2, 'x', true), u.valToPos(time + seconds / 2, 'x', true)];
+      if (typeof value !== 'number') continue;
+      const left = u.valToPos((start + i * step) / 1000, 'x', true);
+      const right = u.valToPos(Math.min(end, start + (i + 1) * step) / 1000, 'x', true);
       const y = u.valToPos(value, 'y', true);
       if (typeof values[i - 1] === 'number' && i > first) stroke.lineTo(left, y);
       else stroke.moveTo(left, y);
@@ -172,7 +186,7 @@ function options(props: Props, width: number): uPlot.Options {
         ...(type.unit.kind === 'bytes' && !chart.shares && { incrs: BINARY_STEPS }),
         size: LEFT,
         space: 20,
-        values: (_, ticks) => ticks.map((tick) => formatOf(chart, tick)),
+        values: (_, ticks) => formatAll(chart, ticks),
       },
     ],
     series: [
@@ -185,7 +199,7 @@ function options(props: Props, width: number): uPlot.Options {
           width: 1.5,
           ...(line === rest && { dash: [4, 3] }),
           ...(lines.length === 1 && !rest && { fill: `${color}2e` }),
-          paths: steps(range.step / 1000),
+          paths: steps(range),
           points: { show: false },
         };
       }),
@@ -197,7 +211,8 @@ function options(props: Props, width: number): uPlot.Options {
 export function Timeline(props: Props) {
   const host = useRef<HTMLDivElement>(null);
   const tip = useRef<HTMLDivElement>(null);
-  const deploys = useDeploys(props.deploysOf, props.chart.range);
+  const loaded = useDeploys(props.deploys ? undefined : props.deploysOf, props.chart.range);
+  const deploys = props.deploys ?? loaded;
   const latest = useRef({ ...props, deploys });
   latest.current = { ...props, deploys };
   const look = `${scheme.value} ${utc.value}`;

@@ -1,8 +1,12 @@
-import { type Amounts, type Comparison, unitOfSides } from '../api/comparison';
+import { type Amounts, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
-import { columnUnit, formatChange, formatDifference, formatValue, NO_DIFFERENCE, type Unit } from '../query/units';
+import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
 import { Marks } from './marks';
+import { formatInstances, formatScaling } from './side-summary';
+
+/** The number of instances has changed if one side has so many times those of the other. */
+const NOTABLE_SCALING = 1.05;
 
 export interface Finding {
   text: string;
@@ -21,19 +25,43 @@ export function findingOf({ verdict, isBeyondNoise, concurrent, left, rows }: Co
   }
   if (verdict === 'changed') {
     const tone = rows[0]?.kind === 'faster' ? 'shrank' : 'grew';
-    return { text: `a function ${tone}`, tone, ...(rows[0] && { cause: rows[0].name }) };
+    return { text: `a function ${tone}`, tone, ...(rows[0] && { cause: rows[0].caller || rows[0].name }) };
   }
   const direction = verdict === 'grew-alike' ? 'grew' : 'shrank';
   // Sides that ran at the same time had about the same load.
   return { text: `everything ${direction} alike`, tone: concurrent ? direction : 'quiet' };
 }
 
+function scalingOf({ left, right }: Comparison): 'more' | 'fewer' | undefined {
+  if (right.instances > NOTABLE_SCALING * left.instances) return 'more';
+  return left.instances > NOTABLE_SCALING * right.instances ? 'fewer' : undefined;
+}
+
+/** The likely reason why most functions moved together, unless it is the load of the service. */
+function reasonOfRest(comparison: Comparison): string | undefined {
+  const { before, after } = comparison.breakdown.rest;
+  if (comparison.areRuns)
+    return after > before ? 'a longer run or a slower machine' : 'a shorter run or a faster machine';
+  const scaling = scalingOf(comparison);
+  return scaling === (after > before ? 'fewer' : 'more') ? `load spread over ${scaling} instances` : undefined;
+}
+
+function describeTotal(comparison: Comparison): string {
+  const { left, right } = comparison;
+  const instances = scalingOf(comparison)
+    ? formatScaling(left.instances, right.instances)
+    : formatInstances(right.instances);
+  return `${formatSides(left.mean, right.mean, unitOfSides(comparison))} in total, ${instances}`;
+}
+
 /** The name of all stacks that no cause explains. */
-export function titleOfRest({ breakdown: { rest, isLoad }, concurrent, type }: Comparison): string {
+export function titleOfRest(comparison: Comparison): string {
+  const { concurrent, type } = comparison;
+  const { rest, isLoad } = comparison.breakdown;
   if (!isLoad) return 'everything else';
   // Sides that ran at the same time had about the same load, and a level is no work.
   if (concurrent || !type.cumulative) return 'everything else alike';
-  return rest.after > rest.before ? 'more load' : 'less load';
+  return reasonOfRest(comparison) ?? (rest.after > rest.before ? 'more load' : 'less load');
 }
 
 /** The parts add up to the change of the cost. */
@@ -46,10 +74,11 @@ function explain(comparison: Comparison, unit: Unit): string {
       return `${title} ${formatDifference(sum('before'), sum('after'), unit)}`;
     };
     const more = [...others, ...(breakdown.otherCauses ? [breakdown.otherCauses] : [])];
-    const second = more.length === 1 && others[0] ? shortName(others[0].name) : 'other causes';
+    const second =
+      more.length === 1 && others[0] ? shortName(ownFunctionOf(comparison, others[0].name)) : 'other causes';
     const rest = part(titleOfRest(comparison), [breakdown.rest]);
     return [
-      part(shortName(cause.name), [cause]),
+      part(shortName(ownFunctionOf(comparison, cause.name)), [cause]),
       ...(more.length > 0 ? [part(second, more)] : []),
       ...(rest.endsWith(NO_DIFFERENCE) ? [] : [rest]),
     ].join(', ');
@@ -57,31 +86,43 @@ function explain(comparison: Comparison, unit: Unit): string {
   const { text } = findingOf(comparison);
   if (verdict === 'unchanged') return text;
   if (concurrent) return `${text}, although both sides ran at the same time`;
-  return type.cumulative ? `${text}, as with a change of load` : text;
+  return type.cumulative ? `${text}, as with ${reasonOfRest(comparison) ?? 'a change of load'}` : text;
 }
 
-/** The change of the cost for each instance, and its explanation. */
-export function Verdict({ comparison }: { comparison: Comparison }) {
-  const { left, right, verdict, breakdown, truncated } = comparison;
+/** The change of the total or of the cost for each instance, and its explanation. */
+export function Verdict({ comparison, growthLink }: { comparison: Comparison; growthLink: string }) {
+  const { type, left, right, verdict, breakdown, truncated, areRuns, hasTotal, isWarmingUp } = comparison;
   if (verdict === 'no-data') return null;
   const { tone } = findingOf(comparison);
-  const amounts = [breakdown.whole, breakdown.rest, ...breakdown.causes].flatMap(({ before, after }) => [
-    before,
-    after,
-  ]);
+  const each = areRuns ? breakdown.whole : { before: left.perInstance, after: right.perInstance };
+  // The total of one instance would repeat its cost.
+  const leadsWithTotal = hasTotal && !areRuns && Math.max(left.instances, right.instances) > NOTABLE_SCALING;
+  const lead = leadsWithTotal ? { before: left.mean, after: right.mean } : each;
+  const amounts = [each, breakdown.rest, ...breakdown.causes].flatMap(({ before, after }) => [before, after]);
   const unit = columnUnit(unitOfSides(comparison), amounts);
-  const side = ({ perInstance, isEstimate }: typeof left) => formatValue(perInstance, { ...unit, isEstimate });
+  const ofEach = `${formatSides(each.before, each.after, unit)} ${basisOf(comparison)}`;
   // A function can grow while the whole shrinks.
-  const agrees = right.perInstance > left.perInstance === (tone === 'grew');
+  const agrees = lead.after > lead.before === (tone === 'grew');
   return (
     <header class="card-head verdict">
-      <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(left.perInstance, right.perInstance)}</h2>
-      <span>
-        {side(left)} → {side(right)} per instance
-      </span>
+      <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(lead.before, lead.after)}</h2>
+      <span>{leadsWithTotal ? describeTotal(comparison) : ofEach}</span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
-      <span class="mean">{explain(comparison, unit)}</span>
+      <span>
+        {leadsWithTotal && <span class="quiet">{ofEach}: </span>}
+        <span class="mean">{explain(comparison, unit)}</span>
+      </span>
+      {!type.cumulative && lead.after > lead.before && (
+        <a href={growthLink} data-page title="A comparison cannot tell a leak from more use">
+          Does it keep growing?
+        </a>
+      )}
       <Marks of={[left, right]} />
+      {isWarmingUp && (
+        <span class="incomplete">
+          The runtime compiles more than before, as it does after a start. That is not counted as a cause.
+        </span>
+      )}
       {truncated && <span class="warning">The profiles are too large: small functions are missing.</span>}
     </header>
   );

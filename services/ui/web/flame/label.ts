@@ -1,11 +1,11 @@
 import { foldTitle } from './fold';
 import { type FlameGraph, nameOf } from './graph';
-import { longestFitting } from './names';
+import { longestFitting, readableName } from './names';
 
 /** The text of a frame that has room for so many characters. */
 export function labelOf(graph: FlameGraph, node: number, room: number): string {
   const fold = graph.folds?.get(node);
-  if (!fold) return longestFitting(nameOf(graph, node), room);
+  if (!fold) return longestFitting(readableName(nameOf(graph, node)), room);
   const text = `▸ ${foldTitle(fold)}`;
   return text.length <= room ? text : `${text.slice(0, room - 1)}…`;
 }

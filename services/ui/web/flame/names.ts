@@ -39,6 +39,11 @@ export function functionOf(frame: string): string {
   return named.replace(LINE, '');
 }
 
+/** The SDK for Node.js writes `file:function:line` also for work that has neither file nor line: `:(idle):0`. */
+export function readableName(name: string): string {
+  return /^:([^:]+)(?::0)?$/.exec(name)?.[1] ?? name;
+}
+
 /** The directory of a source file, or the installed package that holds it. */
 function libraryOfFile(file: string): string {
   const installed = /^.*(?:site-packages|dist-packages|node_modules|gems)\/((?:@[^/]+\/)?[^/]+)/.exec(file);
@@ -89,7 +94,7 @@ function joined(parts: readonly Part[]): string {
 
 /** The function with its type or module, and the function alone. */
 function shortForms(name: string): string[] {
-  const { parts, main } = parseName(name);
+  const { parts, main } = parseName(readableName(name));
   const owner = parts[main - 1];
   const alone = joined(parts.slice(main));
   const isStandardModule = STANDARD.has(parts[0]?.text ?? '') && owner?.bare === true && /^[a-z]+$/.test(owner.text);
@@ -101,12 +106,23 @@ function shortForms(name: string): string[] {
 /** A function with its type or module, and without path, arguments and generic parameters: `Cart.add`. */
 export const shortName = cached((name): string => shortForms(name)[0] || name);
 
+function pathOf(name: string): string {
+  const { file, directory } = parseName(name);
+  return file ? file.slice(0, file.lastIndexOf('/') + 1) : directory;
+}
+
 /** Shorter forms of a name, the longest first. Each of them names the function. */
 export const shorterNames = cached((name): readonly string[] => {
-  const { file, directory } = parseName(name);
-  const path = file ? file.slice(0, file.lastIndexOf('/') + 1) : directory;
-  return [name.replace(path, ''), ...shortForms(name)].filter((form) => form !== '' && form.length < name.length);
+  return [name.replace(pathOf(name), ''), ...shortForms(name)].filter(
+    (form) => form !== '' && form.length < name.length,
+  );
 });
+
+/** The length of the directories at the start of a name. */
+export function pathEnd(name: string): number {
+  const path = pathOf(name);
+  return name.startsWith(path) ? path.length : 0;
+}
 
 /** The position after the function's own name. Arguments, a hash or a file may follow. */
 export function functionEnd(name: string): number {

@@ -175,7 +175,9 @@ export function AdhocPage() {
                       picture={picture}
                     />
                   )}
-                  table={(text) => <GraphFunctions graph={data.graph} unit={data.unit} search={text} />}
+                  table={(text) => (
+                    <GraphFunctions exact={data.functions} graph={data.graph} unit={data.unit} search={text} />
+                  )}
                 />
               </>
             )}

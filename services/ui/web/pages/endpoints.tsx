@@ -7,6 +7,7 @@ import { RangePicker } from '../components/range-picker';
 import { RequestField } from '../components/request-field';
 import { Selectors } from '../components/selectors';
 import { SpanTable } from '../components/span-table';
+import { type ProfileType, shortTypeOf } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
@@ -29,6 +30,13 @@ function NoSpans() {
       </p>
     </div>
   );
+}
+
+/** A reader takes the times for the durations of requests. */
+function describeValues(type: ProfileType): string {
+  if (type.onCpu) return 'Values are CPU time: a request that waits takes longer.';
+  if (shortTypeOf(type) === 'wall') return 'Values are wall-clock time, running or waiting.';
+  return `Values are of the type ${type.title}.`;
 }
 
 interface Question {
@@ -78,7 +86,9 @@ function EndpointList({ query, range, choice }: Question & { choice: Choice }) {
             <section class="card" aria-label="Endpoints">
               <header class="card-head">
                 <h2 class="totals">{countOf(endpoints.matched, 'endpoint')}</h2>
-                <span class="mean">Usual is the mean of the requests that have samples.</span>
+                <span class="mean">
+                  {describeValues(endpoints.type)} Usual is the mean of the requests that have samples.
+                </span>
                 {endpoints.omittedServices > 0 && (
                   <p class="incomplete">
                     {countOf(endpoints.omittedServices, 'cheaper service')} left out. Choose a service to see its

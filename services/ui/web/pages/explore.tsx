@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { isRequest, narrowsStacks, withFunction } from '../api/querier';
 import { ServiceAdvice, useAdvice } from '../components/advice';
+import { useDeploys } from '../components/deploys';
 import { useLabelNames } from '../components/filters';
 import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
@@ -15,15 +16,20 @@ import { Selectors } from '../components/selectors';
 import { StackFilters } from '../components/stack-filters';
 import { TimelineCard } from '../components/timeline-card';
 import { TraceFilter } from '../components/trace-filter';
+import { WidenedNote } from '../components/widened-note';
+import { LazyOverview } from '../overview/lazy';
 import { formatSelector } from '../query/selector';
+import { rangeOfTimeline } from '../query/summary-ranges';
 import { location, set } from '../state/location';
 import { look, valuesOf } from '../state/look';
 import { parsePath } from '../state/path';
+import { useCurrent } from '../state/regressions';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
-import { resolved } from '../state/time';
+import { kiosk, resolved } from '../state/time';
 import { useType } from '../state/type';
+import { useWholeProfiles } from '../state/whole-profiles';
 
 /** One selection of profiles: over time, and merged into a flame graph. */
 export function Explore() {
@@ -34,19 +40,29 @@ export function Explore() {
   const meant = useType(choice, services.data, range);
   const { type } = meant;
   const typeId = type.id;
-  const chosen = range && typeId ? selectionOf(choice, type, range, params) : undefined;
+  const asked = range && typeId ? selectionOf(choice, type, range, params) : undefined;
+  const single = asked && (isRequest(asked) || Boolean(asked.profiles?.length));
+  const { widened, isPending } = useWholeProfiles(
+    asked && type.cumulative && !single ? selectionOf(choice, type, asked.range) : undefined,
+  );
+  const isExact = params.get('widen') === '0';
+  const chosen = asked && !isPending ? { ...asked, range: widened && !isExact ? widened : asked.range } : undefined;
   const selection = chosen && { ...chosen, callSite: parsePath(params.get('at')), values: valuesOf(chosen, type) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const fn = params.get('fn');
   const callSite = selection?.callSite.at(-1);
-  const single = selection && (isRequest(selection) || Boolean(selection.profiles?.length));
   // Advice and growth are of whole services, so they would not fit a part of the stacks.
   const whole =
     selection && !single && !narrowsStacks(selection) && fn === null && look().view === 'both' ? selection : undefined;
   const advice = useAdvice(whole?.selector ?? '', type.onCpu ? whole?.range : undefined);
   const origin = useOrigin(single ? selection : undefined, labels.data);
   const [senderTitle, setSenderTitle] = useState<string>();
+  const current = useCurrent([choice.service]);
+  const open = current.data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service) ?? [];
+  const hasOverview = choice.service !== '' && fn === null && !kiosk.value;
+  const overviewRange = range && rangeOfTimeline(selection?.range ?? range);
+  const deploys = useDeploys(hasOverview ? selection : undefined, overviewRange ?? { start: 0, end: 0 });
   const name = choice.service || 'all services';
   return (
     <>
@@ -69,12 +85,25 @@ export function Explore() {
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       <TypeNotes of={meant} />
+      {range && widened && <WidenedNote asked={range} widened={widened} isExact={isExact} />}
+      {hasOverview && overviewRange && (
+        <LazyOverview
+          choice={choice}
+          shown={type}
+          stored={services.data && typesOf(services.data, choice.service)}
+          range={overviewRange}
+          labels={labels.data ?? []}
+          deploys={deploys}
+          open={open}
+        />
+      )}
       {selection && (
         <TimelineCard
           selection={fn === null ? selection : withFunction(selection, fn)}
           type={type}
           labels={[...(choice.service ? [] : ['service_name']), ...(labels.data ?? [])]}
           chosenTime={origin?.period}
+          deploys={hasOverview ? deploys : undefined}
         />
       )}
       {callSite && (
@@ -115,7 +144,13 @@ export function Explore() {
           }
         >
           {choice.service && !single && (
-            <Glance selection={selection} choice={{ ...choice, type: typeId }} type={type} labels={labels.data ?? []} />
+            <Glance
+              selection={selection}
+              choice={{ ...choice, type: typeId }}
+              type={type}
+              labels={labels.data ?? []}
+              open={open}
+            />
           )}
         </GraphCard>
       )}

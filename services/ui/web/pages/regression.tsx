@@ -1,4 +1,4 @@
-import { ALL_FUNCTIONS, type QueryWindow, type Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, ownFunction, type QueryWindow, type Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
@@ -6,6 +6,7 @@ import { FunctionTimeline } from '../components/function-timeline';
 import { LinesCard } from '../components/line-costs';
 import { Answer } from '../components/notices';
 import { AcceptButton, RegressionFacts } from '../components/regression-facts';
+import { subjectOf } from '../components/regression-row';
 import { StackFilters } from '../components/stack-filters';
 import { shortName } from '../flame/names';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
@@ -26,6 +27,12 @@ const functionToOpen = (name: string) => (name === ALL_FUNCTIONS ? undefined : n
 function timelineRange({ since, ended }: Regression, { ranged, period }: Wanted): Range {
   const end = Math.min(now.value, ranged ? period.end : ended ? ended + HOUR : now.value);
   return readSegments(location.value.params.get('within'))[0] ?? grid(since - Math.max(HOUR, end - since), end);
+}
+
+function verbOf({ kind, waiting, type }: Regression): string {
+  if (kind === 'growth') return 'keeps growing';
+  if (waiting) return 'waits longer for a lock';
+  return type.cumulative ? 'costs more' : 'grew';
 }
 
 interface Props {
@@ -58,14 +65,13 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
-  // The user can change the own caller, and not the library that it calls.
-  const lined = fn ?? (regression.caller || cause);
+  const lined = fn ?? functionToOpen(ownFunction(regression));
   return (
     <div class="stack">
       <header class="regression-title">
         <h1>
-          {[service, regression.version].filter(Boolean).join(' ')}: {cause ? shortName(cause) : 'every function'}{' '}
-          {regression.kind === 'growth' ? 'keeps growing' : 'costs more'}
+          {[subjectOf(regression), regression.version].filter(Boolean).join(' ')}:{' '}
+          {cause ? shortName(ownFunction(regression)) : 'every function'} {verbOf(regression)}
         </h1>
         <div class="controls">
           {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
@@ -91,7 +97,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
             selection={selectionOf(allVersions, type, range)}
             name={cause}
             group={versionLabel}
-            preferred={regression.kind === 'growth' ? 'amount' : 'share'}
+            preferred={regression.kind === 'growth' || regression.waiting ? 'amount' : 'share'}
           />
           {lined && (
             <LinesCard selection={right} name={lined} callee={lined === regression.caller ? cause : undefined} />

@@ -67,7 +67,15 @@ export function compareTypes(a: ProfileType, b: ProfileType): number {
 }
 
 /** The title without the profiler or the part that it names in brackets. */
-const measureOf = ({ title }: ProfileType) => title.replace(/ \(.*\)$/, '');
+export const measureOf = ({ title }: ProfileType) => title.replace(/ \(.*\)$/, '');
+
+/** The short type that includes a type, such as `wall`. */
+export const shortTypeOf = (type: ProfileType) => wordOf(measureOf(profileType(type.storedId)));
+
+/** Values include the time in which threads wait, also for work. */
+export function includesWaiting(type: ProfileType): boolean {
+  return type.unit.kind === 'time' && !type.onCpu && type.group !== 'Other';
+}
 
 /** The types that the server adds up for a word. `storedId` gives their unit. */
 export function sumOf(word: string, storedId: string): ProfileType {

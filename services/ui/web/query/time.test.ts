@@ -22,13 +22,18 @@ test.each(['yesterday', 'now-', 'now-5x', '12', '2026-13-01', ''])('%j is no tim
   expect(parseTime(text, NOW, true)).toBeUndefined();
 });
 
-test('a range is a whole number of steps that covers what was asked', () => {
+test('a fixed range is kept exactly', () => {
+  expect(resolve({ from: String(NOW - 100_500), until: String(NOW) }, NOW)).toMatchObject({
+    start: NOW - 100_500,
+    end: NOW,
+  });
+});
+
+test('a range until now is a whole number of steps that covers what was asked', () => {
   for (const [from, until] of [
     ['now-1h', 'now'],
     ['now-24h', 'now'],
     ['now-47m', 'now'],
-    ['1763697600', '1763697613'],
-    ['2026-01-30 07:03', '2026-01-31 07:03'],
   ] as const) {
     const { start, end, step } = resolve({ from, until }, NOW, true);
     expect((end - start) % step).toBe(0);

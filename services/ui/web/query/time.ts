@@ -106,7 +106,7 @@ export interface Span {
   until: string;
 }
 
-/** The range of a query: whole steps, so that the timeline and the flame graph cover the same profiles. */
+/** The range of a query: the timeline and the flame graph cover the same time. Its last step may be shorter. */
 export interface Range {
   start: number;
   end: number;
@@ -141,11 +141,14 @@ export function resolve(span: Span, now: number, utc = false): Range {
     throw new BadRange(`"${span.until}" is not a time. Try now, 2026-01-31 15:00 or a Unix time.`);
   if (until <= from) throw new BadRange('The range ends before it begins. Swap the two times.');
   const step = stepFor(until - from);
+  // A fixed range is kept exactly, so that other clients give the same numbers for it.
+  if (!span.until.includes('now')) return { start: from, end: until, step };
   const length = Math.ceil((until - from) / step) * step;
   // A range that moves with the clock keeps to a grid, so that reloading within a step asks the same again.
-  const end = span.until.includes('now') ? Math.ceil(until / step) * step : from + length;
+  const end = Math.ceil(until / step) * step;
   return { start: end - length, end, step };
 }
+
 /** The same length, ending `by` milliseconds earlier. */
 export function shift(span: Span, by: number, now: number, utc = false): Span {
   const { start, end } = resolve(span, now, utc);

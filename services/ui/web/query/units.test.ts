@@ -14,6 +14,7 @@ import {
   formatRate,
   formatShare,
   formatValue,
+  pairUnit,
   rateUnit,
   unitOf,
   unitOfRendered,
@@ -51,9 +52,9 @@ test.each([
 });
 
 test.each([
-  [CPU.id, 0.7437e9, '0.74 cores'],
+  [CPU.id, 0.7437e9, '0.744 cores'],
   [CPU.id, 1e9, '1 core'],
-  [CPU.id, 0.999e9, '1 core'],
+  [CPU.id, 0.9999e9, '1 core'],
   [CPU.id, -2.5e9, '−2.5 cores'],
   [CPU.id, 0, '0 cores'],
   [CPU.id, 68_000, '0.068 mcores'],
@@ -108,7 +109,7 @@ test('the most useful type is the one shown first', () => {
 });
 
 test('a change of 1,000 % or more is a factor', () => {
-  expect([10, 11, 30].map((after) => formatChange(1, after))).toEqual(['+900 %', '×11', '×30']);
+  expect([10, 11, 1284].map((after) => formatChange(1, after))).toEqual(['+900 %', '11×', '1,280×']);
 });
 
 test('money has cents below 10, and its currency may be empty', () => {
@@ -161,7 +162,8 @@ test('a menu offers a sum only before several types of one measure', () => {
 
 test.each([
   [CPU.id, [2e9, 0.5e9, 0], ['2.0 cores', '0.5 cores', '0.0 cores']],
-  [CPU.id, [0.072e9, 68_000, 900], ['72.00 mcores', '0.07 mcores', '< 0.01 mcores']],
+  [CPU.id, [0.072e9, 68_000, 900], ['72.0 mcores', '0.07 mcores', '< 0.01 mcores']],
+  [CPU.id, [120.4e9, 35.2e9, 1.44e9], ['120 cores', '35 cores', '1.4 cores']],
   [CPU.id, [0.9999999e9], ['1 core']],
   ['memory:alloc_space:bytes:space:bytes', [3 * 2 ** 20, 2 ** 18], ['3.00 MiB/s', '0.25 MiB/s']],
   ['goroutine:goroutine:count::', [180, 2], ['180', '2']],
@@ -178,7 +180,7 @@ test('the texts of Before and After subtract to that of the Difference, for any 
     const whole = amount();
     const before = amount();
     const after = amount();
-    const unit = columnUnit(rateUnit(CPU), [whole, before, after]);
+    const unit = pairUnit(before, after, columnUnit(rateUnit(CPU), [whole, before, after]));
     const shown = read(formatValue(after, unit)) - read(formatValue(before, unit));
     expect(read(formatDifference(before, after, unit))).toBeCloseTo(shown, 9);
   }

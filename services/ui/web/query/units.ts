@@ -21,6 +21,8 @@ interface Scale {
   /** The nanoseconds, bytes or items of the value 1 in this scale. */
   size: number;
   decimals: number;
+  /** The decimals of a value that would otherwise have only one digit. */
+  smallDecimals: number;
 }
 
 /** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
@@ -134,7 +136,7 @@ export function formatValue(value: number, { kind, factor, rate, isEstimate, sca
 }
 
 /** A column shows its largest value with so many digits. */
-const COLUMN_DIGITS = 4;
+const COLUMN_DIGITS = 3;
 
 /** The names and sizes of the scales of a unit, the largest first. */
 function scalesOf({ kind, rate }: Unit): readonly (readonly [string, number])[] {
@@ -156,15 +158,36 @@ export function columnUnit(unit: Unit, values: readonly number[]): Unit {
   const [name, size] = scales.find(([, size]) => largestIn(size) >= 1) ?? scales.at(-1) ?? ['', 1];
   const digits = Math.floor(Math.log10(largestIn(size))) + 1;
   const most = Math.max(0, COLUMN_DIGITS - digits);
-  const needed = (amount: number) => {
-    const text = trim((amount / size).toFixed(most));
-    return text === '0' && amount > 0 ? most : (text.split('.')[1]?.length ?? 0);
-  };
-  const decimals = amounts.reduce((found, amount) => Math.max(found, needed(amount)), 0);
-  return { ...unit, scale: { name, size, decimals } };
+  const numbers = amounts.map((amount) => amount / size);
+  const decimals = neededDecimals(numbers, most);
+  const smallOnes = numbers.filter((number) => hasOneDigit(number, most));
+  const smallDecimals = Math.max(decimals, neededDecimals(smallOnes, most + 1));
+  return { ...unit, scale: { name, size, decimals: Math.min(most, smallDecimals), smallDecimals } };
 }
 
-function formatInScale(amount: number, { name, size, decimals }: Scale): string {
+const hasOneDigit = (number: number, decimals: number) => number > 0 && number * 10 ** decimals < 9.95;
+
+function neededDecimals(numbers: readonly number[], most: number): number {
+  return numbers.reduce((found, number) => {
+    const text = trim(number.toFixed(most));
+    return Math.max(found, text === '0' && number > 0 ? most : (text.split('.')[1]?.length ?? 0));
+  }, 0);
+}
+
+function decimalsOf(amount: number, { size, decimals, smallDecimals }: Scale): number {
+  return hasOneDigit(Math.abs(amount / size), decimals) ? smallDecimals : decimals;
+}
+
+/** The unit of a column for two values of one row. Both get the decimals of the larger one. */
+export function pairUnit(before: number, after: number, unit: Unit): Unit {
+  if (!unit.scale) return unit;
+  const decimals = decimalsOf(Math.max(Math.abs(before), Math.abs(after)) * unit.factor, unit.scale);
+  return { ...unit, scale: { ...unit.scale, decimals, smallDecimals: decimals } };
+}
+
+function formatInScale(amount: number, scale: Scale): string {
+  const { name, size } = scale;
+  const decimals = decimalsOf(amount, scale);
   const text = Math.abs(amount / size).toFixed(decimals);
   const isTiny = amount !== 0 && Number(text) === 0;
   const number = isTiny ? `< ${(10 ** -decimals).toFixed(decimals)}` : sign(amount, text) + text;
@@ -173,8 +196,15 @@ function formatInScale(amount: number, { name, size, decimals }: Scale): string 
 
 const singular = (name: string) => name.replace(/(core|thread)s$/, '$1');
 
-/** `after - before` as a column shows both, so that the numbers on the screen subtract. */
-export function formatDifference(before: number, after: number, unit: Unit): string {
+/** `1.0 cores → 1.2 cores` */
+export function formatSides(before: number, after: number, unit: Unit): string {
+  const common = pairUnit(before, after, unit.scale ? unit : columnUnit(unit, [before, after]));
+  return `${formatValue(before, common)} → ${formatValue(after, common)}`;
+}
+
+/** `after - before` as `pairUnit` shows both, so that the numbers on the screen subtract. */
+export function formatDifference(before: number, after: number, column: Unit): string {
+  const unit = pairUnit(before, after, column);
   const { scale, factor } = unit;
   if (!scale) return formatSigned(after - before, unit);
   const shown = (value: number) => Number(((value * factor) / scale.size).toFixed(scale.decimals));
@@ -218,14 +248,14 @@ const LEAST_CORES = 0.01;
 function formatLoad(load: number, rate: 'cores' | 'mcores' | 'second'): string {
   const size = Math.abs(load);
   if (rate === 'cores' && size > 0 && size < LEAST_CORES) return formatLoad(load * 1000, 'mcores');
-  const text = size >= 1000 ? formatCount(size) : size >= 1 ? trim(size.toFixed(size >= 100 ? 0 : 2)) : small(size);
+  const text = formatCount(size);
   const name = rate === 'second' ? 'threads' : rate;
   return `${sign(load, text)}${text} ${text === '1' ? singular(name) : name}`;
 }
 
-/** Two significant digits of a number below 1. */
+/** Three significant digits of a number below 1. */
 function small(value: number): string {
-  const digits = Math.min(8, 1 - Math.floor(Math.log10(Math.abs(value))));
+  const digits = Math.min(8, 2 - Math.floor(Math.log10(Math.abs(value))));
   return trim(value.toFixed(digits));
 }
 
@@ -236,16 +266,18 @@ export function formatShare(part: number, whole: number): string {
   return `${trim(share.toFixed(Math.abs(share) >= 10 ? 1 : 2))} %`;
 }
 
-/** `12.5×` */
-export const formatTimes = (value: number, usual: number) => `${formatCount(value / usual)}×`;
+/** `12.5×` or `1,280×` */
+export function formatTimes(value: number, usual: number): string {
+  return `${(value / usual).toLocaleString('en', { maximumSignificantDigits: 3 })}×`;
+}
 
-/** `+12.3 %`, `×30`, `new` or `gone`. */
+/** `+12.3 %`, `30×`, `new` or `gone`. */
 export function formatChange(before: number, after: number): string {
   if (before === 0) return after === 0 ? '0 %' : 'new';
   if (after === 0) return 'gone';
   const change = (after / before - 1) * 100;
-  if (change >= 1000) return `×${formatCount(after / before)}`;
-  const text = trim(Math.abs(change).toFixed(1));
+  if (change >= 1000) return formatTimes(after, before);
+  const text = trim(Math.abs(change).toFixed(change >= 100 ? 0 : 1));
   return text === '0' ? '0 %' : `${change < 0 ? '−' : '+'}${text} %`;
 }
 

@@ -8,7 +8,7 @@ import { type Loaded, useLoad } from './load';
 import { client, querier, tenant } from './session';
 
 /** The names that agents give to the label of an instance, the most exact one first. */
-const INSTANCE_LABELS = [
+export const INSTANCE_LABELS = [
   'pod',
   'k8s_pod_name',
   'k8s.pod.name',

@@ -71,6 +71,7 @@ export function regressionAddress(one: Regression, period?: Period): string {
     function: one.function,
     since: String(one.since),
     version: one.version,
+    workload: one.workload,
     ...(period && { from: String(period.start), until: String(period.end) }),
     tenant: params.get('tenant'),
     utc: params.get('utc'),
@@ -78,7 +79,7 @@ export function regressionAddress(one: Regression, period?: Period): string {
 }
 
 /** The regression that an address names. `since` is 0 if it names no time. */
-export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'since'> {
+export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'workload' | 'since'> {
   type: string;
   /** Selects the profiles to analyse. */
   query: string;
@@ -99,6 +100,7 @@ export function readWanted(): Wanted {
     type,
     function: text('function'),
     version: text('version'),
+    workload: text('workload'),
     since,
     query: writeQuery({ type, service, matchers: readQuery(params.get('query')).matchers }),
     period: { start: time('from') || Math.min(end - MINUTE, (since || end) - HOUR), end },
@@ -113,6 +115,7 @@ function pick(all: readonly Regression[], wanted: Wanted): Regression | undefine
       one.type.id === wanted.type &&
       one.function === wanted.function &&
       (!wanted.version || one.version === wanted.version) &&
+      (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
       (!wanted.since || Math.abs(one.since - wanted.since) <= SAME_START),
   );
   // An address without a time means the current regression, and the open ones are first.

@@ -6,7 +6,7 @@ import { Querier } from '../api/querier';
 import { Regressions } from '../api/regressions';
 import { chooseTenant, hasTenant, type Role, UNRESTRICTED } from '../api/session';
 import type { Scheme } from '../flame/colors';
-import { base, location, type Page } from './location';
+import { base, location, type Page, set } from './location';
 
 export type Theme = 'auto' | 'light' | 'dark';
 
@@ -98,9 +98,20 @@ prefersDark.addEventListener('change', (e) => {
   systemDark.value = e.matches;
 });
 
+/** The theme of the address that opened the UI. It holds for the following pages too, and is not stored. */
+const linkedTheme = signal((['light', 'dark'] as const).find((one) => one === location.value.params.get('theme')));
+
+export const theme = computed<Theme>(() => linkedTheme.value ?? preferences.value.theme);
+
+export function setTheme(chosen: Theme) {
+  linkedTheme.value = undefined;
+  setPreferences({ theme: chosen });
+  set({ theme: null }, 'replace');
+}
+
 export const scheme = computed<Scheme>(() => {
-  const { theme } = preferences.value;
-  return theme === 'auto' ? (systemDark.value ? 'dark' : 'light') : theme;
+  if (theme.value !== 'auto') return theme.value;
+  return systemDark.value ? 'dark' : 'light';
 });
 
 /** Shows the login page, or the dialog for tenant and login if the server has no credentials. */

@@ -1,0 +1,56 @@
+/** The measures of the overview, and the settings with which profilers send them. */
+
+import { type ProfileType, shortTypeOf, typesWithSums } from '../query/profile-type';
+
+/** The value of the label `otel.scope.name` that each profiler sends. */
+export const PROFILERS = [
+  { name: 'Go', scope: 'com.grafana.pyroscope/go' },
+  { name: 'Java', scope: 'com.grafana.pyroscope/java' },
+  { name: 'Python', scope: 'com.grafana.pyroscope/python' },
+  { name: 'Node.js', scope: 'com.grafana.pyroscope/nodejs' },
+  { name: 'flamectl record', scope: 'flamectl/record' },
+] as const;
+export type Profiler = (typeof PROFILERS)[number]['name'];
+
+export interface Measure {
+  name: string;
+  /** Each of these short types gets a chart, if the service sends it. */
+  words: readonly string[];
+  /** A profiler without an entry has no setting for the measure. */
+  settings: Partial<Record<Profiler, readonly string[]>>;
+}
+
+export const MEASURES: readonly Measure[] = [
+  {
+    name: 'CPU time',
+    words: ['cpu'],
+    settings: { Go: ['ProfileCPU'], Java: ['PYROSCOPE_PROFILER_EVENT=itimer'], 'Node.js': ['collectCpuTime: true'] },
+  },
+  {
+    name: 'memory',
+    words: ['inuse_space'],
+    settings: { Go: ['ProfileInuseSpace'], Java: ['PYROSCOPE_ALLOC_LIVE=true'], Python: ['mem_enabled=True'] },
+  },
+  {
+    name: 'allocations',
+    words: ['alloc_space'],
+    settings: { Go: ['ProfileAllocSpace'], Java: ['PYROSCOPE_PROFILER_ALLOC=512k'], Python: ['mem_enabled=True'] },
+  },
+  {
+    name: 'waiting',
+    words: ['mutex', 'block', 'off_cpu', 'wall'],
+    settings: {
+      Go: ['ProfileBlockDuration', 'runtime.SetBlockProfileRate'],
+      Java: ['PYROSCOPE_PROFILER_EVENT=wall'],
+      // The SDK would send its wall time as CPU time.
+      Python: ['flamectl record --type wall'],
+      'flamectl record': ['--type wall'],
+    },
+  },
+];
+
+/** The types of the charts of a measure. Several stored types of one short type are their sum. */
+export function typesOfMeasure({ words }: Measure, stored: readonly string[]): ProfileType[] {
+  const types = typesWithSums(stored);
+  return words.flatMap((word) => types.find((type) => shortTypeOf(type) === word) ?? []);
+}

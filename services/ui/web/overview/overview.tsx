@@ -1,0 +1,133 @@
+import { markedTitle } from '../api/marks';
+import type { Point } from '../api/quantities';
+import type { Deploy, Regression } from '../api/regressions';
+import { includesWaiting, measureOf, type ProfileType, shortTypeOf } from '../query/profile-type';
+import { formatSelector } from '../query/selector';
+import type { Range } from '../query/time';
+import { formatRate } from '../query/units';
+import { loadChart } from '../state/chart';
+import { instanceLabel } from '../state/glance';
+import { useLoad } from '../state/load';
+import { changed, href, location } from '../state/location';
+import { allMatchers, type Choice, selectionOf, writeQuery } from '../state/selection';
+import { tenant } from '../state/session';
+import { MEASURES, typesOfMeasure } from './measures';
+import { MissingMeasures } from './missing';
+import { usePointer } from './pointer';
+import { type Axis, Tile } from './tile';
+
+export interface OverviewProps {
+  choice: Choice;
+  /** The type of the graph below. */
+  shown: ProfileType;
+  /** The types of the service, once they are known. */
+  stored: readonly string[] | undefined;
+  range: Range;
+  labels: readonly string[];
+  deploys: readonly Deploy[];
+  open: readonly Regression[];
+}
+
+/** Asks nothing without a type. */
+function useTotal(choice: Choice, type: ProfileType | undefined, range: Range) {
+  const selection = type && selectionOf(choice, type, range);
+  return useLoad(
+    selection && JSON.stringify(range),
+    async (signal) => selection && (await loadChart(selection, {}, signal)).total,
+    // Points of another step would be drawn with a wrong width.
+    `${tenant.value} ${selection?.type}${selection?.selector} ${range.step}`,
+    { priority: 'side' },
+  );
+}
+
+type Total = ReturnType<typeof useTotal>;
+
+function describeAbsence({ data, error }: Total): string {
+  if (error) return 'not available';
+  return data ? 'no profiles' : '…';
+}
+
+interface TypeProps extends OverviewProps {
+  type: ProfileType;
+  /** Is set if the overview has already loaded it. */
+  total: Total | undefined;
+  axis: Axis;
+}
+
+function TypeTile({ choice, shown, open, type, total: given, axis }: TypeProps) {
+  const own = useTotal(choice, given ? undefined : type, axis.range);
+  const total = given ?? own;
+  const { points = [], summary } = total.data ?? {};
+  const isOfType = (other: ProfileType) => shortTypeOf(other) === shortTypeOf(type);
+  const format = (value: number) => formatRate(value, type, summary?.isEstimate);
+  const params = changed(location.value.params, {
+    query: writeQuery({ ...choice, type: type.id }),
+    stacks: includesWaiting(type) ? 'own' : null,
+    focus: null,
+    profile: null,
+    at: null,
+  });
+  return (
+    <Tile
+      title={markedTitle([summary]) ?? measureOf(type)}
+      link={href('explore', params)}
+      isCurrent={isOfType(shown)}
+      isBusy={total.loading}
+      points={points}
+      summary={summary?.coverage ? format(summary.mean) : describeAbsence(total)}
+      format={format}
+      findings={open.filter((one) => isOfType(one.type) && one.since < axis.range.end)}
+      axis={axis}
+    />
+  );
+}
+
+const formatWhole = (count: number) => Math.round(count).toLocaleString('en');
+
+/** `3`, or `2 to 4`. */
+function describeCounts(points: readonly Point[]): string {
+  // Instances send at different moments, so the first and the last step may lack some.
+  const counts = (points.length > 2 ? points.slice(1, -1) : points).map(({ value }) => value);
+  const least = formatWhole(Math.min(...counts));
+  const most = formatWhole(Math.max(...counts));
+  return least === most ? most : `${least} to ${most}`;
+}
+
+/** Its link divides the timeline by instances, or joins them again. */
+function InstancesTile({ total, label, axis }: { total: Total; label: string | undefined; axis: Axis }) {
+  const { params } = location.value;
+  const points = (total.data?.points ?? []).map((point) => ({ ...point, value: point.instances }));
+  return (
+    <Tile
+      title="Instances"
+      link={
+        label && href('explore', changed(params, { group: params.get('group') === label ? null : label, chart: null }))
+      }
+      isBusy={total.loading}
+      points={points}
+      summary={points.length > 0 ? describeCounts(points) : describeAbsence(total)}
+      format={formatWhole}
+      axis={axis}
+    />
+  );
+}
+
+/** A small chart of each measure of one service. Filters of stacks do not apply to them. */
+export function Overview(props: OverviewProps) {
+  const { choice, stored = [], labels, deploys } = props;
+  // A small chart has room for half of the timeline's steps.
+  const range = { ...props.range, step: 2 * props.range.step };
+  const axis = { range, deploys, pointer: usePointer(range) };
+  const types = MEASURES.flatMap((measure) => typesOfMeasure(measure, stored));
+  const missing = MEASURES.filter((measure) => typesOfMeasure(measure, stored).length === 0);
+  const first = useTotal(choice, types[0], range);
+  return (
+    <>
+      {types.map((type, i) => (
+        <TypeTile key={type.id} {...props} type={type} total={i === 0 ? first : undefined} axis={axis} />
+      ))}
+      {types.length > 0 && <InstancesTile total={first} label={instanceLabel(labels)} axis={axis} />}
+      <MissingMeasures missing={missing} selector={formatSelector(allMatchers(choice))} range={range} />
+    </>
+  );
+}
