@@ -147,6 +147,21 @@ fn a_finding_can_be_accepted_and_is_deleted_with_its_profiles() {
 }
 
 #[test]
+fn the_demo_is_analysed_on_request_but_not_watched() {
+    let server = Server::start(&[EVERY_SECOND]);
+    let client = server.client();
+    let end = now();
+    let marked = "demo-catalog%2Cflamestore_demo%3D1";
+    push_service(&client, marked, end, 1, -52..-30);
+    push_service(&client, marked, end, 2, -30..-16);
+    push(&client, end, 1, -3..-2);
+    assert!(client.get("/api/v1/regressions").unwrap().contains(r#""function":"encode""#));
+    await_evaluation(&client);
+    let stored = current(&client).unwrap().to_string();
+    assert!(stored.contains("checkout") && !stored.contains("demo-catalog"), "{stored}");
+}
+
+#[test]
 fn many_services_are_screened_with_few_queries_and_only_those_with_a_history_are_analysed() {
     let mut server = Server::start(&["-regressions.enabled=false"]);
     let (client, end) = (server.client(), now());

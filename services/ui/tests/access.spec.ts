@@ -4,7 +4,7 @@ import { request as ask, createServer, type Server as HttpServer } from 'node:ht
 import type { AddressInfo } from 'node:net';
 import { expect, loaded, test, watch } from './fixtures';
 import { every, send } from './scenes';
-import { CPU, shell, start } from './server';
+import { CPU, push, shell, start } from './server';
 
 interface Rules {
   /** The path under which the proxy shows the server. */
@@ -98,13 +98,13 @@ test('an empty server with default limits loads demo data after an error, shows 
 }) => {
   const server = await start(['-auth.multitenancy-enabled']);
   const context = await browser.newContext({ baseURL: server.url });
-  const problems = watch(context, server.url, [401, 503]);
+  const problems = watch(context, server.url, [401, 429, 503]);
   const page = await context.newPage();
   const stored: string[] = [];
   const recordings: string[] = [];
   page.on('response', (response) => {
-    if (response.url().includes('/ingest?') && response.ok()) stored.push(response.url());
-    if (response.url().endsWith('.pprof')) recordings.push(response.url());
+    if (response.url().endsWith('/Push') && response.ok()) stored.push(response.url());
+    if (response.url().endsWith('.gzip')) recordings.push(response.url());
   });
   await page.goto('');
   await page.getByLabel('Tenant', { exact: true }).fill('shop');
@@ -112,16 +112,18 @@ test('an empty server with default limits loads demo data after an error, shows 
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
   await expect(page.locator('pre').first()).toContainText("-H 'X-Scope-OrgID: shop'");
   expect(recordings).toEqual([]);
-  await page.route(/ingest\?name=demo-llvm/, (route) => route.fulfill({ status: 503, body: 'no upstream' }), {
-    times: 1,
+  let pushes = 0;
+  await page.route('**/Push', (route) => {
+    pushes += 1;
+    return pushes === 3 ? route.fulfill({ status: 503, body: 'no upstream' }) : route.continue();
   });
   await page.getByRole('button', { name: 'Load demo data' }).click();
-  await expect(page.getByRole('alert')).toContainText(/The demo stopped after \d+ of \d+ profiles: no upstream/);
-  const total = Number(/of (\d+) profiles/.exec(await page.getByRole('alert').innerText())?.[1]);
+  await expect(page.getByRole('alert')).toContainText(/The demo stopped after 2 of \d+ series: no upstream/);
+  const total = Number(/of (\d+) series/.exec(await page.getByRole('alert').innerText())?.[1]);
   await page.getByRole('button', { name: 'Try again' }).click();
-  await expect(page.locator('h1')).toHaveText(/^demo-prometheus .* costs more$/, { timeout: 240_000 });
-  await page.getByRole('link', { name: 'Services' }).click();
-  await expect(page.locator('.service')).toHaveCount(5);
+  await expect(page.locator('.service')).toHaveCount(5, { timeout: 240_000 });
+  await expect(page.getByRole('region', { name: 'Regressions' })).toContainText('demo-catalog');
+  await expect(page).not.toHaveURL(/from=|until=/);
   expect(stored).toHaveLength(total);
   await page.goto('?tenant=other');
   await expect(page.getByRole('heading', { name: 'No profiles yet' })).toBeVisible();
@@ -129,12 +131,19 @@ test('an empty server with default limits loads demo data after an error, shows 
   await page.goto('?tenant=shop');
   await page.getByRole('link', { name: 'Send profiles' }).click();
   await shell((await page.locator('pre').innerText()).trim(), {});
+  const ofOldDemo = 'demo-mypy.cpu{pod=demo-mypy-4blszls6g-b2c4d}';
+  const ofUser = ['demo-catalog.cpu', 'demo-llvm.cpu{pod=demo-llvm-7d9f8c6b5-b2c4d}'];
+  for (const name of [ofOldDemo, ...ofUser]) {
+    await push(server.url, { name, format: 'folded', from: 'now-2m', until: 'now-1m' }, 'main 1', {
+      'X-Scope-OrgID': 'shop',
+    });
+  }
   await page.goBack();
-  await expect(page.locator('.service')).toHaveCount(6);
+  await expect(page.locator('.service')).toHaveCount(8);
   await page.getByRole('button', { name: 'Remove the demo…' }).click();
   await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
-  await expect(page.locator('.service-main')).toHaveText(['demo']);
-  await expect(page.getByRole('button', { name: /^Remove the demo/ })).toHaveCount(0);
+  await expect(page.locator('.service-main')).toHaveText(['demo', 'demo-catalog', 'demo-llvm']);
+  await expect(page.locator('.regression-row')).toHaveCount(0);
   expect(problems).toEqual([]);
   await context.close();
   await server.stop();
@@ -151,7 +160,7 @@ test('the empty page names the limit that refuses a push, and the one that is to
   await expect(page.getByRole('region', { name: 'Refused profiles' })).toContainText('reject_older_than');
   await page.getByRole('button', { name: 'Load demo data' }).click();
   await expect(page.getByRole('alert')).toContainText(
-    'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 36m or more.',
+    'This server rejects profiles older than 10m. The demo needs limits.reject_older_than of 43m or more.',
   );
   await page.close();
   await server.stop();

@@ -81,7 +81,7 @@ export const test = base.extend<{ sound: undefined }, { server: Server }>({
   ],
 });
 
-/** Tests on a day of the demo's history: real programs, several pods, noise and a deploy. The clock stands at its end. */
+/** Tests on the demo, which is loaded once for all of them. The clock stands at its end. */
 export const demoTest = test.extend<object, { end: number }>({
   server: sharedServer(LIMITS),
   end: [async ({ server }, use) => use(await fillWithDemo(server.url)), { scope: 'worker', timeout: 600_000 }],

@@ -3,10 +3,11 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { APIRequestContext, Request } from '@playwright/test';
-import { DEPLOY } from '../web/demo/fleet';
 import { DOCS, expectReadable, IN_MANUAL, settled } from './appearance';
 import { demoTest, expect, test } from './fixtures';
-import { CPU } from './server';
+import { CPU, ROOT } from './server';
+
+const DEPLOY = { service: 'demo-catalog', from: '1.0', to: '1.1', slower: 'regexp.MustCompile' };
 
 const at = (page: string, parameters: Record<string, string>) => `${page}?${new URLSearchParams(parameters)}`;
 const cpuOf = (service: string) => `${CPU}{service_name="${service}"}`;
@@ -16,7 +17,7 @@ const VERSIONS = { leftQuery: ofVersion(DEPLOY.from), query: ofVersion(DEPLOY.to
 
 /** Uploads the recording of LLVM, which has the longest names, and returns the address that shows it. */
 async function uploaded(request: APIRequestContext): Promise<string> {
-  const recording = readFileSync(new URL('../web/demo/cpp-cpu.pprof', import.meta.url));
+  const recording = readFileSync(join(ROOT, 'tests/recordings/programs/cpp-cpu.pprof'));
   const data = { name: 'llvm.pprof', profile: recording.toString('base64') };
   const answer = await request.post('adhocprofiles.v1.AdHocProfileService/Upload', { data });
   expect(answer.ok(), await answer.text()).toBe(true);
@@ -34,8 +35,8 @@ const REGRESSION = at('regression', {
 const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> = {
   services: { path: '', ready: '.service' },
   regression: { path: REGRESSION, ready: '.flame-canvas' },
-  explore: { path: at('explore', { query: QUERY, from: 'now-24h', group: 'region' }), ready: '.flame-canvas' },
-  compare: { path: at('compare', { query: cpuOf('demo-javac'), against: '1d' }), ready: '.flame-canvas' },
+  explore: { path: at('explore', { query: QUERY, from: 'now-45m', group: 'version' }), ready: '.flame-canvas' },
+  compare: { path: at('compare', { query: cpuOf('demo-storefront') }), ready: '.flame-canvas' },
   labels: { path: at('label-explorer', { query: QUERY }), ready: '.small-chart canvas' },
   values: { path: at('label-explorer', { query: QUERY, group: 'pod' }), ready: '.functions tbody tr' },
   adhoc: { path: uploaded, ready: '.flame-canvas' },
@@ -54,7 +55,7 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
 
 demoTest('the answer starts in the upper third of a laptop screen', async ({ page }) => {
   for (const [path, answer] of [
-    ['', '.service'],
+    ['', '.regression-row'],
     [at('explore', { query: QUERY }), '.flame-canvas'],
     [at('diff', VERSIONS), '.verdict'],
     [at('compare', VERSIONS), '.half-card h2'],
@@ -81,35 +82,6 @@ test('the graph is the first stop of the keyboard, and ? lists the keys', async 
 
 test('docs/ui has the pictures of the manual, and no others', () => {
   expect(new Set(readdirSync(join(DOCS, 'ui')))).toEqual(new Set(IN_MANUAL));
-});
-
-demoTest('the function that the deploy made slower is the first row, and the only cause', async ({ page }) => {
-  const expectCause = async () => {
-    await expect(page.locator('.changes tbody tr').first().locator('.function-name')).toHaveText(DEPLOY.slower);
-    await expect(page.locator('.changes tbody tr.slower')).toHaveCount(1);
-  };
-  await page.goto('');
-  await page.getByRole('link', { name: new RegExp(`^${DEPLOY.service}: .* %`) }).click();
-  await expectCause();
-  await page.goto(at('diff', VERSIONS));
-  await expectCause();
-});
-
-demoTest('the analysis of the demo finds the deploy, and nothing else', async ({ page }) => {
-  await page.goto('');
-  await page.getByRole('button', { name: 'Look for regressions' }).click();
-  await page.getByRole('option', { name: /^All services/ }).click();
-  const rows = page.getByRole('region', { name: 'Analysis' }).getByRole('link');
-  await expect(rows).toHaveCount(1);
-  await expect(rows).toContainText(`${DEPLOY.service} ${DEPLOY.from} → ${DEPLOY.to}${DEPLOY.slower}`);
-});
-
-demoTest('noise and missing data are not shown as a slower function', async ({ page }) => {
-  for (const service of ['demo-javac', 'demo-mypy', 'demo-llvm', 'demo-flamestore']) {
-    await page.goto(at('diff', { query: cpuOf(service), against: '1d' }));
-    await expect(page.locator('.changes tbody tr').first()).toBeVisible();
-    await expect(page.locator('.changes tbody tr.slower'), service).toHaveCount(0);
-  }
 });
 
 test('the first page loads within 150 kB', async ({ page }) => {

@@ -2,8 +2,8 @@
 
 import type { Page } from '@playwright/test';
 import { Profile, StringTable } from 'pprof-format';
-import { Random } from '../web/demo/random';
 import { expect, loaded } from './fixtures';
+import { Random } from './random';
 import { address, cells, every, MINUTE, pointAt, query, send, steady, T0, test, times } from './scenes';
 import { push } from './server';
 

@@ -161,13 +161,11 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-/** Sends the history of the demo, and returns its end. That is a whole minute, so that each run has the same steps. */
+/** Sends the demo, and returns the time at which it did. */
 export async function fillWithDemo(url: string): Promise<number> {
-  const begin = Date.now();
-  const end = begin - (begin % 60_000);
-  const now = () => end + Date.now() - begin;
+  const now = Date.now();
   const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
   const send = await prepareDemo({ client: new Client(url, () => ({})), now, pause, read });
   await send();
-  return end;
+  return now;
 }

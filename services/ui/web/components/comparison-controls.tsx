@@ -1,5 +1,6 @@
 import { isSparse, type Summary } from '../api/quantities';
 import type { Selection } from '../api/querier';
+import { useDemoSides } from '../demo/incidents';
 import { formatMatcher } from '../query/selector';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, go, href, location, type Page, set } from '../state/location';
@@ -71,6 +72,7 @@ export function ComparisonControls({ sides, services, meant, selections, summari
   const { type } = meant;
   const { page, params } = location.value;
   const open = params.get('sides') === '1';
+  useDemoSides(right.choice.service ? [right.choice.service] : [...(services.data?.keys() ?? [])]);
   const choose = (choice: Choice) => {
     // Another service has another baseline, too.
     if (choice.service !== right.choice.service)

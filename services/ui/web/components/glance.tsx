@@ -50,7 +50,9 @@ export function Glance({ labels, selection, choice, type }: Props) {
   const version = useVersions([whole]).data?.get(choice.service);
   const [outlier] = useOutliers(whole, labels);
   const label = instanceLabel(labels) ?? '';
-  const open = useCurrent().data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service);
+  const open = useCurrent([choice.service]).data?.regressions.filter(
+    (one) => one.state === 'open' && one.service === choice.service,
+  );
   const [first, ...more] = open ?? [];
   const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
   return (

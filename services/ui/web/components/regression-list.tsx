@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks';
 import { isUnreachable } from '../api/client';
 import type { Current, Regression, Report, ServiceCheck } from '../api/regressions';
+import { DEMO } from '../demo/fleet';
 import { formatPeriod, MINUTE, type Period, roughly } from '../query/time';
 import { countOf } from '../state/chart';
 import type { Loaded } from '../state/load';
@@ -122,6 +123,9 @@ function describeCurrent({ data, error }: Loaded<Current>, open: readonly Regres
   if (error)
     return ['Regressions', `The stored regressions are not available. ${isUnreachable(error) ? '' : error.message}`];
   if (!data) return ['Regressions', ''];
+  const watchesNothing = !data.judged && data.notJudged === 0;
+  if (watchesNothing && open.length > 0 && open.every(({ service }) => DEMO.services.includes(service)))
+    return [countEntries(open, 'open regression'), 'The demo sends no alerts.'];
   if (!data.enabled) return ['Regressions', 'Continuous evaluation is off.'];
   if (!data.evaluatedAt) return ['Not judged yet', 'The first search for regressions is still to come.'];
   const age = now.value - data.evaluatedAt;

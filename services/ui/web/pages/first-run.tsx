@@ -3,15 +3,13 @@ import { Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
 import { RefusedPushes } from '../components/refused-pushes';
 import { SendLink, SendProfiles } from '../components/send-profiles';
-import { DEPLOY } from '../demo/fleet';
 import type { Push } from '../demo/push';
 import { formatInstant, grid, HOUR, MINUTE } from '../query/time';
 import { useLoad } from '../state/load';
-import { go, href } from '../state/location';
-import { regressionAddress } from '../state/regressions';
+import { go, href, set } from '../state/location';
 import { carriedParams, writeQuery } from '../state/selection';
-import { client, may, querier, regressions, tenant, utc } from '../state/session';
-import { setSpan } from '../state/time';
+import { client, may, querier, tenant, utc } from '../state/session';
+import { refresh, setSpan } from '../state/time';
 
 async function recording(url: URL): Promise<Blob> {
   const answer = await fetch(url);
@@ -23,17 +21,13 @@ async function recording(url: URL): Promise<Blob> {
 async function prepare(): Promise<Push> {
   const { prepareDemo } = await import('../demo/push');
   const pause = (ms: number) => new Promise((done) => setTimeout(done, ms));
-  return prepareDemo({ client, now: Date.now, pause, read: recording });
+  return prepareDemo({ client, now: Date.now(), pause, read: recording });
 }
 
-/** Opens the regression of the demo, or else its services. The time is fixed, because the demo sends nothing later. */
-async function openDemo() {
-  const end = Date.now();
-  const period = { start: end - HOUR, end };
-  const report = await regressions.detect(DEPLOY.service, period, new AbortController().signal).catch(() => undefined);
-  const [found] = report?.regressions ?? [];
-  if (found) go(regressionAddress(found, period));
-  else setSpan({ from: String(period.start), until: String(end) });
+/** Shows the default range, which has all of the demo, and also the services that start later. */
+function openDemo() {
+  set({ from: null, until: null }, 'replace');
+  refresh();
 }
 
 function Demo({ onStart }: { onStart(): void }) {
@@ -47,7 +41,7 @@ function Demo({ onStart }: { onStart(): void }) {
     try {
       push.current ??= await prepare();
       await push.current((share) => setDone(Math.floor(share * 100)));
-      await openDemo();
+      openDemo();
     } catch (e) {
       setError(e instanceof Error ? e : new Error(String(e)));
     }
@@ -60,8 +54,8 @@ function Demo({ onStart }: { onStart(): void }) {
       </button>
       {error && <Problem error={error} retry={load} />}
       <p class="quiet">
-        The demo stores profiles of five real programs in Go, Java, Python, C++ and Rust. A recent deploy made one
-        function of demo-prometheus slower. The demo opens on that regression.
+        The demo stores 40 minutes of real profiles of a small shop, with two slower deploys, a memory leak, a contended
+        lock and a slow downstream call.
       </p>
     </>
   );

@@ -152,12 +152,12 @@ export function Services() {
   );
   useScrollRestoration(overview.data !== undefined);
   const types = typesWithSums(typesOf(services.data, ''));
-  const current = useCurrent();
+  const names = [...(services.data?.keys() ?? [])];
+  const current = useCurrent(names);
   // The list comes first: advice reads the stacks of many services.
   const adviceRange = overview.data && !overview.stale ? range : undefined;
   const advice = useAdvice(formatSelector(matchers), adviceRange, services.data?.size);
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
-  const names = [...(services.data?.keys() ?? [])];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
 
   if (services.data?.size === 0 && !services.loading) {

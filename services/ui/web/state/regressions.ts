@@ -2,6 +2,8 @@
 
 import { signal } from '@preact/signals';
 import type { Current, Regression, Report } from '../api/regressions';
+import { DEMO } from '../demo/fleet';
+import { demoFindings } from '../demo/incidents';
 import { HOUR, MINUTE, type Period, parseTime, type Span } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { href, location } from './location';
@@ -12,8 +14,17 @@ import { now, span } from './time';
 /** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
 const SAME_START = HOUR;
 
-export function useCurrent(): Loaded<Current> {
-  return useLoad(`${tenant.value} current`, (signal) => regressions.current(signal), tenant.value);
+/** The stored regressions, and those of the demo for the `services` that the page shows. */
+export function useCurrent(services: readonly string[]): Loaded<Current> {
+  const ofDemo = DEMO.services.filter((name) => services.includes(name));
+  return useLoad(
+    `${tenant.value} current ${ofDemo}`,
+    async (signal) => {
+      const [stored, found] = await Promise.all([regressions.current(signal), demoFindings(ofDemo, signal)]);
+      return { ...stored, regressions: [...stored.regressions, ...found] };
+    },
+    tenant.value,
+  );
 }
 
 export interface Analysis {

@@ -33,7 +33,7 @@ export function refresh() {
 
 export function setSpan(next: Span) {
   refresh();
-  set({ from: next.from, until: next.until });
+  set({ from: next.from, until: next.until, rightFrom: null, rightUntil: null });
 }
 
 /** A view without controls, for a wall or a frame. */

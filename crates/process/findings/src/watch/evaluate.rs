@@ -13,7 +13,7 @@ use flamestore_analysis::regressions::{
 };
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
-use flamestore_model::{Completeness, Fault, FaultId, Missing, QuantityKind, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, TenantId};
 use flamestore_report::regressions::Regression;
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
@@ -36,6 +36,9 @@ const BATCH_SERVICES: usize = 100;
 
 /// Maximum number of stored names of services that are not judged.
 const MAX_NAMED_SERVICES: usize = 20;
+
+/// The profiles of the web UI's demo have this label. They are not watched, so that their incidents alert nobody.
+const DEMO_LABEL: &str = "flamestore_demo";
 
 /// A subject as findings name it.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -260,7 +263,9 @@ impl<'a> Evaluation<'a> {
     /// Returns the subjects with profiles in a range, and whether some may be missing.
     async fn subjects(&self, from_ms: i64, until_ms: i64) -> Result<(BTreeMap<SubjectKey, Subject>, bool), Fault> {
         let caller = self.caller();
-        let found = caller.subjects(&RegressionRequest::everything(from_ms, until_ms)).await?;
+        let mut request = RegressionRequest::everything(from_ms, until_ms);
+        request.selector.matchers.push(Matcher::equal(DEMO_LABEL, ""));
+        let found = caller.subjects(&request).await?;
         let keyed = found.into_iter().map(|subject| (SubjectKey::of_subject(&subject), subject));
         Ok((keyed.collect(), caller.report.lacks_data()))
     }

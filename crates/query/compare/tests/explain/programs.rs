@@ -10,10 +10,10 @@ const FILES: [&str; 7] = [
     "tests/bench/corpus/compiler/cpu.pb.gz",
     "tests/bench/corpus/nethttp/cpu.pb.gz",
     "tests/bench/corpus/webapp/cpu.pb.gz",
-    "services/ui/web/demo/java-cpu.pprof",
-    "services/ui/web/demo/python-cpu.pprof",
-    "services/ui/web/demo/cpp-cpu.pprof",
-    "services/ui/web/demo/rust-cpu.pprof",
+    "tests/recordings/programs/java-cpu.pprof",
+    "tests/recordings/programs/python-cpu.pprof",
+    "tests/recordings/programs/cpp-cpu.pprof",
+    "tests/recordings/programs/rust-cpu.pprof",
 ];
 
 #[derive(Debug, Clone, Default)]

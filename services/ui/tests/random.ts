@@ -16,20 +16,8 @@ export class Random {
     return ((x ^ (x >>> 14)) >>> 0) / 2 ** 32;
   }
 
-  /** A log-normal factor with the mean 1, and about `deviation` as its standard deviation. */
-  factor(deviation: number): number {
-    const normal = Math.sqrt(-2 * Math.log(1 - this.uniform())) * Math.cos(2 * Math.PI * this.uniform());
-    return Math.exp(deviation * normal - deviation ** 2 / 2);
-  }
-
   /** The distance to the next event of a Poisson process with the rate 1. */
   exponential(): number {
     return -Math.log(1 - this.uniform());
-  }
-
-  /** Characters as in the generated names of Kubernetes. */
-  suffix(length: number): string {
-    const letters = 'bcdfghjklmnpqrstvwxz2456789';
-    return Array.from({ length }, () => letters[Math.floor(this.uniform() * letters.length)]).join('');
   }
 }
