@@ -4,19 +4,27 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { Profile } from 'pprof-format';
 
-/** Each service replays one event of truth.json, with the profiles that have these names. */
-const SERVICES = [
-  { service: 'demo-catalog', runtime: 'go', event: 'slower-deploy', names: ['process_cpu', 'memory', 'mutex'] },
-  { service: 'demo-sessions', runtime: 'go', event: 'leak-in-one-pod', names: ['process_cpu', 'memory'] },
-  { service: 'demo-checkout', runtime: 'go', event: 'contended-lock', names: ['process_cpu', 'mutex'] },
-  { service: 'demo-shipping', runtime: 'go', event: 'slow-downstream-call', names: ['process_cpu', 'block'] },
-  { service: 'demo-storefront', runtime: 'python', event: 'query-for-each-row', names: ['process_cpu'] },
-];
-const PHASE_MS = 600_000;
-
 const read = (name) => readFileSync(new URL(`../../../tests/recordings/scorecard/${name}`, import.meta.url));
 const events = JSON.parse(read('truth.json'));
 const processes = JSON.parse(read('pods.json'));
+const podsOf = (event) => events.find(({ name }) => name === event).pods;
+
+/** Waste that a service has always had is no regression, but gets advice. */
+const ALWAYS_SLOW = [
+  { recordings: ['slower-1'], phases: [0], at: 2, version: '1.0' },
+  { recordings: ['slower-2'], phases: [0], at: 3, version: '1.0' },
+];
+
+/** Each service has the profiles with these `names`. */
+const SERVICES = [
+  { service: 'demo-catalog', runtime: 'go', pods: podsOf('slower-deploy'), names: ['process_cpu', 'memory', 'mutex'] },
+  { service: 'demo-sessions', runtime: 'go', pods: podsOf('leak-in-one-pod'), names: ['process_cpu', 'memory'] },
+  { service: 'demo-checkout', runtime: 'go', pods: podsOf('contended-lock'), names: ['process_cpu', 'mutex'] },
+  { service: 'demo-shipping', runtime: 'go', pods: podsOf('slow-downstream-call'), names: ['process_cpu', 'block'] },
+  { service: 'demo-storefront', runtime: 'python', pods: podsOf('query-for-each-row'), names: ['process_cpu'] },
+  { service: 'demo-search', runtime: 'go', pods: ALWAYS_SLOW, names: ['process_cpu'] },
+];
+const PHASE_MS = 600_000;
 
 /** Numbers distinct values. */
 class Table {
@@ -133,13 +141,13 @@ async function seriesOfPod(recording, names, podLabels, startMs) {
 }
 
 const series = [];
-for (const { service, runtime, event, names } of SERVICES) {
-  let pods = 0;
-  for (const { recordings, phases, at, version } of events.find(({ name }) => name === event).pods) {
+for (const { service, runtime, pods, names } of SERVICES) {
+  let count = 0;
+  for (const { recordings, phases, at, version } of pods) {
     for (const recording of recordings.map((pod) => `${runtime}-${pod}`)) {
-      if (phases.length !== processes[recording].phases.length) throw new Error(`${event} cuts ${recording}`);
-      pods += 1;
-      const labels = { service_name: service, pod: `${service}-${pods}`, version };
+      if (phases.length !== processes[recording].phases.length) throw new Error(`${service} cuts ${recording}`);
+      count += 1;
+      const labels = { service_name: service, pod: `${service}-${count}`, version };
       series.push(...(await seriesOfPod(recording, names, labels, at * PHASE_MS)));
     }
   }

@@ -121,7 +121,7 @@ test('an empty server with default limits loads demo data after an error, shows 
   await expect(page.getByRole('alert')).toContainText(/The demo stopped after 2 of \d+ series: no upstream/);
   const total = Number(/of (\d+) series/.exec(await page.getByRole('alert').innerText())?.[1]);
   await page.getByRole('button', { name: 'Try again' }).click();
-  await expect(page.locator('.service')).toHaveCount(5, { timeout: 240_000 });
+  await expect(page.locator('.service')).toHaveCount(6, { timeout: 240_000 });
   await expect(page.getByRole('region', { name: 'Regressions' })).toContainText('demo-catalog');
   await expect(page).not.toHaveURL(/from=|until=/);
   expect(stored).toHaveLength(total);
@@ -139,7 +139,7 @@ test('an empty server with default limits loads demo data after an error, shows 
     });
   }
   await page.goBack();
-  await expect(page.locator('.service')).toHaveCount(8);
+  await expect(page.locator('.service')).toHaveCount(9);
   await page.getByRole('button', { name: 'Remove the demo…' }).click();
   await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
   await expect(page.locator('.service-main')).toHaveText(['demo', 'demo-catalog', 'demo-llvm']);

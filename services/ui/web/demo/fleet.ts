@@ -17,7 +17,7 @@ interface Demo {
 }
 
 export const DEMO: Demo = {
-  services: ['demo-catalog', 'demo-checkout', 'demo-sessions', 'demo-shipping', 'demo-storefront'],
+  services: ['demo-catalog', 'demo-checkout', 'demo-search', 'demo-sessions', 'demo-shipping', 'demo-storefront'],
   mark: { name: DEMO_LABEL, op: '!=', value: '' },
 };
 
