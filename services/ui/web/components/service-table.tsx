@@ -20,7 +20,7 @@ import { type Column, FunctionTable } from './function-table';
 import { VersionLink } from './glance';
 import { Marks } from './marks';
 import { formatCost } from './regression-row';
-import { formatScaling } from './side-summary';
+import { formatInstances, formatScaling } from './side-summary';
 import { Sparkline } from './sparkline';
 import type { Finding } from './verdict';
 

@@ -43,8 +43,8 @@ export const MEASURES: readonly Measure[] = [
       Go: ['ProfileBlockDuration', 'runtime.SetBlockProfileRate'],
       Java: ['PYROSCOPE_PROFILER_EVENT=wall'],
       // The SDK would send its wall time as CPU time.
-      Python: ['flamectl record --type wall'],
-      'flamectl record': ['--type wall'],
+      Python: ['flamectl record --type cpu,wall'],
+      'flamectl record': ['--type cpu,wall'],
     },
   },
 ];
