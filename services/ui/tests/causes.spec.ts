@@ -76,7 +76,7 @@ test('the cause is the first row, although its own code did not change', async (
 
   await page.getByRole('link', { name: 'cause over time' }).click();
   // Each version ran for half of the range.
-  await expect(page.locator('.legend li')).toHaveText(['2 0.2 cores · 66.7 %', '1 0.1 cores · 33.3 %']);
+  await expect(page.locator('.legend li')).toHaveText(['2 200 mcores · 66.7 %', '1 100 mcores · 33.3 %']);
 });
 
 test('the causes and the load add up to the verdict', async ({ page, server }) => {
@@ -101,10 +101,10 @@ test('a leak is the first row, as an amount and with its growth', async ({ page,
     every(MINUTE, T0 + i * MINUTE, MINUTE, 'leak.inuse_space', `${held}\nmain;serve;leak ${5 * i * 2 ** 20}`);
   await send(server, times(120, minute));
   await page.goto(address('diff', T0 + HOUR, HOUR, { query: query('leak', '', HEAP) }));
-  await expect(page.locator('.verdict .mean')).toHaveText('leak +300.0 MiB');
+  await expect(page.locator('.verdict .mean')).toHaveText('leak +300 MiB');
   expect(await cells(rows(page).first())).toMatchObject({
     Function: expect.stringMatching(/^leak3.03× as much · grows by 300 MiB\/h · called by serve/),
-    Difference: '+300.0 MiB',
+    Difference: '+300 MiB',
   });
 });
 

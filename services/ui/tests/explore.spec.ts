@@ -53,7 +53,7 @@ test('an address copied into another browser shows the same', async ({ page, bro
     await p.locator('.crumbs').innerText(),
     await p.locator('.functions').innerText(),
     // Means over a range that reaches the present change with the clock.
-    (await p.locator('.legend').innerText()).replace(/[\d.]+ cores/g, ''),
+    (await p.locator('.legend').innerText()).replace(/[\d.]+ m?cores/g, ''),
   ];
   await expect(page.locator('.functions')).toContainText('applyDiscounts');
   const context = await browser.newContext({ baseURL: server.url });

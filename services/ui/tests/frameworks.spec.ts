@@ -136,8 +136,8 @@ test('an endpoint has its cost and change, and leads to its requests and to the 
   });
   // The recordings have 5.99 s and 13.79 s of this endpoint in three minutes.
   expect(await cells(rows.first())).toMatchObject({
-    'CPU time': '76.61 mcores',
-    'Since the period before': '+43.33 mcores',
+    'CPU time': '76.6 mcores',
+    'Since the period before': '+43.3 mcores',
   });
   expect(await cells(rows.last())).toMatchObject({ Usual: 'under one sample' });
   await rows.nth(1).locator('.slowest a').first().click();
@@ -171,9 +171,7 @@ test('the rows of a deploy subtract and add up, and unchanged code is no saving'
   for (const [before = 0, after = 0, difference] of all) expect(difference).toBeCloseTo(after - before, 6);
   const parts = await amounts(':is(.slower, .rest)');
   const [whole = []] = await amounts('.whole');
-  // Each part is rounded to a tenth of a millicore.
+  // Each part is rounded to a millicore, or finer.
   for (const [column, total] of whole.entries())
-    expect(Math.abs(parts.reduce((sum, part) => sum + (part[column] ?? 0), 0) - total)).toBeLessThan(
-      0.1 * (parts.length + 1),
-    );
+    expect(Math.abs(parts.reduce((sum, part) => sum + (part[column] ?? 0), 0) - total)).toBeLessThan(parts.length + 1);
 });

@@ -112,7 +112,7 @@ test('the most expensive library and its main caller take three clicks, and have
   expect(await clicks()).toBe(3);
   await page.goto('?costs=service&show=inuse_space');
   // 200 MiB, and a mean of 147.5 MiB of the leak.
-  await expect(rows).toHaveText([/^search347\.5 MiB100 %1\.36 EUR\/mo$/]);
+  await expect(rows).toHaveText([/^search34[78] MiB100 %1\.36 EUR\/mo$/]);
   await expect(page.locator('.fleet')).toContainText('means over the same time');
   await page.goto(address('', END - 6 * HOUR, 6 * HOUR));
   // The first data is three hours old. Checkout ran for two of them, and search for one.

@@ -56,7 +56,7 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
 demoTest('the answer starts in the upper third of a laptop screen', async ({ page }) => {
   for (const [path, answer] of [
     ['', '.regression-row'],
-    [at('explore', { query: QUERY }), '.flame-canvas'],
+    [at('explore', { query: QUERY }), '.tile'],
     [at('diff', VERSIONS), '.verdict'],
     [at('compare', VERSIONS), '.half-card h2'],
   ] as const) {

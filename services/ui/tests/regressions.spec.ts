@@ -119,7 +119,7 @@ serve (shop.py:8);price (shop.py:50) 6000`;
   const analysis = await analyse(page, 'two', at - HOUR, 2 * HOUR);
   await expect(analysis.getByRole('heading')).toHaveText('1 regression with 2 causes found');
   await expect(analysis.getByRole('listitem')).toHaveCount(1);
-  await expect(analysis.getByRole('link')).toHaveText([/^two 1 → 2.*\+3 cores/, /price \(shop\.py\).*\+1\.5 cores/]);
+  await expect(analysis.getByRole('link')).toHaveText([/^two 1 → 2.*\+3\.0 cores/, /price \(shop\.py\).*\+1\.5 cores/]);
   await analysis.getByRole('link').last().click();
   await expect(await pointAt(page, 0.75)).toContainText('2: 20 %');
 
@@ -149,7 +149,7 @@ test('a canary that is slower everywhere has no function to open', async ({ page
   await row.click();
   await expect(page.getByRole('heading', { level: 1 })).toHaveText('canary 2: every function costs more');
   await expect(page.getByRole('button', { name: 'Callers and callees' })).toHaveCount(0);
-  await expect(await pointAt(page, 0.9)).toContainText(/2: 1\.5 cores\s*1: 1 core/);
+  await expect(await pointAt(page, 0.9)).toContainText(/2: 1\.5 cores\s*1: 1\.0 cores/);
   await page.getByRole('link', { name: 'Explore the service' }).click();
   await expect(page.getByRole('application')).toBeVisible();
 });
@@ -178,7 +178,7 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   await page.goto('');
   const list = page.getByRole('region', { name: 'Regressions' });
   await expect(list.getByRole('heading')).toHaveText('2 open regressions');
-  await expect(list.getByRole('link')).toHaveText([/^search.*\+2 cores/, /^cart.*\+0\.8 cores/]);
+  await expect(list.getByRole('link')).toHaveText([/^search.*\+2\.0 cores/, /^cart.*\+0\.8 cores/]);
   await expect(page.locator('.service', { hasText: /^cart/ })).toContainText('+0.8 cores');
   await page.setViewportSize({ width: 390, height: 844 });
   expect(await barriers(page)).toEqual([]);

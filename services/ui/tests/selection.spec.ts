@@ -21,16 +21,22 @@ test('a spike is in the graph of its step, and of two seconds in which no profil
   // 11 of the 15 s have the 4 cores of the stall.
   await page.goto(address('explore', T0 + 45, 15, { query: query('stall'), view: 'both' }));
   await expect(page.locator('.mean')).toHaveText('3.93 cores on average');
-  await expect(row(page, 'stall')).toContainText('2.933 cores');
+  await expect(row(page, 'stall')).toContainText('2.93 cores');
   await page.getByRole('button', { name: 'Display' }).click();
   await page.getByRole('button', { name: 'Sums' }).click();
   await expect(row(page, 'stall')).toContainText('44 s');
   await expect(page.locator('[data-total]')).toHaveText('59 s in total');
 
   await page.goto(address('explore', T0 + 47, 2, { query: '{service_name="stall"}', view: 'both' }));
+  await expect(page.locator('.widened')).toContainText(/^Widened from 2 s to whole profiles, .*:00:41 – \d\d:00:56/);
+  await expect(page.locator('[data-total]')).toHaveText('1.25 min in total');
+  await page.getByRole('button', { name: 'Show the exact range' }).click();
   await expect(row(page, 'stall')).toContainText('4 cores');
   await expect(page.locator('[data-total]')).toHaveText('10 s in total');
 });
+
+/** The search for whole profiles has exemplars or no step, and the overview has double steps. */
+const isTimeline = ({ step, exemplars }: Record<string, unknown>) => !exemplars && (step === 1 || step === 15);
 
 test('for any range and filter, the area under the timeline is the total of the graph', async ({ page, server }) => {
   await send(server, stalling('area.cpu{pod=a}'), steady('area.cpu{pod=b}', 2, T0, 3 * MINUTE));
@@ -46,12 +52,17 @@ test('for any range and filter, the area under the timeline is the total of the 
   for (let i = 0; i < filters.length + 1; i += 1) {
     // The page of the last round may still get a response.
     await page.goto('about:blank');
-    const chart = page.waitForResponse((r) => r.url().endsWith('/SelectQuantities'));
+    const chart = page.waitForResponse(
+      (r) => r.url().endsWith('/SelectQuantities') && isTimeline(r.request().postDataJSON()),
+    );
     const others = { query: query('area'), view: 'table', sums: '1', ...filters[i % filters.length] };
     await page.goto(address('explore', T0 + 15 + below(60), 1 + below(i % 2 ? 14 : 90), others));
-    const { step } = (await chart).request().postDataJSON();
-    const points: { value?: number }[] = (await (await chart).json()).total.points;
-    const area = points.reduce((sum, { value = 0 }) => sum + value * step, 0);
+    const { step, end } = (await chart).request().postDataJSON();
+    const points: { timestamp: string; value?: number }[] = (await (await chart).json()).total.points;
+    const area = points.reduce(
+      (sum, { timestamp, value = 0 }) => sum + value * Math.min(step, (end - Number(timestamp)) / 1000),
+      0,
+    );
     const total = Number(await page.locator('[data-total]').getAttribute('data-total'));
     expect(Math.abs(total / area - 1), page.url()).toBeLessThan(0.01);
     const [, amount, unit] = /^([\d.]+) (s|min)100 %$/.exec((await cells(row(page, 'main'))).Total ?? '') ?? [];
@@ -67,7 +78,7 @@ test('with a function open, the timeline and the labels are those of the functio
   );
   await page.goto(address('explore', T0, MINUTE, { query: query('open'), fn: 'gc', group: 'zone' }));
   await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('0.5 cores with everything');
-  await expect(page.locator('.legend li')).toHaveText(['calls 0.5 cores · 100 %']);
+  await expect(page.locator('.legend li')).toHaveText(['calls 500 mcores · 100 %']);
   await page.goto(address('label-explorer', T0, MINUTE, { query: query('open'), keep: 'gc', group: 'zone' }));
   await expect(page.locator('.mean')).toHaveText('1 value');
   await expect(page.locator('.functions tbody tr')).toHaveCount(1);

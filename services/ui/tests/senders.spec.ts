@@ -31,14 +31,14 @@ test('a Python worker with 2.4 s of work a minute uses 0.04 cores', async ({ pag
     times(12, (i) => job(i - 1)),
   );
   await page.goto(address('', at, TEN));
-  await expect(page.locator('.totals')).toHaveText('1 service · 0.04 cores CPU time');
+  await expect(page.locator('.totals')).toHaveText('1 service · 40 mcores CPU time');
   await expect(page.locator('.service-rate')).toHaveText('40 mcores');
   await page.getByRole('link', { name: 'worker', exact: true }).click();
-  await expect(page.locator('.mean')).toHaveText('0.04 cores on average');
+  await expect(page.locator('.mean')).toHaveText('40 mcores on average');
   await expect(page.locator('[data-total]')).toHaveText('24 s in total');
   await expect(page.locator('.estimate')).toHaveCount(0);
   await page.goto(address('', at, TEN, { costs: 'service' }));
-  await expect(page.locator('.totals')).toHaveText('0.04 cores in all services · 2.00 USD/mo');
+  await expect(page.locator('.totals')).toHaveText('40 mcores in all services · 2.00 USD/mo');
   await expect(tableRows(page)).toHaveText(['worker40 mcores100 %2.00 USD/mo']);
 });
 

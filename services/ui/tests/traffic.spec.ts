@@ -132,6 +132,7 @@ test('side panels wait for the graph, and only two requests of a service need si
   await traffic.settled(1);
   const matching = (pattern: RegExp) => traffic.sent.filter((line) => pattern.test(line));
   expect(matching(/advice|deploys|costs|groupBy/)).toEqual([]);
+  expect(matching(/SelectQuantities/)).toHaveLength(1);
 
   await release();
   await expect(page.locator('tbody tr', { hasText: FUNCTION })).toBeVisible();

@@ -10,6 +10,8 @@ import { Amount } from './functions';
 const MOST_FUNCTIONS = 3;
 /** With less own code, the answer is in the table of all functions. */
 const LEAST_SHARE = 0.05;
+/** A function with a smaller share is not worth a row. */
+const NEGLIGIBLE = 0.001;
 
 /** The most expensive own functions, each with the other code that it calls, and then the stacks without own code. */
 function largestOf(graph: FlameGraph, kinds: CodeOf) {
@@ -18,7 +20,8 @@ function largestOf(graph: FlameGraph, kinds: CodeOf) {
   const all = functionsOf(layOut(tree, 'name')).sort((a, b) => b.self - a.self);
   const own = all.filter(({ name, self }) => self > 0 && name !== TRUNCATED && kinds(name)?.kind === 'own');
   const isNotable = own.reduce((sum, { self }) => sum + self, 0) > LEAST_SHARE * graph.total;
-  return isNotable ? [...own.slice(0, MOST_FUNCTIONS), ...all.filter(({ name }) => name === OUTSIDE)] : [];
+  const largest = own.slice(0, MOST_FUNCTIONS).filter(({ self }) => self >= NEGLIGIBLE * graph.total);
+  return isNotable ? [...largest, ...all.filter(({ name }) => name === OUTSIDE)] : [];
 }
 
 /** Is empty unless the graph has both own and other code. Otherwise the table of functions says the same. */

@@ -20,7 +20,9 @@ function SettingsOf({ profiler, missing }: { profiler: Profiler; missing: readon
         {missing.map(({ name, settings }) => (
           <div key={name}>
             <dt>{name}</dt>
-            <dd>{settings[profiler]?.map((text) => <code key={text}>{text}</code>) ?? 'no setting'}</dd>
+            <dd>
+              {settings[profiler]?.map((text) => <code key={text}>{text}</code>) ?? 'no setting of this profiler'}
+            </dd>
           </div>
         ))}
       </dl>

@@ -200,7 +200,8 @@ export function describeSpan(span: Span, now: number, utc: boolean): string {
   const from = parseTime(span.from, now, utc);
   const until = parseTime(span.until, now, utc);
   if (from === undefined || until === undefined) return `${span.from} – ${span.until}`;
-  const start = formatMoment(from, utc, false);
-  const end = formatMoment(until, utc, false);
+  const withSeconds = until - from < MINUTE;
+  const start = formatMoment(from, utc, withSeconds);
+  const end = formatMoment(until, utc, withSeconds);
   return `${start} – ${start.slice(0, 10) === end.slice(0, 10) ? end.slice(11) : end}`;
 }

@@ -163,7 +163,7 @@ test('a menu offers a sum only before several types of one measure', () => {
 test.each([
   [CPU.id, [2e9, 0.5e9, 0], ['2.0 cores', '0.5 cores', '0.0 cores']],
   [CPU.id, [0.072e9, 68_000, 900], ['72.0 mcores', '0.07 mcores', '< 0.01 mcores']],
-  [CPU.id, [120.4e9, 35.2e9, 1.44e9], ['120 cores', '35 cores', '1.4 cores']],
+  [CPU.id, [120.4e9, 35.2e9, 1.44e9], ['120 cores', '35.2 cores', '1.4 cores']],
   [CPU.id, [0.9999999e9], ['1 core']],
   ['memory:alloc_space:bytes:space:bytes', [3 * 2 ** 20, 2 ** 18], ['3.00 MiB/s', '0.25 MiB/s']],
   ['goroutine:goroutine:count::', [180, 2], ['180', '2']],

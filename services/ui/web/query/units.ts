@@ -21,8 +21,6 @@ interface Scale {
   /** The nanoseconds, bytes or items of the value 1 in this scale. */
   size: number;
   decimals: number;
-  /** The decimals of a value that would otherwise have only one digit. */
-  smallDecimals: number;
 }
 
 /** The units of pprof with their aliases, and the binary prefixes. As in pprof, a kilobyte has 1,024 bytes. */
@@ -135,7 +133,7 @@ export function formatValue(value: number, { kind, factor, rate, isEstimate, sca
   return `${mark}${kind === 'bytes' ? formatBytes(amount) : formatCount(amount)}${rate ? '/s' : ''}`;
 }
 
-/** A column shows its largest value with so many digits. */
+/** A value of a column has at most so many significant digits. */
 const COLUMN_DIGITS = 3;
 
 /** The names and sizes of the scales of a unit, the largest first. */
@@ -157,32 +155,27 @@ export function columnUnit(unit: Unit, values: readonly number[]): Unit {
   const largestIn = (size: number) => Number((largest / size).toPrecision(COLUMN_DIGITS));
   const [name, size] = scales.find(([, size]) => largestIn(size) >= 1) ?? scales.at(-1) ?? ['', 1];
   const digits = Math.floor(Math.log10(largestIn(size))) + 1;
-  const most = Math.max(0, COLUMN_DIGITS - digits);
-  const numbers = amounts.map((amount) => amount / size);
-  const decimals = neededDecimals(numbers, most);
-  const smallOnes = numbers.filter((number) => hasOneDigit(number, most));
-  const smallDecimals = Math.max(decimals, neededDecimals(smallOnes, most + 1));
-  return { ...unit, scale: { name, size, decimals: Math.min(most, smallDecimals), smallDecimals } };
+  // Values that are ten times smaller than the largest still have all their digits.
+  const finest = { name, size, decimals: Math.max(0, COLUMN_DIGITS + 1 - digits) };
+  const needed = (amount: number) => {
+    const text = trim((amount / size).toFixed(decimalsOf(amount, finest)));
+    return text === '0' && amount > 0 ? finest.decimals : (text.split('.')[1]?.length ?? 0);
+  };
+  const decimals = amounts.reduce((found, amount) => Math.max(found, needed(amount)), 0);
+  return { ...unit, scale: { name, size, decimals } };
 }
 
-const hasOneDigit = (number: number, decimals: number) => number > 0 && number * 10 ** decimals < 9.95;
-
-function neededDecimals(numbers: readonly number[], most: number): number {
-  return numbers.reduce((found, number) => {
-    const text = trim(number.toFixed(most));
-    return Math.max(found, text === '0' && number > 0 ? most : (text.split('.')[1]?.length ?? 0));
-  }, 0);
-}
-
-function decimalsOf(amount: number, { size, decimals, smallDecimals }: Scale): number {
-  return hasOneDigit(Math.abs(amount / size), decimals) ? smallDecimals : decimals;
+/** The decimals of the scale, or fewer if a value would have too many digits. */
+function decimalsOf(amount: number, { size, decimals }: Scale): number {
+  const rounded = Number(Math.abs(amount / size).toPrecision(COLUMN_DIGITS));
+  return Math.max(0, Math.min(decimals, COLUMN_DIGITS - 1 - Math.floor(Math.log10(rounded))));
 }
 
 /** The unit of a column for two values of one row. Both get the decimals of the larger one. */
 export function pairUnit(before: number, after: number, unit: Unit): Unit {
   if (!unit.scale) return unit;
   const decimals = decimalsOf(Math.max(Math.abs(before), Math.abs(after)) * unit.factor, unit.scale);
-  return { ...unit, scale: { ...unit.scale, decimals, smallDecimals: decimals } };
+  return { ...unit, scale: { ...unit.scale, decimals } };
 }
 
 function formatInScale(amount: number, scale: Scale): string {
@@ -242,7 +235,7 @@ export function listedUnit(rows: readonly (SeriesSummary | undefined)[], type: P
 }
 
 /** Below this, a single value is in millicores. */
-const LEAST_CORES = 0.01;
+const LEAST_CORES = 0.1;
 
 /** Seconds for each second: busy cores, or threads that run or wait. */
 function formatLoad(load: number, rate: 'cores' | 'mcores' | 'second'): string {

@@ -33,7 +33,7 @@ export function refresh() {
 
 export function setSpan(next: Span) {
   refresh();
-  set({ from: next.from, until: next.until, rightFrom: null, rightUntil: null });
+  set({ from: next.from, until: next.until, rightFrom: null, rightUntil: null, widen: null });
 }
 
 /** A view without controls, for a wall or a frame. */
