@@ -9,7 +9,7 @@ import { barriers, expect, loaded } from './fixtures';
 import { address, every, MINUTE, query, send, sendPprof, steady, T0, test } from './scenes';
 import { shell } from './server';
 
-const charts = (page: Page) => page.getByRole('navigation', { name: 'Overview' }).getByRole('link');
+const charts = (page: Page) => page.getByRole('navigation', { name: 'Overview' }).locator('.tile');
 
 test('the overview leads to the own function that waits, and a drag selects the time in all charts', async ({
   page,
