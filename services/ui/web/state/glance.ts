@@ -11,7 +11,7 @@ import { readQuery, withLabel, writeQuery } from './selection';
 import { client, querier, regressions, tenant } from './session';
 
 /** The names that agents give to the label of an instance, the most exact one first. */
-const INSTANCE_LABELS = [
+export const INSTANCE_LABELS = [
   'pod',
   'k8s_pod_name',
   'k8s.pod.name',

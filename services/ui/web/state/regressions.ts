@@ -2,6 +2,8 @@
 
 import { signal } from '@preact/signals';
 import type { Current, Regression, Report } from '../api/regressions';
+import { DEMO } from '../demo/fleet';
+import { demoFindings } from '../demo/incidents';
 import { HOUR, MINUTE, type Period, parseTime, type Span } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { href, location } from './location';
@@ -12,8 +14,17 @@ import { now, span } from './time';
 /** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
 const SAME_START = HOUR;
 
-export function useCurrent(): Loaded<Current> {
-  return useLoad(`${tenant.value} current`, (signal) => regressions.current(signal), tenant.value);
+/** The stored regressions, and those of the demo for the `services` that the page shows. */
+export function useCurrent(services: readonly string[]): Loaded<Current> {
+  const ofDemo = DEMO.services.filter((name) => services.includes(name));
+  return useLoad(
+    `${tenant.value} current ${ofDemo}`,
+    async (signal) => {
+      const [stored, found] = await Promise.all([regressions.current(signal), demoFindings(ofDemo, signal)]);
+      return { ...stored, regressions: [...stored.regressions, ...found] };
+    },
+    tenant.value,
+  );
 }
 
 export interface Analysis {
@@ -71,6 +82,7 @@ export function regressionAddress(one: Regression, period?: Period): string {
     function: one.function,
     since: String(one.since),
     version: one.version,
+    workload: one.workload,
     ...(period && { from: String(period.start), until: String(period.end) }),
     tenant: params.get('tenant'),
     utc: params.get('utc'),
@@ -78,7 +90,7 @@ export function regressionAddress(one: Regression, period?: Period): string {
 }
 
 /** The regression that an address names. `since` is 0 if it names no time. */
-export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'since'> {
+export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'workload' | 'since'> {
   type: string;
   /** Selects the profiles to analyse. */
   query: string;
@@ -99,6 +111,7 @@ export function readWanted(): Wanted {
     type,
     function: text('function'),
     version: text('version'),
+    workload: text('workload'),
     since,
     query: writeQuery({ type, service, matchers: readQuery(params.get('query')).matchers }),
     period: { start: time('from') || Math.min(end - MINUTE, (since || end) - HOUR), end },
@@ -113,6 +126,7 @@ function pick(all: readonly Regression[], wanted: Wanted): Regression | undefine
       one.type.id === wanted.type &&
       one.function === wanted.function &&
       (!wanted.version || one.version === wanted.version) &&
+      (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
       (!wanted.since || Math.abs(one.since - wanted.since) <= SAME_START),
   );
   // An address without a time means the current regression, and the open ones are first.
