@@ -172,6 +172,7 @@ paths:
         | `advice[].cost`, `share` | the cores of all instances as a mean over the range, as in [costs](../using/costs.md), and their part of the service |
         | `advice[].costWhileRunning` | the mean over the time in which the service ran. Explore shows this one, like its flame graph |
         | `advice[].isEstimate` | the profiles are [estimates](quantities.md#estimates), or only a part of the range was read |
+        | `advice[].functionPattern` | a regular expression for the functions that do the work, if there are several. `link` has it in place of `function` |
         | `advice[].query`, `stacksWith`, `link` | the profiles of the service, the functions that the stacks contain, and their page in the UI |
         | `fromMs`, `untilMs` | the range that was read |
         | `services`, `judged`, `matched` | the number of services with CPU time, that of those which are in none of the lists below, and that of the items before `limit` |
@@ -203,12 +204,14 @@ paths:
         |---|---|
         | `processes`, `seconds` | the number of processes that were read, and their time together. 0 means too little data |
         | `assumedRestarts` | the number of those that start with [an assumed restart](../using/compare.md#limits-of-growth) |
-        | `unreadInstances` | the number of instances of which no process was read. To check one, select it by its label |
+        | `instances`, `unreadInstances` | the number of instances that were ranked by their totals, and that of those whose stacks were not searched |
+        | `notJudged` | set if the profiler cannot see a leak, with the reason |
         | `perHour` | the growth of the mean instance, in `unit` |
-        | `rows[].name`, `caller` | the function that allocated, and its nearest caller in your own code. The largest growth is first, and `limit` is 100 by default |
+        | `rows[].name`, `caller` | the innermost own function; or the library call that has most of its growth, with that function as `caller`. Steady rows are first, then the largest growth, and `limit` is 100 by default |
         | `rows[].perHour`, `level` | its growth, and its value at the end of the latest process |
-        | `rows[].processes` | the number of processes that its growth is of: all, or only those in which it grows steadily |
-        | `rows[].isSteady` | it grows throughout, beyond its scatter, and by at least 0.5 % of the value of a process |
+        | `rows[].processes` | the number of processes that its growth is of: those that have it, or those in which it grows steadily |
+        | `rows[].instanceNames` | the instances, if a steady growth is confined to a few. Only the first five rows have them |
+        | `rows[].isSteady` | it grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process |
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: checkout }
         - { $ref: "#/components/parameters/from" }
@@ -1867,19 +1870,23 @@ components:
             properties:
               service: { type: string }
               container: { type: string }
+              workload: { type: string }
               profileType: { type: string }
               status: { type: string, enum: [examined, insufficient, partial, skipped], description: "`examined`, `insufficient` (too little data), `partial` (some profiles could not be read) or `skipped` (an error occurred, or the time ran out)." }
               reason: { type: string }
         deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
+        lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
+        lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`." }
     Regression:
       type: object
       properties:
-        id: { type: string, description: "A hash of `service`, `container`, `profileType`, `function` and `version`." }
-        group: { type: string, description: "A hash of `service`, `container` and `version`: the same for all causes of one deploy." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
+        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`: the same for all causes of one deploy." }
         kind: { type: string, enum: [deploy, change, growth] }
         service: { type: string }
         container: { type: string, description: Only if the service has several containers. }
+        workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
         profileType: { type: string }
         function: { type: string }
         caller: { type: string, description: "The nearest caller in your own code. Absent if the function is own code itself." }
@@ -1896,6 +1903,9 @@ components:
         after: { $ref: "#/components/schemas/Share" }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
+        waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For a lock: the mean number of threads that wait in the function, in all affected instances." }
+        call: { type: string, description: "The library call of `function` that has most of a leak or of the waiting." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if it is confined to a few." }
         growthPerHour: { type: number, description: "The memory growth per hour, for one instance." }
         instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }
         summary: { type: string }
@@ -1917,6 +1927,9 @@ components:
       type: object
       properties:
         service: { type: string }
+        container: { type: string }
+        workload: { type: string }
+        imageTag: { type: string, description: Only if the versions are digests of images. }
         version: { type: string }
         previousVersion: { type: string }
         versionLabel: { type: string }

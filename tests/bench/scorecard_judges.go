@@ -115,10 +115,12 @@ func unixText(t time.Time) string { return fmt.Sprint(t.Unix()) }
 
 func (t trial) judgeFindings() judgement {
 	var report struct {
-		Regressions []verdictRow
-		Services    []struct{ Status string }
+		Regressions     []verdictRow
+		LockRegressions []verdictRow
+		Services        []struct{ Status string }
 	}
 	t.get("/api/v1/regressions", &report)
+	report.Regressions = append(report.Regressions, report.LockRegressions...)
 	isExamined := slices.Contains(report.Services, struct{ Status string }{"examined"})
 	if !t.isIncident() && !isExamined && len(report.Regressions) == 0 {
 		return judgement{grade: gradeNotJudged}

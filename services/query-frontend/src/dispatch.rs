@@ -7,7 +7,7 @@ use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
 use flamestore_contract::Answer;
 use flamestore_model::{Completeness, Fault, FaultId};
-use flamestore_remote::{AMOUNTS_SINCE, RunOutput, SignsOfLife, can_try_another};
+use flamestore_remote::{AMOUNTS_SINCE, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another};
 use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
@@ -24,7 +24,14 @@ pub(crate) fn answers_requests(querier: &Member) -> bool {
 }
 
 impl QuerierPool {
-    pub(crate) fn has_only_older_queriers(&self) -> bool {
+    /// Returns whether the query-frontend must compute a request itself during an upgrade.
+    pub(crate) fn is_too_old_for(&self, request: &AnyRequest) -> bool {
+        let ring = self.context.cluster.ring(Role::Querier);
+        self.has_only_older_queriers()
+            || (request.is_about_findings() && ring.members().any(|querier| querier.protocol < WORKLOADS_SINCE))
+    }
+
+    fn has_only_older_queriers(&self) -> bool {
         let ring = self.context.cluster.ring(Role::Querier);
         !ring.is_empty() && !ring.members().any(answers_requests)
     }

@@ -127,7 +127,7 @@ impl Queriers for Frontend {
     }
 
     async fn run(&self, limits: &Arc<QueryLimits>, request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
-        if self.pool.has_only_older_queriers() || request.expands() {
+        if self.pool.is_too_old_for(&request) || request.expands() {
             let _permits = self.admit_here(limits).await?;
             return self.count_partial(self.session(limits).answer(request).await);
         }

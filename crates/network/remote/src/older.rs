@@ -26,6 +26,8 @@ pub(crate) const TARGETS_SINCE: u32 = 5;
 pub const INSTANCE_SHARES_SINCE: u32 = 6;
 /// The first protocol whose distributors tell each other what they have admitted.
 pub const CHARGES_SINCE: u32 = 6;
+/// Earlier queriers mix the workloads of a service, and would search waiting for locks by shares.
+pub const WORKLOADS_SINCE: u32 = 6;
 /// The first protocol with durations of points.
 const DURATIONS_SINCE: u32 = 2;
 /// Shorter ranges are not halved.

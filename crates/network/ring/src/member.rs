@@ -41,7 +41,7 @@ impl fmt::Display for MemberState {
 /// 4: it also reads version 3 of the index. 5: its quantities conserve work, it adds up the types of a word, it reads
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
 /// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
-/// to other distributors, and it sends its heartbeats to every member.
+/// to other distributors, it sends its heartbeats to every member, and its findings know workloads and locks.
 pub const PROTOCOL: u32 = 6;
 
 /// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the

@@ -3,7 +3,7 @@
 use flamestore_compare::Sides;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
-use flamestore_model::{Fault, FrameFilter, TimeRange};
+use flamestore_model::{Fault, FrameFilter, LabelSet, TimeRange, value_of};
 use flamestore_report::spans::SPAN_NAME;
 
 use crate::instances::splits_processes;
@@ -76,6 +76,10 @@ impl Session {
         };
         unless_refused("labels of a function", read.await.map(Some))
     }
+}
+
+pub(crate) fn has_endpoints(series: &[LabelSet]) -> bool {
+    series.iter().any(|labels| value_of(labels, SPAN_NAME).is_some())
 }
 
 fn name(group: &QuantitySeries) -> Option<String> {

@@ -22,6 +22,8 @@ pub const BASELINE_MS: i64 = 26 * HOUR;
 const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 /// More JIT compilation is a finding of a deploy only if it adds this part.
 const MIN_COMPILATION: f64 = 0.05;
+/// More JIT compilation that ends within this time is a warm-up.
+pub const MAX_WARM_UP_MS: i64 = HOUR / 2;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME: i64 = 1_000_000 * DAY;
 
@@ -89,9 +91,9 @@ pub struct Detected {
     /// Set for a lock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
-    /// The library call that has most of a leak or of the waiting.
+    /// The function of a library that the own code calls.
     #[serde(skip)]
-    pub callee: Option<String>,
+    pub call: Option<String>,
     /// Empty unless it is confined to a few instances.
     #[serde(skip)]
     pub instance_names: Vec<String>,
@@ -113,6 +115,7 @@ impl Detected {
         Detected {
             function: suspect.function.to_string(),
             caller: suspect.place.caller.clone(),
+            call: suspect.place.call.clone(),
             work: suspect.place.work,
             since_ms,
             before: suspect.shares.before,
@@ -129,7 +132,7 @@ impl Detected {
 
     /// Compilers work more in young processes, and their results differ a little between processes.
     fn is_lasting_compilation(&self) -> bool {
-        self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= HOUR / 2
+        self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= MAX_WARM_UP_MS
     }
 
     /// Returns whether a later regression is this one again: the same function, from the same old level.

@@ -170,7 +170,7 @@ async fn describe<H: History>(
         kind: DetectedKind::Growth,
         function: leak.function.clone(),
         caller: leak.neighbour.caller.clone(),
-        callee: leak.neighbour.callee.clone(),
+        call: leak.neighbour.call.clone(),
         since_ms: leak.ramp.start_ms as i64,
         before,
         after,

@@ -25,7 +25,7 @@ struct Course {
     trend: Trend,
     processes: usize,
     latest_level: f64,
-    callee: Option<String>,
+    call: Option<String>,
 }
 
 /// Returns all rows, and no profile type.
@@ -87,7 +87,7 @@ fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &Levels) {
         course.trend.add(Trend::of(levels.of(function).into_iter()));
         course.processes += 1;
         course.latest_level = last.holders.amount(function);
-        course.callee = last.holders.neighbour(function, &Holders::default()).callee;
+        course.call = last.holders.neighbour(function, &Holders::default()).call;
     }
 }
 
@@ -102,15 +102,15 @@ fn row(function: String, course: Course, processes: &[Process<'_>]) -> GrowthRow
         is_steady: !leaks.is_empty(),
         instance_names: Vec::new(),
     };
-    let mut callee = course.callee;
+    let mut call = course.call;
     if let Some((_, latest)) = leaks.last() {
         row.per_hour = leaks.iter().map(|(_, leak)| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR as f64;
         row.processes = leaks.len();
         row.level = latest.after.held;
-        callee.clone_from(&latest.neighbour.callee);
+        call.clone_from(&latest.neighbour.call);
     }
-    if let Some(callee) = callee {
-        row.caller = Some(std::mem::replace(&mut row.name, callee));
+    if let Some(call) = call {
+        row.caller = Some(std::mem::replace(&mut row.name, call));
     }
     row
 }

@@ -43,7 +43,7 @@ impl<'a> Owners<'a> {
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Neighbour {
     /// The library function that own code calls.
-    pub(crate) callee: Option<String>,
+    pub(crate) call: Option<String>,
     /// The direct caller, in a stack without own code.
     pub(crate) caller: Option<String>,
 }
@@ -70,9 +70,9 @@ impl Holders {
             *share += *value as f64 / total;
         }
         let mut holders = Holders::default();
-        for ((function, callee, caller), share) in shares {
+        for ((function, call, caller), share) in shares {
             if share >= MIN_SHARE {
-                let neighbour = Neighbour { callee: callee.map(str::to_owned), caller: caller.map(str::to_owned) };
+                let neighbour = Neighbour { call: call.map(str::to_owned), caller: caller.map(str::to_owned) };
                 holders.0.entry(function.to_owned()).or_default().insert(neighbour, share * amount);
             }
         }

@@ -44,12 +44,13 @@ mod steps;
 mod window;
 
 pub use allocations::{Allocator, allocator};
-pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, Sufficiency, detect};
+pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, MAX_WARM_UP_MS, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
 pub use fleet::{Rollout, rollouts};
 pub use growth_report::growth_report;
 pub use history::{History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning, VersionSeries};
+pub use place::{FILES_MS, Ownership};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
 

@@ -163,7 +163,7 @@ async fn causes<H: History>(
             kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
             function: function.to_owned(),
             caller: neighbour.caller,
-            callee: neighbour.callee,
+            call: neighbour.call,
             version: version.clone(),
             previous_version: version.as_ref().and(rise.replaced).and_then(Run::name),
             since_ms: if version.is_some() { rise.run.from_ms } else { rise.after.from_ms },

@@ -133,9 +133,12 @@ pub struct Regression {
     /// Set for a lock, whose shares say little. It is in `cost_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
-    /// The library call of the function that has most of a leak or of the waiting.
+    /// The function of a library that the own code calls, if it has most of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub callee: Option<String>,
+    pub call: Option<String>,
+    /// Set if the change is confined to one endpoint.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
     pub instances: InstanceCount,
     /// Empty unless it is confined to a few instances.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]

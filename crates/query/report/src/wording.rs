@@ -28,9 +28,19 @@ impl Regression {
         self.waiting.map(|it| [it.before, it.after].map(|value| crate::costs::amount(value, &self.cost_unit)))
     }
 
+    /// Connects the function with own code and its library call.
+    fn calls(&self) -> Option<String> {
+        match (&self.caller, self.call.as_ref().filter(|call| **call != self.function)) {
+            (Some(caller), Some(call)) => Some(format!("called by {caller} through {call}")),
+            (Some(caller), None) => Some(format!("called by {caller}")),
+            (None, Some(call)) => Some(format!("which calls {call}")),
+            (None, None) => None,
+        }
+    }
+
     /// Returns the text after the function in a table, such as `  (called by main.save)`. It can be empty.
     pub fn details(&self) -> String {
-        let caller = self.caller.iter().map(|caller| format!("called by {caller}"));
+        let caller = self.calls().into_iter();
         let cause = if self.allocations.is_some() { "its allocations cause " } else { "" };
         let work = self.runtime_work.iter().map(|work| format!("{cause}{}", work.words()));
         let load = (self.function == ALL_FUNCTIONS).then(|| "it may also have more load".to_owned());
@@ -39,8 +49,8 @@ impl Regression {
         if self.waiting.is_some() {
             all.push("waits for a lock".to_owned());
         }
-        if let Some(callee) = &self.callee {
-            all.push(format!("in {callee}"));
+        if let Some(endpoint) = &self.endpoint {
+            all.push(format!("only in {endpoint}"));
         }
         if !self.instance_names.is_empty() {
             all.push(format!("only in {}", self.instance_names.join(", ")));
@@ -109,11 +119,10 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         (_, other) => other,
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
-    let called = regression.caller.as_ref().map_or(String::new(), |caller| format!(", called by {caller},"));
-    let callee = regression.callee.as_ref().map_or(String::new(), |callee| format!(" (in {callee})"));
+    let called = regression.calls().map_or(String::new(), |calls| format!(", {calls},"));
     let change = match (regression.growth_per_hour, regression.runtime_work) {
         (Some(growth), _) => {
-            format!("{resource} of {function}{callee}{called} grows by {} an hour in an instance", amount(growth))
+            format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
         }
         _ if let Some(waiting) = regression.waiting => format!(
             "waiting for a lock in {function}{called} grew from {} to {}",
@@ -151,6 +160,7 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         total if regression.instance_names.is_empty() => format!(", in {} of {total} instances", instances.affected),
         total => format!(", in {} of {total} instances ({})", instances.affected, regression.instance_names.join(", ")),
     };
+    let endpoint = regression.endpoint.as_ref().map_or(String::new(), |name| format!(", only in {name}"));
     let effect =
         |RuntimeEffect { work, cost }: &RuntimeEffect| format!("; {} takes {} more", work.words(), amount(*cost));
     let effects: String = regression.effects.iter().map(effect).collect();
@@ -158,7 +168,7 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     let container: String = container.map(|name| format!(" (container {name})")).collect();
     let workload = regression.distinct_workload().map(|name| format!(" (workload {name})")).unwrap_or_default();
     format!(
-        "{service}{workload}{container}{version}: {change}, {} more, {period}{place}{effects}",
+        "{service}{workload}{container}{version}: {change}, {} more, {period}{endpoint}{place}{effects}",
         amount(regression.cost)
     )
 }

@@ -197,7 +197,8 @@ export class Regressions {
   /** Analyses the profiles of each service that `query` selects, which takes a while. */
   async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
     const answer = await this.ask('regressions', query, period, signal);
-    return { regressions: list(answer.regressions, readRegression), checks: list(answer.services, readCheck) };
+    const regressions = [...list(answer.regressions, readRegression), ...list(answer.lockRegressions, readRegression)];
+    return { regressions, checks: list(answer.services, readCheck) };
   }
 
   /** The oldest is first. */

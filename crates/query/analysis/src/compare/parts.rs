@@ -7,8 +7,8 @@ use flamestore_detect::FILES_MS;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, TimeRange, TreeQuery, value_of};
-use flamestore_report::spans::SPAN_NAME;
 
+use crate::confined::has_endpoints;
 use crate::instances::{instance_label, splits_processes};
 use crate::quantities::{QuantitiesRequest, finished};
 use crate::session::Session;
@@ -54,7 +54,7 @@ impl SideLabels {
         SideLabels {
             service: if services.len() == 1 { services.into_iter().collect() } else { String::new() },
             instance: instance_label(series, &[]),
-            has_endpoints: series.iter().any(|labels| value_of(labels, SPAN_NAME).is_some()),
+            has_endpoints: has_endpoints(series),
         }
     }
 }

@@ -1,15 +1,17 @@
 //! Turns a result of the detection into a regression of the API, with its id and its sentence.
 
+use flamestore_compare::Sides;
 use flamestore_detect::{Allocator, Detected, DetectedKind, HistoryScope};
 use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
 use flamestore_report::regressions::{
-    InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect, Waiting,
+    ALL_FUNCTIONS, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect, Waiting,
 };
 use flamestore_report::wording::{cost_unit, group, id, sentence};
 
 use super::history::StoredHistory;
+use crate::confined::Grown;
 
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection.
@@ -54,7 +56,7 @@ impl StoredHistory<'_> {
             growth_per_hour: found.growth_per_hour.map(|growth| growth * scale),
             instances: InstanceCount { affected: found.affected_instances, total: found.instances },
             instance_names: found.instance_names.clone(),
-            callee: found.callee.clone(),
+            call: found.call.clone(),
             waiting: found.waiting.map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
             baseline: window(&found.baseline),
             comparison: window(&found.regressed),
@@ -64,11 +66,43 @@ impl StoredHistory<'_> {
             && let Some(Allocator { function, caller, change }) = self.allocator(found).await?
             && all.iter().all(|other| (&other.function, &other.version) != (&function, &found.version))
         {
-            regression = Regression { function, caller, allocations: Some(change), ..regression };
+            regression = Regression { function, caller, call: None, allocations: Some(change), ..regression };
+        }
+        if found.kind != DetectedKind::Growth && found.work.is_none() && found.function != ALL_FUNCTIONS {
+            self.confine(found, &mut regression).await?;
         }
         regression.id = id(&regression);
         regression.group = group(&regression);
         regression.summary = sentence(&regression, profile_type);
         Ok(regression)
+    }
+
+    /// Adds the endpoint and the instances that have a change.
+    async fn confine(&self, found: &Detected, regression: &mut Regression) -> Result<(), Fault> {
+        let (Some(before), Some(after)) = (self.readable(&found.baseline), self.readable(&found.regressed)) else {
+            return Ok(());
+        };
+        let odds = |share: f64| share / (1.0 - share);
+        let grown = Grown {
+            function: &found.function,
+            wanted: Sides { before: &self.wanted(&found.baseline), after: &self.wanted(&found.regressed) },
+            ranges: Sides { before, after },
+            old_part: found
+                .waiting
+                .map_or(odds(found.before.share) / odds(found.after.share), |it| it.before / it.after),
+        };
+        if self.has_endpoints {
+            regression.endpoint = self.session.endpoint_of(&grown).await?;
+        }
+        // The search for locks does not count the affected instances.
+        if let Some(label) = &self.instance_label
+            && (found.affected_instances < found.instances || found.waiting.is_some())
+        {
+            regression.instance_names = self.session.instances_of(&grown, label).await?;
+            if !regression.instance_names.is_empty() {
+                regression.instances.affected = found.instances.min(regression.instance_names.len() as u32);
+            }
+        }
+        Ok(())
     }
 }

@@ -10,26 +10,27 @@ use flamestore_detect::{
 };
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
-use flamestore_model::frame::{CodeKind, OwnCode, function_of};
+use flamestore_model::frame::OwnCode;
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::marks_of;
+use flamestore_model::senders::MarkFinder;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, Kind, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange,
-    TreeQuery, TypeWanted, value_of,
+    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
+    TypeWanted, value_of,
 };
 use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
-use foldhash::HashSet;
 
 use super::digests::Digests;
 use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject, workloads};
+use crate::confined::has_endpoints;
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
+use crate::owners::unless_refused;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -53,7 +54,7 @@ pub(super) struct LoadedPoints {
 /// The profiles of a subject.
 #[derive(Clone)]
 pub(super) struct StoredHistory<'a> {
-    session: &'a Session,
+    pub(super) session: &'a Session,
     pub(super) subject: Subject,
     /// The service, and the conditions of the request that are about neither the type nor the version.
     selector: Selector,
@@ -61,7 +62,8 @@ pub(super) struct StoredHistory<'a> {
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
     pub(super) digests: Digests,
-    instance_label: Option<String>,
+    pub(super) instance_label: Option<String>,
+    pub(super) has_endpoints: bool,
     /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
     pub(super) misses_leaks: bool,
     /// No profile is older.
@@ -142,6 +144,7 @@ impl Session {
             versions: 0,
             digests: Digests::default(),
             instance_label: None,
+            has_endpoints: false,
             misses_leaks: false,
             oldest_ms: 0,
             loaded: None,
@@ -171,6 +174,7 @@ impl StoredHistory<'_> {
             self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, candidates);
+        self.has_endpoints = has_endpoints(series);
     }
 
     fn max_bytes(&self) -> usize {
@@ -184,44 +188,7 @@ impl StoredHistory<'_> {
 
     /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
     pub(super) async fn allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
-        self.unless_refused("allocations", self.read_allocator(collections).await)
-    }
-
-    /// A finding stands without a read that exceeds a limit. Other faults may be temporary, so they fail the analysis.
-    fn unless_refused<T: Default>(&self, what: &str, result: Result<T, Fault>) -> Result<T, Fault> {
-        result.or_else(|fault| {
-            if fault.kind != Kind::Invalid {
-                return Err(fault);
-            }
-            tracing::warn!(service = self.subject.service, %fault, "cannot read the {what} for a finding");
-            Ok(T::default())
-        })
-    }
-
-    /// Functions can share a name, such as `<lambda>`. It is own code only if all of them are.
-    async fn read_owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
-        let query = Query::Profile(self.wanted(scope).within(self.readable(scope).map(without_end)));
-        let profile = self.session.read(query).await?.profile()?.value;
-        let prefixes = self.session.limits.own_code.clone();
-        let service = self.subject.service.clone();
-        blocking(move || {
-            let own = OwnCode { prefixes: &prefixes, service: &service };
-            let totals = profile.own_totals(own);
-            let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
-            let foreign: HashSet<&str> = foreign.into_iter().collect();
-            let functions = profile.cost_by(|frame| {
-                let origin = frame.origin(own);
-                let is_foreign = foreign.contains(&*origin.library);
-                let tells_more = is_foreign || (!frame.file.is_empty() && origin.kind != CodeKind::Unknown);
-                tells_more.then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own && !is_foreign))
-            });
-            let mut owners = BTreeMap::new();
-            for ((name, is_own), _) in functions {
-                *owners.entry(name).or_insert(true) &= is_own;
-            }
-            owners
-        })
-        .await
+        unless_refused("allocations", self.read_allocator(collections).await)
     }
 
     async fn read_allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
@@ -265,11 +232,11 @@ impl StoredHistory<'_> {
         matchers.map(|matcher| self.digests.widen(matcher)).fold(self.selector.clone(), Selector::and)
     }
 
-    fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
+    pub(super) fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
         CheckedSelect::new(self.subject.profile_type.clone(), self.selector_of(scope))
     }
 
-    fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
+    pub(super) fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
         self.session.limits.readable(scope.from_ms, scope.until_ms)
     }
 
@@ -312,7 +279,9 @@ impl History for StoredHistory<'_> {
     }
 
     async fn owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
-        self.unless_refused("source files", self.read_owners(scope).await)
+        self.session
+            .owners(self.wanted(scope).within(self.readable(scope).map(without_end)), &self.subject.service)
+            .await
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
@@ -378,7 +347,7 @@ pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
 
 fn misses_leaks(series: &LabelSet) -> bool {
     let labels = Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)));
-    marks_of(&labels).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
+    MarkFinder::default().marks_of(&labels).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
 }
 
 /// Returns the value of the one label of a group. It is empty if the series lack the label.
