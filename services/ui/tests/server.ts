@@ -161,9 +161,9 @@ export async function fill(url: string, headers: Record<string, string> = {}) {
   await Promise.all([worker(), worker(), worker(), worker()]);
 }
 
-/** Sends the demo, and returns the time at which it did. */
+/** Sends the demo, and returns its end. That is a whole hour, so that each run has the same steps. */
 export async function fillWithDemo(url: string): Promise<number> {
-  const now = Date.now();
+  const now = new Date().setUTCMinutes(0, 0, 0);
   const read = async (file: URL) => new Blob([new Uint8Array(await readFile(file))]);
   const send = await prepareDemo({ client: new Client(url, () => ({})), now, pause, read });
   await send();

@@ -65,7 +65,6 @@ export type Push = (progress?: (share: number) => void) => Promise<void>;
 
 export async function prepareDemo(surroundings: Surroundings): Promise<Push> {
   const { client, now, read } = surroundings;
-  // With a whole minute, the profiles always fall into the steps of charts in the same way.
   const end = now - (now % MINUTE);
   await checkLimits(client);
   const recording = await decode(await read(RECORDING));
