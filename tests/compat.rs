@@ -10,6 +10,7 @@ mod mcp;
 mod node;
 mod otlp;
 mod python;
+mod recipes;
 mod rust;
 mod scraped;
 mod secured;

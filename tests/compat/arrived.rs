@@ -26,6 +26,14 @@ pub(super) fn types(server: &Server) -> BTreeSet<String> {
     types.filter_map(|t| t["ID"].as_str()).map(str::to_owned).collect()
 }
 
+/// Returns all values of a label.
+pub(super) fn label_values(server: &Server, name: &str) -> Vec<String> {
+    let now = now_seconds();
+    let request = json!({"name": name, "start": (now - RANGE_SECONDS) * 1000, "end": (now + 60) * 1000});
+    let answer = server.client().call("querier.v1.QuerierService/LabelValues", &request);
+    answer["names"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
+}
+
 /// Returns the flame graph for a profile type and a selector. Checks that the total equals the sum of the self values.
 pub(super) fn flame(server: &Server, profile_type: &str, selector: &str) -> Flame {
     let now = now_seconds();

@@ -8,13 +8,13 @@ use flamestore_tests::{Server, tools};
 use super::arrived::{about, check, flame};
 use super::{go_build, number, work};
 
-const SELECTOR: &str = r#"{service_name="compat.golang", region="eu"}"#;
+const SELECTOR: &str = r#"{service_name="compat.golang", version="1.4"}"#;
 
 /// Returns the command of the workload, or `None` if a tool is missing.
 pub(super) fn workload(url: &str) -> Option<Command> {
     tools::have("go", "go", &["version"]).then(|| {
         let mut command = Command::new(go_build("go", &[], "sdk"));
-        command.arg(url);
+        command.arg(url).env("APP_VERSION", "1.4");
         command
     })
 }

@@ -1,5 +1,6 @@
 //! Tests the Java agent, which sends CPU time, allocations and locks as JFR.
 
+use std::path::PathBuf;
 use std::process::Command;
 
 use flamestore_tests::client::CPU;
@@ -8,12 +9,12 @@ use flamestore_tests::{Server, tools};
 use super::arrived::{about, check, flame, running};
 use super::{build, build_if_changed, built, number, sources, work};
 
-const SELECTOR: &str = r#"{service_name="compat.java", region="eu"}"#;
+const SELECTOR: &str = r#"{service_name="compat.java", version="1.4"}"#;
 /// Sampling interval of allocations. The program makes larger allocations, so all of them are sampled.
 const ALLOCATION_INTERVAL: &str = "64k";
 
-/// Returns the command of the workload, or `None` if a tool is missing.
-pub(super) fn workload(url: &str) -> Option<Command> {
+/// Returns the folder with the SDK and the workload, or `None` if a tool is missing.
+pub(super) fn install() -> Option<PathBuf> {
     let tools = [("java", "-version"), ("javac", "-version"), ("mvn", "--version")];
     if !tools.iter().all(|(tool, flag)| tools::have(tool, tool, &[flag])) {
         return None;
@@ -29,16 +30,22 @@ pub(super) fn workload(url: &str) -> Option<Command> {
         );
         build(Command::new("javac").arg("-cp").arg(&agent).arg("-d").arg(&classes).arg(sources("java/Compat.java")));
     });
+    Some(home)
+}
+
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
+    let home = install()?;
     let mut command = Command::new("java");
     command
-        .arg(format!("-javaagent:{}", agent.display()))
+        .arg(format!("-javaagent:{}", home.join("agent.jar").display()))
         .arg("-cp")
-        .arg(&classes)
+        .arg(home.join("classes"))
         // The program waits for 4000 ms at the end, which is longer than the upload interval.
         .args(["Compat", "4000"])
         .env("PYROSCOPE_APPLICATION_NAME", "compat.java")
         .env("PYROSCOPE_SERVER_ADDRESS", url)
-        .env("PYROSCOPE_LABELS", "region=eu")
+        .env("PYROSCOPE_LABELS", "version=1.4")
         .env("PYROSCOPE_FORMAT", "jfr")
         // A container may not have permission for the perf events of the kernel.
         .env("PYROSCOPE_PROFILER_EVENT", "itimer")

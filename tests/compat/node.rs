@@ -1,6 +1,7 @@
 //! Tests the Node SDK, which sends wall-clock time, CPU time and heap profiles.
 
 use std::fs;
+use std::path::PathBuf;
 use std::process::Command;
 
 use flamestore_tests::{Server, tools};
@@ -8,10 +9,10 @@ use flamestore_tests::{Server, tools};
 use super::arrived::{about, check, running};
 use super::{build, build_if_changed, built, number, sources, work};
 
-const SELECTOR: &str = r#"{service_name="compat.nodejs", region="eu"}"#;
+const SELECTOR: &str = r#"{service_name="compat.nodejs", version="1.4"}"#;
 
-/// Returns the command of the workload, or `None` if a tool is missing.
-pub(super) fn workload(url: &str) -> Option<Command> {
+/// Returns the folder with the SDK and the workload, or `None` if a tool is missing.
+pub(super) fn install() -> Option<PathBuf> {
     if !tools::have("node", "node", &["--version"]) || !tools::have("npm", "npm", &["--version"]) {
         return None;
     }
@@ -22,8 +23,14 @@ pub(super) fn workload(url: &str) -> Option<Command> {
         }
         build(Command::new("npm").args(["ci", "--ignore-scripts", "--no-audit", "--no-fund"]).current_dir(&home));
     });
+    Some(home)
+}
+
+/// Returns the command of the workload, or `None` if a tool is missing.
+pub(super) fn workload(url: &str) -> Option<Command> {
+    let home = install()?;
     let mut command = Command::new("node");
-    command.args(["app.js", url]).current_dir(home);
+    command.args(["app.js", url]).env("APP_VERSION", "1.4").current_dir(home);
     Some(command)
 }
 

@@ -15,7 +15,7 @@ use super::{built, number, sources, work};
 pub(super) fn workload(url: &str) -> Option<Command> {
     tools::python_has("pyroscope").then(|| {
         let mut command = Command::new(tools::python());
-        command.arg(sources("python/app.py")).arg(url);
+        command.arg(sources("python/app.py")).arg(url).env("APP_VERSION", "1.4");
         command
     })
 }
@@ -30,7 +30,7 @@ fn the_python_sdk_sends_cpu_memory_and_tags() {
 
     let tagged = r#"{service_name="compat.python", phase="spin"}"#;
     check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
-    let selector = r#"{service_name="compat.python", region="eu"}"#;
+    let selector = r#"{service_name="compat.python", version="1.4"}"#;
     // The leaf frame of an allocation has the same function name as its caller.
     let leaf = "allocate_for_flamestore.";
     for (profile_type, expected) in [

@@ -25,7 +25,7 @@ pub(super) fn workload(url: &str) -> Option<Command> {
             .env_remove("RUSTFLAGS"),
     );
     let mut command = Command::new(home.join("debug/flamestore-compat"));
-    command.arg(url);
+    command.arg(url).env("APP_VERSION", "1.4");
     Some(command)
 }
 
@@ -36,7 +36,7 @@ fn the_rust_sdk_sends_cpu_and_tags() {
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
 
-    let tagged = r#"{service_name="compat.rust", region="eu", phase="spin"}"#;
+    let tagged = r#"{service_name="compat.rust", version="1.4", phase="spin"}"#;
     check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
     let untagged = flame(&server, CPU, r#"{service_name="compat.rust", phase=""}"#);
     assert!(!untagged.totals.keys().any(|name| name.contains("spin_for_flamestore")), "{untagged:?}");

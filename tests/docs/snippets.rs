@@ -27,6 +27,17 @@ fn the_go_snippet_is_tested_code() {
 }
 
 #[test]
+fn the_go_recipes_are_tested_code() {
+    let program = read("tests/compat/recipes/go/main.go");
+    for (page, heading) in
+        [("docs/using/waiting.md", "Send the waiting time"), ("docs/using/requests.md", "Link spans")]
+    {
+        let code = snippet(page, heading);
+        assert!(program.contains(&code), "the program lacks this code of {page}:\n{code}");
+    }
+}
+
+#[test]
 fn the_python_snippet_is_tested_code() {
     let differences =
         [("checkout", "compat.python"), (ADDRESS, "sys.argv[1]"), ("=15,", "=UPLOAD_SECONDS,"), ("524288", "4096")];
@@ -54,6 +65,7 @@ fn the_java_snippet_has_the_tested_variables() {
         ("checkout", "compat.java"),
         (ADDRESS, "url"),
         ("\"512k\"", "ALLOCATION_INTERVAL"),
+        ("$APP_VERSION,pod=$HOSTNAME,service_repository=$GIT_REPOSITORY,service_git_ref=$GIT_COMMIT", "1.4"),
         ("10ms", "1ms"),
         ("15s", "2s"),
     ];

@@ -123,8 +123,13 @@ func main() {
 		ApplicationName: "compat.golang",
 		ServerAddress:   os.Args[1],
 		Logger:          errorLog{},
-		Tags:            map[string]string{"region": "eu"},
-		UploadRate:      2 * time.Second,
+		Tags: map[string]string{
+			"version":            os.Getenv("APP_VERSION"),
+			"pod":                os.Getenv("HOSTNAME"),
+			"service_repository": os.Getenv("GIT_REPOSITORY"),
+			"service_git_ref":    os.Getenv("GIT_COMMIT"),
+		},
+		UploadRate: 2 * time.Second,
 		ProfileTypes: []pyroscope.ProfileType{
 			pyroscope.ProfileCPU, pyroscope.ProfileAllocObjects, pyroscope.ProfileAllocSpace,
 			pyroscope.ProfileInuseObjects, pyroscope.ProfileInuseSpace, pyroscope.ProfileGoroutines,

@@ -29,7 +29,12 @@ async function main() {
     serverAddress: process.argv[2],
     appName: 'compat.nodejs',
     flushIntervalMs: 2000,
-    tags: { region: 'eu' },
+    tags: {
+      version: process.env.APP_VERSION ?? '',
+      pod: process.env.HOSTNAME ?? '',
+      service_repository: process.env.GIT_REPOSITORY ?? '',
+      service_git_ref: process.env.GIT_COMMIT ?? '',
+    },
     wall: { samplingDurationMs: 2000, samplingIntervalMicros: 10000, collectCpuTime: true },
     heap: { samplingIntervalBytes: 4096, stackDepth: 64 },
   });

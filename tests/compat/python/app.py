@@ -29,7 +29,12 @@ pyroscope.configure(
     application_name="compat.python",
     server_address=sys.argv[1],
     sample_rate=100,
-    tags={"region": "eu"},
+    tags={
+        "version": os.environ.get("APP_VERSION", ""),
+        "pod": os.environ.get("HOSTNAME", ""),
+        "service_repository": os.environ.get("GIT_REPOSITORY", ""),
+        "service_git_ref": os.environ.get("GIT_COMMIT", ""),
+    },
     upload_interval=UPLOAD_SECONDS,
     mem_enabled=True,
     mem_heap_sample_size=4096,

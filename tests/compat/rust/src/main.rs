@@ -36,7 +36,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
     let url = std::env::args().nth(1).ok_or("the server's URL is missing")?;
     let backend = pprof_backend(PprofConfig { sample_rate: HERTZ }, BackendConfig::default());
     let mut builder = PyroscopeAgentBuilder::new(url, "compat.rust", HERTZ, "pyroscope-rs", "2.1.5", backend)
-        .tags(vec![("region", "eu")])
+        .tags(vec![
+            ("version", var("APP_VERSION").unwrap_or_default().as_str()),
+            ("pod", var("HOSTNAME").unwrap_or_default().as_str()),
+            ("service_repository", var("GIT_REPOSITORY").unwrap_or_default().as_str()),
+            ("service_git_ref", var("GIT_COMMIT").unwrap_or_default().as_str()),
+        ])
         .upload_interval(Duration::from_secs(2));
     if let (Ok(user), Ok(password)) = (var("PYROSCOPE_BASIC_AUTH_USER"), var("PYROSCOPE_BASIC_AUTH_PASSWORD")) {
         builder = builder.basic_auth(user, password);

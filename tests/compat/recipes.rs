@@ -1,0 +1,115 @@
+//! Runs the recipes of the manual with `recipes/run`, and checks the stored profiles.
+
+use std::path::Path;
+use std::process::Command;
+
+use flamestore_tests::client::CPU;
+use flamestore_tests::run::run;
+use flamestore_tests::{Server, tools};
+use serde_json::Value;
+
+use super::arrived::{check, label_values};
+use super::{BUILD_LIMIT, java, node, sources};
+
+const WALL: &str = "wall:wall:nanoseconds:wall:nanoseconds";
+const BLOCK: &str = "block:delay:nanoseconds:contentions:count";
+/// A quarter of a workload. A busy machine loses samples, and makes waits longer without a limit.
+const LEAST_NANOS: i64 = 250_000_000;
+
+/// Returns a server with the profiles of a recipe. `sdk` is the folder of an SDK that other tests use too.
+fn follow(recipe: &str, sdk: Option<&Path>) -> Server {
+    let server = Server::start(&[]);
+    let dir = tempfile::tempdir().expect("a directory");
+    let mut command = Command::new(sources("recipes/run"));
+    command.arg(recipe).arg(server.client().url()).args(sdk).current_dir(dir.path());
+    run(&mut command, BUILD_LIMIT);
+    server
+}
+
+fn check_function(server: &Server, profile_type: &str, function: &str) {
+    check(server, profile_type, r#"{service_name="checkout", version="1.4"}"#, function, LEAST_NANOS..=i64::MAX);
+}
+
+/// Checks that each worker is an instance, and has sent the function with this value of the label `task`.
+fn check_workers(server: &Server, workers: usize, task: &str, function: &str) {
+    let instances = label_values(server, "instance");
+    assert_eq!(instances.len(), workers, "{instances:?}");
+    for instance in instances {
+        let selector = format!(r#"{{service_name="checkout", instance="{instance}", task="{task}"}}"#);
+        check(server, CPU, &selector, function, LEAST_NANOS..=i64::MAX);
+    }
+}
+
+/// Checks that the function has the name of its span, and that the span is listed with an id.
+fn check_span(server: &Server, function: &str) {
+    check(server, CPU, r#"{span_name="GET /price"}"#, function, LEAST_NANOS..=i64::MAX);
+    let path = format!("/api/v1/spans?query={CPU}%7Bspan_name=%22GET%20/price%22%7D&from=now-1h&until=now");
+    let spans: Value = serde_json::from_str(&server.client().get(&path).expect("the spans")).expect("JSON");
+    assert_eq!(spans["rows"][0]["spanId"].as_str().map(str::len), Some(16), "{spans}");
+}
+
+#[test]
+#[ignore = "needs Python and curl"]
+fn each_worker_of_gunicorn_sends_profiles() {
+    if tools::python_has("gunicorn") {
+        check_workers(&follow("gunicorn", None), 2, "", "compute_price");
+    }
+}
+
+#[test]
+#[ignore = "long: installs FastAPI, Celery, RQ and Redis; needs Python, curl and micromamba"]
+fn each_worker_of_fastapi_celery_and_rq_sends_profiles() {
+    if !tools::python_has("pyroscope") || !tools::have("micromamba", "micromamba", &["--version"]) {
+        return;
+    }
+    for (recipe, workers, task, function) in [
+        ("fastapi", 1, "", "price"),
+        ("celery", 2, "tasks.price", "compute_price"),
+        ("rq", 1, "shop.compute_price", "compute_price"),
+    ] {
+        check_workers(&follow(recipe, None), workers, task, function);
+    }
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn python_sends_waiting_time_and_spans() {
+    if tools::python_has("pyroscope.otel") {
+        check_function(&follow("python_waiting", None), CPU, "fetch_price");
+        check_span(&follow("python_spans", None), "compute_price");
+    }
+}
+
+#[test]
+#[ignore = "needs Node.js and curl"]
+fn a_bundle_sends_waiting_time_with_the_lines_of_its_typescript() {
+    let Some(sdk) = node::install() else { return };
+    check_function(&follow("source_maps", Some(&sdk)), WALL, "shop.ts:fetchPrice:4");
+}
+
+#[test]
+#[ignore = "needs Java, Maven and curl"]
+fn java_sends_waiting_time_beside_cpu_time() {
+    let Some(sdk) = java::install() else { return };
+    let server = follow("java_waiting", Some(&sdk));
+    check_function(&server, WALL, "Shop.fetchPrice");
+    check_function(&server, CPU, "Shop.computePrice");
+}
+
+#[test]
+#[ignore = "long: downloads and starts OpenTelemetry's agent; needs Java, Maven and curl"]
+fn java_sends_spans() {
+    if tools::have("mvn", "mvn", &["--version"]) {
+        check_span(&follow("java_spans", None), "Shop.computePrice");
+    }
+}
+
+#[test]
+#[ignore = "long: builds OpenTelemetry's SDK; needs Go"]
+fn go_sends_waiting_time_and_spans() {
+    if tools::have("go", "go", &["version"]) {
+        let server = follow("go", None);
+        check_function(&server, BLOCK, "main.fetchPrice");
+        check_span(&server, "main.computePrice");
+    }
+}
