@@ -14,6 +14,8 @@ export default defineConfig({
     assetsInlineLimit: 0,
   },
   server: {
+    // The snippets come from the manual.
+    fs: { allow: ['..', '../../../docs/using'] },
     proxy: Object.fromEntries(
       [
         '/querier.v1',

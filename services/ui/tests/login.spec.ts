@@ -188,8 +188,9 @@ test('an admin types a tenant, and its first-run snippet works with a credential
   for (const name of ['Go', 'Java', 'Python', 'Node.js', 'Rust']) {
     await page.getByRole('button', { name, exact: true }).click();
     await expect(page.locator('pre')).toHaveText(
-      /it.*s.*WRITER_TOKEN.*version.*pod.*service_repository.*service_git_ref/s,
+      /tenant_?id\W+it\W+s.*version.*pod.*service_repository.*service_git_ref/is,
     );
+    await expect(page.getByText('of a credential with the role writer')).toContainText('PYROSCOPE_');
   }
   await page.getByRole('button', { name: 'curl' }).click();
   await shell(await page.locator('pre').first().innerText(), { WRITER_NAME: 'root', WRITER_TOKEN: tokenOf('root') });

@@ -1,11 +1,8 @@
 /** Commands for a shell that ask what a page asks. They name the tenant, and read secrets from the environment. */
 
 import { type Selection, selectMerge } from './api/querier';
+import { quoted } from './shell';
 import { identity, tenant } from './state/session';
-
-export function quoted(text: string): string {
-  return `'${text.replaceAll("'", `'\\''`)}'`;
-}
 
 export const server = () => new URL('./', document.baseURI).href.replace(/\/$/, '');
 
