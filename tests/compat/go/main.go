@@ -139,7 +139,10 @@ func main() {
 		BasicAuthUser:     os.Getenv("PYROSCOPE_BASIC_AUTH_USER"),
 		BasicAuthPassword: os.Getenv("PYROSCOPE_BASIC_AUTH_PASSWORD"),
 	})
-	must(err)
+	if err != nil {
+		panic(err)
+	}
+	defer profiler.Stop()
 	done := make(chan struct{})
 	for i := 0; i < parked; i++ {
 		go parkForFlamestore(done)
@@ -157,7 +160,6 @@ func main() {
 	})
 	// Stop drops the uploads that wait for a connection.
 	profiler.Flush(true)
-	must(profiler.Stop())
 	close(done)
 	must(json.NewEncoder(os.Stdout).Encode(map[string]int64{
 		"cpu_ns":      spun,
