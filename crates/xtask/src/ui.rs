@@ -9,7 +9,8 @@ use std::time::{Duration, SystemTime};
 use crate::shell::{self, Failure, Profile, root};
 
 pub(crate) const DIR: &str = "services/ui";
-const SOURCES: &[&str] = &["web", "scripts", "package-lock.json", "tsconfig.json", "vite.config.ts"];
+const SOURCES: &[&str] =
+    &["web", "scripts", "package-lock.json", "tsconfig.json", "vite.config.ts", "../../docs/using/send-profiles.md"];
 
 /// Delays before retries of downloads.
 const PAUSES: &[Duration] = &[Duration::from_secs(5), Duration::from_secs(30)];
