@@ -138,7 +138,7 @@ fn runs(sides: &[Parts; 2]) -> Runs {
     if left.instances.round() != right.instances.round() {
         Runs::No
     } else if left.is_short_run && right.is_short_run {
-        Runs::Yes
+        Runs::Likely
     } else if sides.iter().all(Parts::is_within_range) && left.instances.round() <= 1.0 {
         Runs::Perhaps
     } else {

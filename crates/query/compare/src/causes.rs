@@ -32,7 +32,7 @@ const CALL_PENALTY: f64 = 4.0;
 /// Explanations whose squared z-scores differ by less are about equally likely.
 const TIE: f64 = 8.0;
 /// A cost that changed by less is considered as unchanged when two explanations tie.
-const STEADY_COST: f64 = 0.05;
+pub(crate) const STEADY_COST: f64 = 0.05;
 /// A change of a cost that a steady one cannot be mistaken for, if it is also this many times as large.
 const GROSS_COST: f64 = 0.25;
 pub(crate) const STEADIER: f64 = 3.0;

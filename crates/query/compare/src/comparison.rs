@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flamestore_model::frame::RuntimeWork;
 use foldhash::HashMap;
 
-use crate::causes::{self, Cause, Causes, STEADIER, Test};
+use crate::causes::{self, Cause, Causes, STEADIER, STEADY_COST, Test};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::load::Rest;
@@ -113,10 +113,7 @@ impl Comparison {
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
             this.change = Some(whole.ratio() / profiled.ratio() - 1.0);
             this.noise = noise.of_cost;
-            this.is_of_runs = match setting.runs {
-                Runs::Perhaps => this.has_kept_amounts(&stacks, is_own, noise),
-                known => known == Runs::Yes,
-            };
+            this.is_of_runs = setting.runs != Runs::No && this.are_runs(setting.runs, &stacks, is_own, noise);
             let expected = this.expected_scale();
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
             let causes = causes::find(&moves.stacks, &this.names, is_own, &mut this.keys, noise, expected);
@@ -144,11 +141,22 @@ impl Comparison {
         if self.is_of_runs { 1.0 } else { self.profiled.ratio() }
     }
 
-    /// Returns whether the unexplained stacks have kept their amount far better than their rate.
-    fn has_kept_amounts(&mut self, stacks: &Stacks, is_own: &[bool], noise: &Noise) -> bool {
-        let scale = causes::find(stacks, &self.names, is_own, &mut self.keys, noise, 1.0).scale;
-        let rate_change = (scale / self.profiled.ratio()).ln().abs();
-        rate_change > noise.of_cost.max(STEADIER * scale.ln().abs())
+    /// Tells runs that end from recordings of a service that have different lengths.
+    fn are_runs(&mut self, runs: Runs, stacks: &Stacks, is_own: &[bool], noise: &Noise) -> bool {
+        let lengths = self.profiled.ratio();
+        let rate_change = |scale: f64| (scale / lengths).ln().abs();
+        let steady = noise.of_cost.max(STEADY_COST);
+        let has_other_cost = rate_change(self.total(ROOT).ratio()) > steady;
+        let mut scale_of_rest = |expected| causes::find(stacks, &self.names, is_own, &mut self.keys, noise, expected).scale;
+        // A slower service needs more in each second, and its other functions keep their rates. A slower run takes longer.
+        if has_other_cost && rate_change(scale_of_rest(lengths)) <= steady {
+            return false;
+        }
+        if runs == Runs::Likely {
+            return true;
+        }
+        let scale = scale_of_rest(1.0);
+        rate_change(scale) > steady.max(STEADIER * scale.ln().abs())
     }
 
     /// Sets `common` and `scale`.

@@ -28,5 +28,6 @@ pub enum Runs {
     No,
     /// They are runs if the stacks that no cause explains have kept their amount.
     Perhaps,
-    Yes,
+    /// They are runs unless the cost has changed, and those stacks have kept their rate.
+    Likely,
 }

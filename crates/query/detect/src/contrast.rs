@@ -283,12 +283,17 @@ impl Contrast {
         for trial in trials {
             // Work of the runtime is an effect, so its cause may still be missing.
             let is_effect = |other: &Suspect| other.place.work.is_some() && trial.suspect.place.work.is_none();
-            let is_named = this.suspects.iter().any(|other| other.function == trial.suspect.function);
-            if !is_named
-                && trial.exceeds_processes(jump, instances)
-                && (!trial.is_fallback || this.suspects.iter().all(is_effect))
-            {
-                this.suspects.push(trial.suspect);
+            if !trial.exceeds_processes(jump, instances) || (trial.is_fallback && !this.suspects.iter().all(is_effect)) {
+                continue;
+            }
+            // Several changes can lead to one own function.
+            match this.suspects.iter_mut().find(|other| other.function == trial.suspect.function) {
+                Some(_) if trial.is_fallback => {}
+                Some(other) => {
+                    other.change += trial.suspect.change;
+                    other.part += trial.suspect.part;
+                }
+                None => this.suspects.push(trial.suspect),
             }
         }
         if !this.suspects.is_empty() && instances > MAX_INSTANCES as f64 {

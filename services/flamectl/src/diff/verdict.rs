@@ -110,7 +110,7 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
         (true, true) => of_cost,
         (true, false) => format!("{of_cost}; {word}: {}", listed(&named)),
         (false, true) if report.is_of_runs() && report.common > 0.0 => format!(
-            "{none}; all need {}, which may be the machine or a longer recording: 'total>N%' fails on that",
+            "{none}; most grew alike by {}, which may be the machine or a longer recording: 'total>N%' fails on that",
             signed(report.common)
         ),
         (false, true) if cost > 0.0 => format!("{none}; {of_cost}, which may be load"),

@@ -21,6 +21,8 @@ const INSTANCES: usize = 6;
 const STEPS: i64 = 600;
 /// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
 const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
+/// The source files of many instances are read from a shorter time, but at least from this.
+const MIN_FILES_MS: i64 = 90_000;
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -129,8 +131,9 @@ impl Parts {
     pub(super) fn files_query(&self) -> Option<TreeQuery> {
         let slice = self.parts.iter().filter(|part| part.is_slice).max_by(|a, b| a.cost.total_cmp(&b.cost))?;
         let until_ms = limits_ms(slice.query.select.range)[1].min(self.summary.last_ms);
+        let length_ms = (FILES_MS * INSTANCES as i64 / self.instances.max(1.0) as i64).clamp(MIN_FILES_MS, FILES_MS);
         let mut query = slice.query.clone();
-        query.select.range = self.range?.cut(TimeRange::from_millis(until_ms - FILES_MS, until_ms));
+        query.select.range = self.range?.cut(TimeRange::from_millis(until_ms - length_ms, until_ms));
         Some(query)
     }
 

@@ -76,7 +76,7 @@ fn a_lock_that_has_all_of_the_waiting_is_no_load() {
 
 #[test]
 fn a_run_that_takes_longer_is_slower() {
-    for runs in [Runs::Yes, Runs::Perhaps] {
+    for runs in [Runs::Likely, Runs::Perhaps] {
         let setting = Setting { profiled: [10.0, 25.0], runs, ..SETTING };
         let before = "m;price 800, m;format 200";
         let added = compare(setting, before, "m;price 800, m;price;load 1500, m;format 200");
@@ -91,6 +91,24 @@ fn a_service_that_lived_longer_is_no_run() {
     let setting = Setting { profiled: [10.0, 25.0], runs: Runs::Perhaps, ..SETTING };
     let comparison = compare(setting, "m;a 400, m;b 400, m;c 200", "m;a 1000, m;b 1000, m;c 1000");
     assert_eq!((findings(&comparison), comparison.is_of_runs), (vec!["c Slower +20.0%".to_owned()], false));
+}
+
+#[test]
+fn a_shorter_recording_of_a_slower_service_is_no_faster_run() {
+    for runs in [Runs::Likely, Runs::Perhaps] {
+        let setting = Setting { profiled: [60.0, 30.0], runs, ..SETTING };
+        let comparison = compare(setting, "m;a 1800, m;b 1200, m;c 600", "m;a 1800, m;b 600, m;c 300");
+        assert_eq!((findings(&comparison), comparison.is_of_runs), (vec!["a Slower +50.0%".to_owned()], false));
+    }
+}
+
+#[test]
+fn a_large_endpoint_that_grew_beside_steady_ones_is_no_load() {
+    let stacks = |samples: u32| {
+        let parts = ["a", "b", "c", "d", "e"].map(|part| format!("serve;my.report;template;my.{part} {samples}, "));
+        parts.concat() + "serve;my.list 500, serve;my.save 500"
+    };
+    assert_eq!(findings(&compare(SETTING, &stacks(200), &stacks(600))), ["template Slower +100.0%"]);
 }
 
 #[test]

@@ -70,7 +70,7 @@ impl Report {
             RowKind::Faster => "faster",
             RowKind::Moved => "moved",
             RowKind::Follows => "follows",
-            RowKind::Noise if self.common != 0.0 => "like most",
+            RowKind::Noise if self.common != 0.0 => "no cause",
             RowKind::Noise => "noise",
         }
     }
@@ -82,7 +82,7 @@ impl Report {
         let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
         let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
         if breakdown.is_load {
-            lines.push(SumLine { kind: "load", words: self.load_words(), costs: breakdown.rest });
+            lines.push(SumLine { kind: if self.is_of_runs() { "alike" } else { "load" }, words: self.load_words(), costs: breakdown.rest });
         } else if !breakdown.causes.is_empty() || breakdown.other_causes.is_some() {
             lines.push(SumLine { kind: "", words: "(everything else)", costs: breakdown.rest });
         }
@@ -90,7 +90,7 @@ impl Report {
         lines
     }
 
-    /// Returns the sentences about that which the comparison cannot know.
+    /// Returns the limits of the comparison.
     pub fn caveats(&self) -> Vec<&'static str> {
         let mut caveats = Vec::new();
         if self.warnings.contains(&Warning::WarmingUp) {
