@@ -166,8 +166,8 @@ fn verdict(report: &Report, gauge: Gauge) -> String {
     let noise = percentage(report.noise);
     let total = report.total_words(gauge).map(|total| format!("; {total}")).unwrap_or_default();
     if report.is_of_runs() {
- return format!("Verdict: {words}{total}.");
- }
+        return format!("Verdict: {words}{total}.");
+    }
     format!("Verdict: {words}{total}. The cost of an instance changed by {change:+.1}% (noise {noise}).")
 }
 

@@ -147,7 +147,8 @@ impl Comparison {
         let rate_change = |scale: f64| (scale / lengths).ln().abs();
         let steady = noise.of_cost.max(STEADY_COST);
         let has_other_cost = rate_change(self.total(ROOT).ratio()) > steady;
-        let mut scale_of_rest = |expected| causes::find(stacks, &self.names, is_own, &mut self.keys, noise, expected).scale;
+        let mut scale_of_rest =
+            |expected| causes::find(stacks, &self.names, is_own, &mut self.keys, noise, expected).scale;
         // A slower service needs more in each second, and its other functions keep their rates. A slower run takes longer.
         if has_other_cost && rate_change(scale_of_rest(lengths)) <= steady {
             return false;

@@ -283,7 +283,8 @@ impl Contrast {
         for trial in trials {
             // Work of the runtime is an effect, so its cause may still be missing.
             let is_effect = |other: &Suspect| other.place.work.is_some() && trial.suspect.place.work.is_none();
-            if !trial.exceeds_processes(jump, instances) || (trial.is_fallback && !this.suspects.iter().all(is_effect)) {
+            if !trial.exceeds_processes(jump, instances) || (trial.is_fallback && !this.suspects.iter().all(is_effect))
+            {
                 continue;
             }
             // Several changes can lead to one own function.

@@ -131,6 +131,10 @@ impl Frame<'_> {
         if let Some(library) = synthetic::runtime_of(name) {
             return Some(origin(library, Runtime));
         }
+        // V8 names a module of WebAssembly by its hash.
+        if name.starts_with("wasm://") || file.starts_with("wasm://") {
+            return Some(origin("wasm", Unknown));
+        }
         if let Some(in_name) = unnamed_binary(name) {
             return Some(of_binary(if binary.is_empty() && in_name != "unknown" { in_name } else { binary }));
         }

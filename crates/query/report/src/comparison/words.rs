@@ -82,7 +82,11 @@ impl Report {
         let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
         let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
         if breakdown.is_load {
-            lines.push(SumLine { kind: if self.is_of_runs() { "alike" } else { "load" }, words: self.load_words(), costs: breakdown.rest });
+            lines.push(SumLine {
+                kind: if self.is_of_runs() { "alike" } else { "load" },
+                words: self.load_words(),
+                costs: breakdown.rest,
+            });
         } else if !breakdown.causes.is_empty() || breakdown.other_causes.is_some() {
             lines.push(SumLine { kind: "", words: "(everything else)", costs: breakdown.rest });
         }
