@@ -64,6 +64,8 @@ pub struct Section {
     /// The amount that its functions share.
     pub amount: f64,
     pub has_annotations: bool,
+    /// Empty if version 0.4 or an earlier one has written the summary.
+    pub marks: Marks,
     /// The lookup tables on which the names of native code depend, as text.
     pub symbol_tables: Arc<str>,
     /// Its rows in the other files.

@@ -437,7 +437,7 @@ impl Upload<'_> {
         let mut labels = self.labels_with_service(tree_type.name, service);
         let assumed = self.assumed_for_counts(tree_type);
         out.assumed.include(assumed);
-        // Queries guess a missing duration. Summaries show that only by the label.
+        // Queries guess a missing duration.
         let duration = self.duration_nanos == 0 && self.name.label(INTERVAL_LABEL).is_none();
         self.add_label(Assumed { duration, ..assumed }, &mut labels);
         self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)

@@ -1,4 +1,4 @@
-//! Labels the series of a long profile. Summaries have no durations, so only a label gives them its mark.
+//! Labels the series of a long profile, so that a query for labels finds it.
 
 use flamestore_model::labels::names;
 use flamestore_model::senders::{ASSUMED_LABEL, ASSUMED_PLACEMENT, LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS};

@@ -240,7 +240,7 @@ pub(crate) fn assert_same(a: &Value, b: &Value, context: &str) {
             assert!((a - b).abs() <= tolerance * a.abs().max(b.abs()).max(1e-3), "{a} and {b}: {context}");
         }
         (Value::Object(a), Value::Object(b)) => {
-            // Summaries have only the marks that labels show.
+            // The marks of a summary apply to all of its time.
             let [in_a, in_b] = [a, b].map(|fields| fields.keys().filter(|key| *key != "marks").count());
             assert_eq!(in_a, in_b, "{a:?} and {b:?}: {context}");
             // The nodes of a tree have no order. Its `scale` tells its total.
@@ -285,6 +285,29 @@ fn summaries_give_the_answers_of_samples_after_late_profiles_and_deletions() {
 #[ignore = "long: repeats a test with another seed"]
 fn summaries_give_the_answers_of_samples_in_another_history() {
     check_late_profiles_and_deletions(2);
+}
+
+#[test]
+fn a_summary_keeps_a_mark_that_no_label_shows() {
+    runtime().block_on(async {
+        let world = World::tuned(1, Arc::default(), |_| {}).await;
+        set_limits(&world, "10d");
+        world.clock.advance(Duration::from_secs(3 * 3600));
+        let mut writer = PprofWriter::new();
+        writer.sample_type("cpu", "nanoseconds");
+        let main = writer.frame("main.run");
+        writer.sample(&[main], &[1_000_000_000], &[]);
+        let usual = profile(&world, 0, 0, START_MS + 30 * MINUTE_MS, TYPE);
+        push(&world, vec![PushedProfile { raw: writer.finish().into(), ..usual }]).await;
+        world.engine().flush().await.unwrap();
+        world.clock.advance(Duration::from_secs(1800));
+        maintain(&world).await;
+        set_limits(&world, "1h");
+
+        let found = run(&world, costs("{}", START_MS, START_MS + HOUR_MS), true).await;
+        assert_eq!(found.reads.blocks, 0);
+        assert!(found.value["Costs"]["marks"].to_string().contains("guessed-duration"), "{}", found.value);
+    });
 }
 
 fn check_late_profiles_and_deletions(seed: u64) {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use flamestore_model::marks::Marks;
 use flamestore_model::{Labels, TimeRange};
 
 use super::extent::{Extent, cover, unite};
@@ -18,6 +19,7 @@ pub struct WindowLoad {
     /// The times of the first and the last profile in the window.
     pub times: Option<TimeRange>,
     pub has_annotations: bool,
+    pub marks: Marks,
 }
 
 pub struct InstanceLoad {
@@ -56,7 +58,9 @@ impl LoadSum {
         rows.add_instance(instance);
         let times = instance.readings.iter().map(|reading| reading.time).filter(|time| instance.contains(*time));
         let times = times.map(|time| TimeRange { from_nanos: time, to_nanos: time }).reduce(TimeRange::span);
-        let load = WindowLoad { rows: rows.rows, times, has_annotations: instance.notes().next().is_some() };
+        let counted = instance.readings.iter().filter(|reading| reading.extent.cut(instance.window).is_some());
+        let marks = counted.fold(Marks::default(), |marks, reading| marks | reading.marks);
+        let load = WindowLoad { rows: rows.rows, times, has_annotations: instance.notes().next().is_some(), marks };
         let series = instance.series().map(|series| series.labels.clone()).collect();
         self.instances.push((InstanceLoad { series, load }, instance.presence.missing.clone()));
     }
@@ -75,6 +79,7 @@ impl LoadSum {
             load.rows.iter().for_each(|row| rows.add_row(row));
             whole.times = whole.times.into_iter().chain(load.times).reduce(TimeRange::span);
             whole.has_annotations |= load.has_annotations;
+            whole.marks |= load.marks;
             load.rows.extend(gaps.iter().flat_map(|gap| gap.within(&self.covered)).map(|gap| LoadRow {
                 from_nanos: gap.from,
                 until_nanos: gap.until,

@@ -271,7 +271,7 @@ impl Selecting {
                     SectionScope::Service => &mut self.found.services,
                     SectionScope::Group => &mut self.found.groups,
                 };
-                let marks = labels.marks(&mut self.mark_finder);
+                let marks = section.marks | labels.marks(&mut self.mark_finder);
                 list.push(ChosenSection { section, labels: labels.pairs(&needs.labels), marks });
             }
         }

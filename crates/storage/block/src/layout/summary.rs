@@ -75,6 +75,7 @@ impl SummaryTable {
                 ("function_rows", INTEGER, Delta),
                 ("library_rows", INTEGER, Delta),
                 ("amount", REAL, Plain),
+                ("marks", TEXT, Dictionary),
             ],
             SummaryTable::Load => &[
                 ("profile_type", TEXT, Dictionary),

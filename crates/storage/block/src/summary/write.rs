@@ -6,6 +6,7 @@ use flamestore_flamegraph::CodeCost;
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow, SectionScope};
 use flamestore_memory::Scratch;
 use flamestore_model::frame::CodeKind;
+use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use parquet::data_type::ByteArray;
@@ -65,6 +66,7 @@ pub struct SectionInput {
     pub total: i64,
     pub amount: f64,
     pub has_annotations: bool,
+    pub marks: Marks,
     pub symbol_tables: String,
     pub load: Vec<LoadRow>,
     pub functions: CodeSums,
@@ -80,6 +82,7 @@ impl SectionInput {
         self.total = self.total.saturating_add(other.total);
         self.amount += other.amount;
         self.has_annotations |= other.has_annotations;
+        self.marks |= other.marks;
         self.load.extend(other.load);
         self.functions.merge(other.functions);
         self.libraries.merge(other.libraries);
@@ -170,6 +173,8 @@ impl Files {
         row.u64(9, section.functions.0.len() as u64);
         row.u64(10, section.libraries.0.len() as u64);
         row.f64(11, section.amount);
+        let mark_ids = Vec::from_iter(section.marks.iter().map(|mark| mark.id)).join(" ");
+        row.text(12, &mark_ids.as_str().into());
         row.rows(1)?;
         self.load.dataset()?;
         for load in &section.load {

@@ -60,12 +60,13 @@ impl SectionSums {
         self.rest.amount = amount;
     }
 
-    fn add_load(&mut self, WindowLoad { rows, times, has_annotations }: WindowLoad) {
+    fn add_load(&mut self, WindowLoad { rows, times, has_annotations, marks }: WindowLoad) {
         let rest = &mut self.rest;
         rest.total = rows.iter().map(|row| row.total).fold(rest.total, i64::saturating_add);
         rest.load.extend(rows);
         rest.times = rest.times.into_iter().chain(times).reduce(TimeRange::span);
         rest.has_annotations |= has_annotations;
+        rest.marks |= marks;
     }
 
     pub(super) fn add_labels(&mut self, labels: SharedLabels) {
@@ -120,6 +121,7 @@ impl SectionSums {
         rest.total = rest.total.saturating_add(section.total);
         rest.amount += section.amount;
         rest.has_annotations |= section.has_annotations;
+        rest.marks |= section.marks;
         loads.iter().for_each(|load| load.append_to(&mut rest.load, load.from_nanos % bucket_nanos != 0));
     }
 

@@ -5,6 +5,7 @@ use std::slice;
 use std::sync::Arc;
 
 use flamestore_flamegraph::summary::{NeedsLabels, Section, SectionScope};
+use flamestore_model::marks::Mark;
 use flamestore_model::{AskedType, Fault, ProfileType, TimeRange};
 use flamestore_tasks::try_blocking;
 use xxhash_rust::xxh3::xxh3_64;
@@ -17,8 +18,8 @@ use crate::read::pieces::joined;
 
 /// The columns that tell where the rows of each section are.
 const PLACES: [&str; 4] = ["profile_type", "load_rows", "function_rows", "library_rows"];
-const DETAILS: [&str; 7] =
-    ["service_name", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount"];
+const DETAILS: [&str; 8] =
+    ["service_name", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount", "marks"];
 const LABELS: &str = "labels";
 
 /// A section without its details.
@@ -189,6 +190,8 @@ fn with_details(
 ) -> Result<Vec<Section>, Fault> {
     let services = texts(columns, "service_name", rows)?;
     let labels = if has_labels { texts(columns, LABELS, rows)? } else { vec![Arc::default(); services.len()] };
+    let marks =
+        if columns.has("marks") { texts(columns, "marks", rows)? } else { vec![Arc::default(); services.len()] };
     let tables = texts(columns, "symbol_tables", rows)?;
     let first = columns.i64s("min_time", rows)?;
     let last = columns.i64s("max_time", rows)?;
@@ -204,6 +207,7 @@ fn with_details(
         total: totals[at],
         amount: amounts[at],
         has_annotations: has_annotations[at],
+        marks: marks[at].split_whitespace().filter_map(Mark::with_id).collect(),
         symbol_tables: tables[at].clone(),
         load: place.load,
         functions: place.functions,
