@@ -13,6 +13,8 @@ const BASE_ALIGN: u64 = 64 << 10;
 const UNKNOWN_BYTES: u64 = 1 << 31;
 const PAGE_BYTES: u64 = 4 << 10;
 const ARM_PAGE_BYTES: u64 = 64 << 10;
+/// lld and mold place a program at a multiple of this.
+const LLD_BASE_ALIGN: u64 = 2 << 20;
 const MAX_COMMENT_BYTES: u64 = 4096;
 
 /// Maps the file offsets of a segment with code to virtual addresses.
@@ -40,6 +42,22 @@ impl Mapping {
 
     fn is_guess(&self) -> bool {
         (self.offset, self.size) == (0, UNKNOWN_BYTES)
+    }
+
+    /// Returns by how much a guess may have put the code ahead of its offsets.
+    fn lead(&self) -> u64 {
+        if self.address % LLD_BASE_ALIGN == ARM_PAGE_BYTES { ARM_PAGE_BYTES } else { self.address % BASE_ALIGN }
+    }
+
+    /// Versions before 0.5 assumed a lead for each file of lld. Such a guess counts only if the names confirm it.
+    fn confirmed_distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
+        if mapped.start > 0 {
+            let filling = page_of(named.start).checked_sub(mapped.start)?;
+            return self.distance(mapped, named).filter(|distance| *distance == filling);
+        }
+        let fits_without_lead = named.end.saturating_sub(self.address - self.lead()) <= mapped.end;
+        let starts_in_first_page = named.start.checked_sub(self.address)? < self.lead();
+        (starts_in_first_page && !fits_without_lead).then_some(self.address)
     }
 
     /// Like [`Mapping::distance`], if the process runs the file from its start. `shared` is the least that it would run if
@@ -75,13 +93,15 @@ fn page_of(offset: u64) -> u64 {
 /// `named` are the addresses from the first name to the last.
 pub(crate) fn address(mappings: &[Mapping], offset: u64, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
     if let Some(guess) = mappings.iter().find(|mapping| mapping.is_guess()) {
-        if mapped.start == 0 {
-            let base = guess.address - guess.address % BASE_ALIGN;
-            let by_names = Mapping { offset: 0, size: named.end.saturating_sub(base), address: base };
-            let stored = mappings.iter().copied().find(|mapping| mapping.size > 0 && !mapping.is_guess());
-            return guess.distance_from_start(stored.unwrap_or(by_names), mapped.end, named.start)?.checked_add(offset);
-        }
-        return guess.distance(mapped, named)?.checked_add(offset);
+        let shared = mappings.iter().copied().find(|mapping| mapping.size > 0 && !mapping.is_guess());
+        let distance = if shared.is_none() && guess.lead() > 0 {
+            guess.confirmed_distance(mapped, named)
+        } else if mapped.start == 0 {
+            guess.distance_from_start(shared.unwrap_or(*guess), mapped.end, named.start)
+        } else {
+            guess.distance(mapped, named)
+        };
+        return distance?.checked_add(offset);
     }
     let (mapped, segments) = (page_of(mapped.start)..page_of(mapped.end), || mappings.iter().filter(|m| m.size > 0));
     let contains = |outer: &Range<u64>, inner: &Range<u64>| outer.start <= inner.start && inner.end <= outer.end;
@@ -232,6 +252,17 @@ mod tests {
         assert_eq!(distance(0, 0x8000..0xa000), None, "few names, beyond it");
         assert_eq!(distance(0, 0x3000..0x20000), None, "only a part of the code is mapped");
         assert_eq!(distance(0x1000, 0x2100..0x9f00), None, "the first page is not mapped");
+    }
+
+    #[test]
+    fn the_lead_in_a_table_of_an_earlier_version_must_be_confirmed() {
+        let at = |lead, mapped, named| {
+            address(&[Mapping { offset: 0, size: UNKNOWN_BYTES, address: lead }], 0x2200, mapped, named)
+        };
+        assert_eq!(at(PAGE_BYTES, 0x2000..0x9000, 0x3100..0x9f00), Some(0x3200), "the names fill the mapping");
+        assert_eq!(at(PAGE_BYTES, 0x2000..0x9000, 0x5000..0x6000), None, "few names");
+        assert_eq!(at(ARM_PAGE_BYTES, 0..0x3_0000, 0x1_0600..0x2_ff00), None, "--no-rosegment on arm64");
+        assert_eq!(at(ARM_PAGE_BYTES, 0..0x3_0000, 0x1_1000..0x3_ff00), Some(0x1_2200), "Go on arm64");
     }
 
     #[test]
