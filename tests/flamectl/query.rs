@@ -188,3 +188,11 @@ fn text_for_a_terminal_has_no_control_characters_of_names() {
     let series = run(&server, &["series", "demo"]);
     assert_eq!(run(&server, &["series", series.text().trim()]).text(), series.text(), "the output is a selector");
 }
+
+#[test]
+fn an_empty_range_within_a_long_profile_has_its_reason() {
+    let server = Server::start(&["-validation.reject-older-than=24h"]);
+    let args = ["push", "-", "--service", "long", "--from", "now-4h", "--until", "now-1h"];
+    assert!(run_at(server.client().url(), &args, STACKS.as_bytes()).text().contains("stored"));
+    run(&server, &["query", "long", "--from", "now-2h"]).failed(7, "a long profile started");
+}

@@ -196,7 +196,8 @@ impl Selection {
 
     /// Returns the failure for a selection without profiles.
     pub(crate) fn nothing(&self, client: &Client) -> Failure {
-        shown::nothing(client, &format!("{}{}{}", self.profile_type, self.labels, self.samples), self.range)
+        let what = format!("{}{}{}", self.profile_type, self.labels, self.samples);
+        shown::nothing(client, &what, &self.labels, self.range)
     }
 
     /// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.

@@ -57,7 +57,7 @@ pub(crate) fn resolve(
         stored = self::stored(client, labels, around).unwrap_or_default();
     }
     if stored.is_empty() {
-        return Err(shown::nothing(client, labels, range));
+        return Err(shown::nothing(client, labels, labels, range));
     }
     let ChosenType { profile_type, left_out, .. } = choose(&wanted, &stored)?;
     let mut resolved = ResolvedType { profile_type, short_type: None, left_out };
