@@ -298,11 +298,13 @@ paths:
         | `left`, `right` | the plain `sum`, the `value` of all instances together, `cost`, `instances` and `coverage`. `estimated` is `true` if the side includes an [estimate](quantities.md#estimates), and otherwise absent |
         | `left.marks`, `right.marks` | as the `marks` of `/api/v1/costs` |
         | `change`, `noise` | the relative change of the cost (`null` if a side is empty), and the size up to which it is noise |
+        | `totalChange` | the relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is empty |
+        | `left.runSeconds`, `right.runSeconds` | set if the sides are [runs that end](comparison.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts |
         | `common` | the change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together |
         | `breakdown` | the amounts that add up, as below; absent if a side is empty |
         | `concurrent` | the sides share at least half of the shorter one's time, as a canary does |
         | `verdict` | `changed` if a function is slower or faster; otherwise `grew-alike`, `shrank-alike`, `unchanged` or `no-data` |
-        | `warnings` | `left-incomplete`, `right-incomplete`: coverage below 90 %. `unequal-sides`: the profiled times differ by more than 5 %, so sums mislead. `truncated`: see [limits](comparison.md#limits) |
+        | `warnings` | `left-incomplete`, `right-incomplete`: coverage below 90 %. `unequal-sides`: the profiled times differ by more than 5 %, so sums mislead. `truncated`: see [limits](comparison.md#limits). `warming-up`: the right side is shorter than 30 minutes and has more JIT compilation, which is then no cause |
         | `functions`, `matched` | the number of functions, and that of the rows before `limit` |
 
         Each of the `rows` is a function:
@@ -310,6 +312,8 @@ paths:
         | field | meaning |
         |---|---|
         | `name`, `kind`, `related` | the [function](frames.md) with all its lines; see the next table |
+        | `caller`, `call` | for a cause: the [own function](comparison.md#the-cause) that calls it, unless it is own code, and the library function that the own function calls |
+        | `endpoint`, `instanceNames` | for the first row: the span name and the instances to which its growth is confined |
         | `before`, `after`, `difference` | the measured costs with callees, and their difference. A cause has only the stacks that it explains |
         | `change` | the change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it |
         | `noise` | the size up to which `change` is noise |
@@ -1904,7 +1908,8 @@ components:
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
         waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For a lock: the mean number of threads that wait in the function, in all affected instances." }
-        call: { type: string, description: "The library call of `function` that has most of a leak or of the waiting." }
+        call: { type: string, description: "The library function that the own code calls, if it has most of the change." }
+        endpoint: { type: string, description: "The span name to which the change is confined." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if it is confined to a few." }
         growthPerHour: { type: number, description: "The memory growth per hour, for one instance." }
         instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -119,8 +120,9 @@ func (r *stagedRecordings) measuredEffect(t trial) string {
 func declareScorecard(flags *flag.FlagSet) func(*bench) {
 	flamectl := flags.String("flamectl", "", "the `program` that runs the gates (default flamectl beside -binary)")
 	dir := flags.String("recordings", besideSources("../recordings/scorecard"), "the `folder` of the recordings and their truth")
-	only := flags.String("only", "", "judge only the services whose name has this `text`, such as go- or leak")
+	only := flags.String("only", "", "judge only the services whose name matches this `pattern`, such as go-|leak")
 	return func(b *bench) {
+		selected := must(regexp.Compile(*only))
 		recordings := openStagedRecordings(*dir)
 		origin := b.dataEnd(b.target).Add(-(eventSlot + 2) * stagedPhase)
 		s := b.newServer(b.target, origin, withoutCompaction)
@@ -135,7 +137,7 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 		for _, event := range recordings.events {
 			for _, r := range stagedRuntimes() {
 				t := trial{stagedEvent: event, runtime: r.name, origin: origin, server: s, flamectl: program}
-				if !strings.Contains(t.service(), *only) || !event.isStagedIn(r.name) {
+				if !selected.MatchString(t.service()) || !event.isStagedIn(r.name) {
 					continue
 				}
 				recordings.replay(t)
@@ -145,7 +147,7 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 			}
 		}
 		if len(results) == 0 {
-			abortf("no service has %q in its name", *only)
+			abortf("no service matches %q", *only)
 		}
 		reportScore(b, results)
 	}

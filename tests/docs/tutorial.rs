@@ -24,6 +24,9 @@ static TIME: LazyLock<Regex> =
 /// Durations, shares, changes and the number of functions.
 static MEASUREMENT: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"[+-]?\d+\.\d+(%|pp)|[\d.]+ (s|ms|µs|ns)\b|\d+ functions").expect("a valid pattern"));
+/// The ends of verdicts that depend on the speed of the machine or on single samples.
+static ASIDE: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r" \(\+[\d.]+%.*|; (most grew|cost per).*|  \(new\)$").expect("a valid pattern"));
 static SHARE: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"[ (](\d+\.\d+)%").expect("a valid pattern"));
 
 /// A command of a page, and the lines below it.
@@ -97,6 +100,7 @@ impl Terminal {
 /// Returns the words of a line that are the same in every recording.
 fn fixed_words(line: &str) -> Vec<String> {
     let line = TIME.replace_all(line, "");
+    let line = ASIDE.replace(&line, "");
     let line = MEASUREMENT.replace_all(&line, "");
     // These stand in place of a measurement, or draw a tree.
     let varying = [".", "=", "new", "│", "├─", "└─"];
@@ -111,9 +115,7 @@ fn largest_share(line: &str) -> f64 {
 fn is_optional(line: &str) -> bool {
     let is_omission = line.starts_with('…');
     let is_rare_frame = line.ends_with("[start-up]") || line.ends_with("[no Python frame]");
-    // On a busy machine, the faster version can take as long as the slower one.
-    let is_about_unequal_runs = line.contains("the sides differ in instances or profiled time");
-    line.is_empty() || is_omission || is_rare_frame || is_about_unequal_runs
+    line.is_empty() || is_omission || is_rare_frame
 }
 
 /// Checks that each command prints the lines of the page, with similar shares. It may print further lines, and

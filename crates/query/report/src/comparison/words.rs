@@ -103,7 +103,7 @@ impl Report {
             );
         }
         if self.quantity == QuantityKind::Level {
-            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one: check the growth within processes.");
+            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one. Findings measure steady growth.");
         } else if self.rows.first().is_some_and(|row| row.kind == RowKind::Slower) {
             caveats.push("Profiles do not count calls: a function may take longer, or be called more often.");
         }
