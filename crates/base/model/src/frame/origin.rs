@@ -430,6 +430,7 @@ mod tests {
         Lio/netty/channel/Pipeline:::read|||io.netty|dependency
         Cart$$Lambda$14.0x00007f.run||||unknown origin
         :RegExp: [a-z]:[0-9]:0|||v8|runtime
+        wasm://wasm/004fef76:wasm-function[722]|||wasm|unknown origin
         sock_send|/tmp/build/Python-3.11.7/Modules/socketmodule.c||python|runtime
         <module> (uvicorn:8)|||uvicorn|dependency
         ./usr/lib/x86_64-linux-gnu/libz.so.1.2.13|||libz.so|dependency
