@@ -144,6 +144,9 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
             }
             _ => {
                 let (report, verdict) = answer?;
+                if let Some(warning) = args.version.as_deref().and_then(|tag| gate::moved_tag(tag, &report.deploys)) {
+                    eprintln!("flamectl: {warning}");
+                }
                 let written = write(client, &report, args.output, color);
                 // A closed pipe must not let a rollout pass.
                 return verdict.and(written).map(|()| Exit::Done);

@@ -7,13 +7,15 @@ use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest};
 use flamestore_model::{Fault, FaultId};
 use flamestore_report::advice::AdviceReport;
-use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, RegressionState};
+use flamestore_report::regressions::{
+    CheckStatus, DeployMark, Regression, RegressionReport, RegressionState, is_lock_time,
+};
 use flamestore_server::Context;
 use futures::stream::{self, StreamExt};
 use tokio::time::{Instant, timeout_at};
 
 use crate::link::{link, link_to_stacks};
-use crate::watch::is_same_regression;
+use crate::watch::apply_acceptance;
 
 /// The part of the query timeout that the services get. The rest is left for the response.
 const TIMEOUT_PART: f64 = 0.8;
@@ -30,8 +32,12 @@ pub async fn regressions(
 ) -> Result<RegressionReport, Fault> {
     let deadline = deadline(context);
     let subjects = caller.subjects(request).await?;
+    // Locks come last. Beside other types, only their own entries say that they are incomplete.
+    let has_only_locks = subjects.iter().all(|subject| is_lock_time(&subject.profile_type));
+    let mut ordered: Vec<_> = subjects.iter().enumerate().collect();
+    ordered.sort_by_key(|(_, subject)| is_lock_time(&subject.profile_type));
     let mut calls = Vec::new();
-    for (index, subject) in subjects.iter().enumerate() {
+    for (index, subject) in ordered {
         // One profile type of a service is enough to find its deploys.
         let before = subjects[..index].last();
         let lists_deploys = before.is_none_or(|it| it.program() != subject.program());
@@ -43,18 +49,20 @@ pub async fn regressions(
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
     let mut report = RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, ..Default::default() };
     while let Some((subject, examined)) = results.next().await {
+        let is_required = has_only_locks || !is_lock_time(&subject.profile_type);
         let reason = match examined {
-            Some(Ok(one)) => {
+            Some(Ok(mut one)) => {
+                one.partial &= is_required;
                 report.extend(one);
                 continue;
             }
             // The tenant has asked for errors in place of partial answers.
-            Some(Err(fault)) if fault.id == FaultId::PartialResult => return Err(fault),
+            Some(Err(fault)) if is_required && fault.id == FaultId::PartialResult => return Err(fault),
             Some(Err(fault)) => fault.message.to_string(),
             None => OUT_OF_TIME.to_owned(),
         };
         report.services.push(subject.check(CheckStatus::Skipped, Some(reason)));
-        report.partial = true;
+        report.partial |= is_required;
     }
     report.partial |= caller.report.lacks_data();
     report.sort();
@@ -138,10 +146,8 @@ async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Re
             tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
             Vec::new()
         });
-        for regression in regressions.iter_mut().filter(|regression| regression.state == RegressionState::Open) {
-            if accepted.iter().any(|finding| is_same_regression(finding, regression)) {
-                regression.state = RegressionState::Accepted;
-            }
+        for finding in &accepted {
+            apply_acceptance(finding, regressions);
         }
     }
 }

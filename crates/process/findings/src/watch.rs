@@ -25,7 +25,7 @@ use alerts::Alertmanagers;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
 pub use routes::{accepted, routes};
-pub(crate) use state::is_same_regression;
+pub(crate) use state::apply_acceptance;
 use state::{Findings, Tracked};
 
 /// Maximum interval at which alerts are sent again.

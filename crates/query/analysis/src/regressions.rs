@@ -24,6 +24,9 @@ pub(crate) use history::version_label;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
 
+const LIMITS_OF_LOCKS: &str =
+    "a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM";
+
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RegressionRequest {
     /// It can name a profile type. Conditions on a version select findings, and do not hide their baseline.
@@ -86,6 +89,7 @@ impl Session {
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
             }
+            Sufficiency::Enough if history.measure().is_lock_time => (CheckStatus::Examined, Some(LIMITS_OF_LOCKS)),
             Sufficiency::Enough => (CheckStatus::Examined, None),
             Sufficiency::NoData => (CheckStatus::Insufficient, Some("there are no profiles in the range")),
             Sufficiency::TooShort => (CheckStatus::Insufficient, Some("the history is too short for a baseline")),

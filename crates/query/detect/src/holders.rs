@@ -19,14 +19,20 @@ const MAX_REMEMBERED: usize = 10_000;
 pub(crate) struct Owners<'a> {
     ownership: Ownership<'a>,
     remembered: Mutex<HashMap<String, bool>>,
+    /// This function holds all stacks that pass through it.
+    pub(crate) common_caller: Option<String>,
 }
 
 impl<'a> Owners<'a> {
     pub(crate) async fn read<H: History>(history: &'a H, scope: &HistoryScope) -> Result<Self, H::Error> {
-        Ok(Owners { ownership: Ownership::read(history, scope).await?, remembered: Mutex::default() })
+        Ok(Owners {
+            ownership: Ownership::read(history, scope).await?,
+            remembered: Mutex::default(),
+            common_caller: None,
+        })
     }
 
-    fn is_own(&self, name: &str) -> bool {
+    pub(crate) fn is_own(&self, name: &str) -> bool {
         let mut remembered = self.remembered.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(is_own) = remembered.get(name) {
             return *is_own;
@@ -58,10 +64,18 @@ impl Holders {
         let sites = call_sites(tree, |name| owners.is_own(name));
         let total = tree.total().max(1) as f64;
         let name = |node: u32| (node != 0).then(|| tree.name_of(node));
+        let mut is_within = vec![false];
+        for (node, parent) in tree.parents().iter().enumerate().skip(1) {
+            is_within.push(is_within[*parent as usize] || name(node as u32) == owners.common_caller.as_deref());
+        }
         let mut shares = BTreeMap::new();
         for (node, value) in values.iter().enumerate().skip(1).filter(|(_, value)| **value > 0) {
             let CallSite { own, call } = sites[node];
-            let key = if own == 0 {
+            let key = if let Some(function) = owners.common_caller.as_deref()
+                && is_within[node]
+            {
+                (function, None, None)
+            } else if own == 0 {
                 (tree.name_of(node as u32), None, name(tree.parents()[node]))
             } else {
                 (tree.name_of(own), name(call), None)

@@ -7,6 +7,7 @@ use crate::holders::{Neighbour, Owners};
 use crate::levels::{Level, Levels};
 use crate::lives::{Demands, Life, MIN_FAST_LIFE, MIN_LIFE, Ranker, ends, fast_growth};
 use crate::ramp::{Ramp, gives_back};
+use crate::spread::common_caller;
 use crate::statistics::median;
 
 /// A leak has grown by this many samples. A few long-lived objects can arrive evenly by chance.
@@ -17,6 +18,8 @@ const SAMPLE_BYTES: f64 = (512 << 10) as f64;
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
 const MIN_FLAT_CELLS: usize = 3;
+/// A growth is spread if no leaking holder has this part of it.
+const MAIN_PART: f64 = 0.25;
 
 /// A life whose stacks were read.
 pub(crate) struct Process<'a> {
@@ -57,22 +60,29 @@ impl<'a> Process<'a> {
         ranker: &Ranker<'a, H>,
         life: Life,
     ) -> Result<Option<(Process<'a>, Levels)>, H::Error> {
-        let owners = Owners::read(ranker.history, &life.scope).await?;
-        let whole = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
+        let mut owners = Owners::read(ranker.history, &life.scope).await?;
+        let mut whole = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
         if !Ramp::has_enough(whole.0.len()) {
             return Ok(None);
         }
-        let mut leaks = leaks_in(&whole, ranker.measure, ranker.demands);
-        let recent = ending_high(&whole, ranker.demands);
-        for scope in ends(&life.scope, life.is_fast).into_iter().skip(1) {
-            if !leaks.is_empty() || recent.is_empty() {
-                break;
+        let mut leaks = leaks_of_life(ranker, &owners, &life, &whole).await?;
+        let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MAIN_PART;
+        let lowest = whole.0.iter().map(|level| level.value).fold(f64::INFINITY, f64::min);
+        let last = &whole.0[whole.0.len() - 1];
+        if last.value - lowest > min_spread.max(ranker.demands.min_growth * lowest) {
+            let scopes = [whole.0[0].scope.clone(), last.scope.clone()];
+            let caller = common_caller(ranker.history, &owners, scopes, ranker.demands.min_growth / 2.0).await?;
+            owners.common_caller = caller;
+        }
+        if let Some(caller) = owners.common_caller.clone() {
+            let joined = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
+            let found = leaks_of_life(ranker, &owners, &life, &joined).await?;
+            if found.iter().any(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
+                leaks = found;
+                whole = joined;
+            } else {
+                owners.common_caller = None;
             }
-            let end = Levels::read(ranker.history, &owners, &life.timeline, &scope).await?;
-            leaks = leaks_in(&end, ranker.measure, ranker.demands);
-            leaks.retain(|leak| {
-                leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(&whole)
-            });
         }
         Ok(Some((Process { life, owners, leaks }, whole)))
     }
@@ -95,6 +105,28 @@ pub(crate) fn leaking<'p, 'a>(processes: &'p [Process<'a>], function: &str) -> V
     found
 }
 
+/// Searches a whole life, and then its last parts.
+async fn leaks_of_life<H: History>(
+    ranker: &Ranker<'_, H>,
+    owners: &Owners<'_>,
+    life: &Life,
+    whole: &Levels,
+) -> Result<Vec<Leak>, H::Error> {
+    let mut leaks = leaks_in(whole, ranker.measure, ranker.demands);
+    let recent = ending_high(whole, ranker.demands);
+    for scope in ends(&life.scope, life.is_fast).into_iter().skip(1) {
+        if !leaks.is_empty() || recent.is_empty() {
+            break;
+        }
+        let end = Levels::read(ranker.history, owners, &life.timeline, &scope).await?;
+        leaks = leaks_in(&end, ranker.measure, ranker.demands);
+        leaks.retain(|leak| {
+            leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(whole)
+        });
+    }
+    Ok(leaks)
+}
+
 fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
     let Some(last) = levels.0.last() else { return Vec::new() };
     let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| SAMPLE_BYTES / bytes);
@@ -110,6 +142,9 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
         }
         let rest = levels.without(&growing);
         let Some(ramp) = Ramp::fit(&levels.of(function), &rest) else { continue };
+        if measure.unit_bytes.is_none() && has_few_samples(&levels.of(function)[ramp.first_cell..]) {
+            continue;
+        }
         let first = &levels.0[ramp.first_cell.saturating_sub(1)];
         let is_large = ramp.growth() >= min_amount.max(demands.min_growth * first.value);
         if is_large && (!demands.is_for_alerts || outgrows(&ramp, &rest, demands)) {
@@ -132,6 +167,16 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
         });
     }
     leaks
+}
+
+/// One sample can stand for thousands of objects, so the unevenness of a rise must tell the number of samples.
+/// A count that also falls is left to the test for noise.
+fn has_few_samples(points: &[(f64, f64)]) -> bool {
+    let steps: Vec<f64> = points.windows(2).map(|pair| pair[1].1 - pair[0].1).collect();
+    let growth: f64 = steps.iter().sum();
+    let mean = growth / steps.len() as f64;
+    let squares: f64 = steps.iter().map(|step| (step - mean).powi(2)).sum();
+    growth.powi(2) < MIN_SAMPLES * squares && steps.iter().all(|step| *step > -mean / 2.0)
 }
 
 fn doubles(levels: &Levels, function: &str) -> bool {
@@ -162,4 +207,16 @@ fn ending_high(levels: &Levels, demands: Demands) -> Vec<String> {
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn six_large_steps_are_few_samples_and_an_even_rise_is_not() {
+        let stairs = |width: u32| Vec::from_iter((0..20_u32).map(|at| (f64::from(at), f64::from(at / width * 32_768))));
+        assert!(has_few_samples(&stairs(3)));
+        assert!(!has_few_samples(&stairs(1)));
+    }
 }

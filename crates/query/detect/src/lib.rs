@@ -39,6 +39,7 @@ mod reader;
 mod recheck;
 mod restarts;
 mod screen;
+mod spread;
 mod statistics;
 mod steps;
 mod window;

@@ -49,11 +49,12 @@ impl Regression {
         if self.waiting.is_some() {
             all.push("waits for a lock".to_owned());
         }
-        if let Some(endpoint) = &self.endpoint {
-            all.push(format!("only in {endpoint}"));
-        }
-        if !self.instance_names.is_empty() {
-            all.push(format!("only in {}", self.instance_names.join(", ")));
+        let instances = self.instance_names.join(", ");
+        match (&self.endpoint, instances.is_empty()) {
+            (Some(endpoint), false) => all.push(format!("only in {endpoint} on {instances}")),
+            (Some(endpoint), true) => all.push(format!("only in {endpoint}")),
+            (None, false) => all.push(format!("only in {instances}")),
+            (None, true) => {}
         }
         if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
@@ -251,5 +252,15 @@ mod tests {
     fn an_id_depends_on_the_version_but_not_on_the_time() {
         assert_eq!(id(&slower()), id(&Regression { since_ms: 1, cost: 9.0, ..slower() }));
         assert_ne!(id(&slower()), id(&Regression { version: None, ..slower() }));
+    }
+
+    #[test]
+    fn an_endpoint_and_its_instances_are_one_detail() {
+        let found = Regression {
+            endpoint: Some("/cart".into()),
+            instance_names: vec!["web-1".into()],
+            ..Regression::default()
+        };
+        assert_eq!(found.details(), "  (only in /cart on web-1)");
     }
 }

@@ -29,6 +29,9 @@ impl Gate<'_> {
             return Err(Failure::new(Exit::Tripped, plain(&regression.summary)));
         }
         complete(report)?;
+        if self.counts_locks && report.lock_services.iter().any(is_incomplete) {
+            return Err(partial(report));
+        }
         self.enough(report)
             .map_err(|why| Failure::new(Exit::TooLittleData, format!("too little data: {}", plain(&why))))
     }
@@ -89,6 +92,19 @@ pub(super) fn versions_meant(version: &str, deploys: &[DeployMark]) -> BTreeSet<
     newest.into_values().chain([version]).chain(short_digest(version)).map(str::to_owned).collect()
 }
 
+/// Returns a warning if `--version` is a tag that has moved.
+pub(super) fn moved_tag(version: &str, deploys: &[DeployMark]) -> Option<String> {
+    if !deploys.iter().any(|one| one.image_tag.as_deref() == Some(version)) {
+        return None;
+    }
+    let digests: Vec<String> = versions_meant(version, deploys).into_iter().filter(|one| one != version).collect();
+    let judged = digests.join(", ");
+    Some(format!(
+        "judged {version} as the image {}, which can be the previous one: pass the digest to --version",
+        plain(&judged)
+    ))
+}
+
 /// Servers up to 0.4 do not name the container of a deploy.
 fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
     deploy.service == check.service
@@ -98,17 +114,18 @@ fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
 
 /// Fails if regressions may be missing.
 pub(super) fn complete(report: &RegressionReport) -> Result<(), Failure> {
-    if !report.partial {
-        return Ok(());
-    }
-    let missed = report
-        .services
-        .iter()
-        .chain(&report.lock_services)
-        .find(|check| matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped));
+    if report.partial { Err(partial(report)) } else { Ok(()) }
+}
+
+fn is_incomplete(check: &ServiceCheck) -> bool {
+    matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped)
+}
+
+fn partial(report: &RegressionReport) -> Failure {
+    let missed = report.services.iter().chain(&report.lock_services).find(|check| is_incomplete(check));
     let why = missed.and_then(|check| Some(format!("{}: {}", check.service, check.reason.as_ref()?)));
     let why = why.unwrap_or_else(|| "the server could not read all profiles".to_owned());
-    Err(Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why))))
+    Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why)))
 }
 
 fn is_rate(check: &ServiceCheck) -> bool {
@@ -159,6 +176,10 @@ mod tests {
         let gate = |counts_locks| Gate { version: None, min_duration: Duration::ZERO, counts_locks };
         assert!(gate(false).judge(&report).is_ok());
         assert_eq!(gate(true).judge(&report).unwrap_err().exit, Exit::Tripped);
+        report.lock_regressions.clear();
+        report.lock_services[0].status = CheckStatus::Skipped;
+        assert!(gate(false).judge(&report).is_ok());
+        assert_eq!(gate(true).judge(&report).unwrap_err().exit, Exit::Partial);
     }
 
     #[test]

@@ -60,7 +60,7 @@ impl SubjectKey {
         }
     }
 
-    /// A finding of version 0.4 names no workload. It belongs to the first one of its service, until an analysis names it.
+    /// A finding of version 0.4 names no workload. If its service has several, it is not rechecked until an analysis names one.
     fn of_finding(finding: &Regression, subjects: &BTreeMap<SubjectKey, Subject>) -> Self {
         let key = SubjectKey {
             service: finding.service.clone(),
@@ -68,10 +68,14 @@ impl SubjectKey {
             profile_type: finding.profile_type.clone(),
             workload: finding.workload.clone(),
         };
-        match subjects.range(key.clone()..).next() {
-            Some((next, _)) if key == (SubjectKey { workload: None, ..next.clone() }) => next.clone(),
-            _ => key,
-        }
+        let covered: Vec<&SubjectKey> =
+            subjects.range(key.clone()..).map(|(next, _)| next).take_while(|next| key.covers(next)).collect();
+        if let [only] = covered[..] { only.clone() } else { key }
+    }
+
+    /// A key without a workload covers all workloads.
+    fn covers(&self, other: &SubjectKey) -> bool {
+        self == other || *self == (SubjectKey { workload: None, ..other.clone() })
     }
 }
 
@@ -386,7 +390,8 @@ impl<'a> Evaluation<'a> {
     async fn check_for_deletion(&self, key: &SubjectKey, tracked: &Tracked) -> Result<Option<Observation>, Fault> {
         let (then, is_partial) =
             self.subjects(tracked.confirmed_at_ms - 2 * RECENT_MS, tracked.confirmed_at_ms).await?;
-        Ok((!is_partial && !then.contains_key(key)).then(|| Observation::Deleted { id: tracked.regression.id.clone() }))
+        Ok((!is_partial && !then.keys().any(|other| key.covers(other)))
+            .then(|| Observation::Deleted { id: tracked.regression.id.clone() }))
     }
 }
 

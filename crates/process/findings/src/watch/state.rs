@@ -179,12 +179,7 @@ impl Tracked {
     /// Returns whether another finding can be this one with a different function or version.
     fn resembles(&self, other: &Regression) -> bool {
         let own = &self.regression;
-        own.state != RegressionState::Resolved
-            && (&own.service, &own.container, &own.profile_type)
-                == (&other.service, &other.container, &other.profile_type)
-            && (function_of(&own.function) == other.function || own.version == other.version)
-            && share_workload(own, other)
-            && starts_together(own, other)
+        own.state != RegressionState::Resolved && may_be_renamed(own, other)
     }
 
     /// Times from a clock that was ahead would delay the expiry, and keep a closed finding firing.
@@ -204,12 +199,30 @@ impl Tracked {
 
 /// Returns whether two analyses, of different time ranges, have found the same regression. Version 0.2 has stored functions
 /// with their lines. Work of the runtime is named by the function that does it, or by one that causes it.
-pub(crate) fn is_same_regression(a: &Regression, b: &Regression) -> bool {
+fn is_same_regression(a: &Regression, b: &Regression) -> bool {
     let work = |one: &Regression| one.runtime_work.or_else(|| RuntimeWork::of(&one.function));
     (&a.service, &a.container, &a.profile_type, &a.version) == (&b.service, &b.container, &b.profile_type, &b.version)
         && (function_of(&a.function) == function_of(&b.function) || (work(a).is_some() && work(a) == work(b)))
         && share_workload(a, b)
         && starts_together(a, b)
+}
+
+fn may_be_renamed(own: &Regression, other: &Regression) -> bool {
+    (&own.service, &own.container, &own.profile_type) == (&other.service, &other.container, &other.profile_type)
+        && (function_of(&own.function) == other.function || own.version == other.version)
+        && share_workload(own, other)
+        && starts_together(own, other)
+}
+
+/// Marks the open regressions that an accepted finding stands for. If none has its function, the cause has another name now.
+pub(crate) fn apply_acceptance(accepted: &Regression, regressions: &mut [Regression]) {
+    let is_replaced = !regressions.iter().any(|one| is_same_regression(accepted, one));
+    for one in regressions.iter_mut().filter(|one| one.state == RegressionState::Open) {
+        let fits_version = accepted.version.is_none() || accepted.version == one.version;
+        if is_same_regression(accepted, one) || (is_replaced && fits_version && may_be_renamed(accepted, one)) {
+            one.state = RegressionState::Accepted;
+        }
+    }
 }
 
 /// Findings of versions up to 0.4 name no workload.

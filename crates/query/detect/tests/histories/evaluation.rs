@@ -47,8 +47,6 @@ fn history(seed: u64, size: f64, is_level: bool) -> (Service, Option<Truth>) {
         let minute = if has_deploy { starts[build - 1] } else { plan.within(3 * HOUR..2 * DAY - last_hours * HOUR) };
         // The time of a regression within a gap cannot be known.
         plan.gaps.retain(|gap| gap.end + 10 < minute || gap.start > minute + 30);
-        // A leak is named by own code, which only this way adds as one function.
-        let way = if is_level { 3 } else { way };
         let (function, work) = plan.add_work(function, way, size);
         if is_level {
             work.by_age = Some(|hours| hours);

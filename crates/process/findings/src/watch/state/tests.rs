@@ -197,3 +197,14 @@ fn a_lock_alerts_only_on_request_and_is_hidden_from_older_versions() {
     assert_eq!(stored["findings"], serde_json::json!([]));
     assert!(serde_json::from_value::<Findings>(stored).unwrap().tracked[0].regression.is_about_lock());
 }
+
+#[test]
+fn an_acceptance_covers_another_name_but_no_second_cause_or_next_version() {
+    let covered = |found: [(&str, &str); 2]| {
+        let mut all = found.map(|(function, version)| candidate(function, Some(version)).regression);
+        apply_acceptance(&encode(|_| ()).regression, &mut all);
+        all.map(|one| one.state == RegressionState::Accepted)
+    };
+    assert_eq!(covered([("save", "2"), ("encode", "3")]), [true, false]);
+    assert_eq!(covered([("save", "2"), ("encode", "2")]), [false, true]);
+}

@@ -1,0 +1,69 @@
+//! Finds the common caller of a growth that is spread over many holders.
+
+use flamestore_flamegraph::Tree;
+
+use crate::cell::{Cell, Key};
+use crate::history::{History, HistoryScope};
+use crate::holders::Owners;
+use crate::reader::by_function;
+
+/// A common caller has at least this part of the largest gain.
+const MOST: f64 = 0.75;
+
+/// Returns the innermost own function that has most of the gain between two times, or else the innermost of any kind.
+/// The gain is one of shares, so neither load nor a wrapper of all stacks has any.
+pub(crate) async fn common_caller<H: History>(
+    history: &H,
+    owners: &Owners<'_>,
+    scopes: [HistoryScope; 2],
+    min_gain: f64,
+) -> Result<Option<String>, H::Error> {
+    let mut trees: Vec<Tree> = Vec::new();
+    history.trees(&scopes, |tree: Tree| trees.push(by_function(tree))).await?;
+    let [before, after] = &trees[..] else { return Ok(None) };
+    Ok(innermost(before, after, min_gain, |name| owners.is_own(name)))
+}
+
+fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -> bool) -> Option<String> {
+    let old = Cell::of(before, None);
+    let new = Cell::of(after, None);
+    let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
+    let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
+    let mut depths = vec![0_u32];
+    let mut best = None;
+    for (node, parent) in after.parents().iter().enumerate().skip(1) {
+        let depth = depths[*parent as usize] + 1;
+        depths.push(depth);
+        let name = after.name_of(node as u32);
+        if gain(Key::total(name)) >= min_gain.max(MOST * largest) {
+            best = best.max(Some((is_own(name), depth, name)));
+        }
+    }
+    best.map(|(_, _, name)| name.to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    fn heap(rest: i64, leaf: i64) -> Tree {
+        let mut merger = TreeMerger::default();
+        let main = merger.add_child(0, "main", rest);
+        let handle = merger.add_child(main, "handle", 0);
+        let keep = merger.add_child(handle, "keep", 0);
+        for number in 0..20 {
+            merger.add_child(keep, &format!("new{number}"), leaf);
+        }
+        merger.finish()
+    }
+
+    #[test]
+    fn a_spread_growth_has_a_common_caller_and_load_has_none() {
+        for is_own in [true, false] {
+            assert_eq!(innermost(&heap(1024, 1), &heap(1024, 39), 0.025, |_| is_own).as_deref(), Some("keep"));
+            assert_eq!(innermost(&heap(1024, 10), &heap(2048, 20), 0.025, |_| is_own), None);
+        }
+    }
+}
