@@ -92,3 +92,17 @@ fn a_process_that_runs_out_of_memory_every_40_minutes_has_a_finding() {
     let finding = &report["regressions"][0];
     assert!(finding["kind"] == "growth" && finding["function"] == "leak", "{report}");
 }
+
+#[test]
+fn a_leak_that_is_spread_over_many_functions_names_their_caller() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push_each(&client, "spread.inuse_space", "", 0..50, |minute: i64| {
+        let held = (minute + 1) * MIB * 3 / 4;
+        let leaves: Vec<String> = (0..20).map(|number| format!("main.keep;main.new{number} {held}")).collect();
+        format!("main.load {}\n{}", 1024 * MIB, leaves.join("\n"))
+    });
+    let report = past.get(&client, "regressions", 0..50, "spread");
+    assert_eq!(report["regressions"][0]["function"], "main.keep", "{report}");
+}

@@ -46,7 +46,8 @@ pub(super) fn write(
         let sample_type = check.profile_type.split(':').nth(1).unwrap_or_default();
         let has_finding =
             report.regressions.iter().any(|it| it.service == check.service && it.profile_type == check.profile_type);
-        let verdict = if has_finding { "judged in part" } else { "not judged" };
+        let verdict =
+            if has_finding || check.status == CheckStatus::Examined { "judged in part" } else { "not judged" };
         writeln!(out, "{}", paint.faint(&plain(&format!("{verdict}: {} ({sample_type}): {reason}", check.service))))?;
     }
     if notes.len() > MAX_NOTES {
