@@ -1877,7 +1877,7 @@ components:
         deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }
-        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`." }
+        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` does not count." }
     Regression:
       type: object
       properties:
