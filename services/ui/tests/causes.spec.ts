@@ -45,6 +45,27 @@ test('a version that ran three times as long did not change', async ({ page, ser
   await expect(page.locator('main .grew')).toHaveCount(0);
 });
 
+test('twice the pods at the same cost each are twice the total', async ({ page, server }) => {
+  const pods = (count: number, from: number) =>
+    times(count, (i) => steady(`scaled.cpu{pod=p${i}}`, 1, from, 5 * MINUTE));
+  await send(server, pods(2, T0), pods(4, T0 + 5 * MINUTE));
+  await page.goto(address('diff', T0 + 5 * MINUTE, 5 * MINUTE, { query: query('scaled') }));
+  await expect(page.locator('.verdict')).toContainText(
+    '+100 %2 cores → 4 cores in total, 2 → 4 instances1 core → 1 core per instance',
+  );
+});
+
+test('runs that end are compared as amounts', async ({ page, server }) => {
+  await send(
+    server,
+    every(10, T0 + 20 * MINUTE, 10, 'run.cpu{version=1}', 'main;parse 500\nmain;price 500'),
+    every(25, T0 + 40 * MINUTE, 25, 'run.cpu{version=2}', 'main;parse 500\nmain;price 2000'),
+  );
+  await page.goto(versions('run', HOUR));
+  await expect(page.locator('.verdict')).toContainText('+150 %10 s → 25 s per run');
+  expect(await cells(rows(page).first())).toMatchObject({ Before: '5 s', After: '20 s' });
+});
+
 test('a slower canary beside nine pods reads +20 %', async ({ page, server }) => {
   const others = times(9, (i) => steady(`canary.cpu{version=1,pod=p${i}}`, 1, T0, 10 * MINUTE));
   await send(server, others, steady('canary.cpu{version=2,pod=new}', 1.2, T0, 10 * MINUTE));
