@@ -123,8 +123,13 @@ func main() {
 		ApplicationName: "compat.golang",
 		ServerAddress:   os.Args[1],
 		Logger:          errorLog{},
-		Tags:            map[string]string{"region": "eu"},
-		UploadRate:      2 * time.Second,
+		Tags: map[string]string{
+			"version":            os.Getenv("APP_VERSION"),
+			"pod":                os.Getenv("HOSTNAME"),
+			"service_repository": os.Getenv("GIT_REPOSITORY"),
+			"service_git_ref":    os.Getenv("GIT_COMMIT"),
+		},
+		UploadRate: 2 * time.Second,
 		ProfileTypes: []pyroscope.ProfileType{
 			pyroscope.ProfileCPU, pyroscope.ProfileAllocObjects, pyroscope.ProfileAllocSpace,
 			pyroscope.ProfileInuseObjects, pyroscope.ProfileInuseSpace, pyroscope.ProfileGoroutines,
@@ -134,7 +139,10 @@ func main() {
 		BasicAuthUser:     os.Getenv("PYROSCOPE_BASIC_AUTH_USER"),
 		BasicAuthPassword: os.Getenv("PYROSCOPE_BASIC_AUTH_PASSWORD"),
 	})
-	must(err)
+	if err != nil {
+		panic(err)
+	}
+	defer profiler.Stop()
 	done := make(chan struct{})
 	for i := 0; i < parked; i++ {
 		go parkForFlamestore(done)
@@ -152,7 +160,6 @@ func main() {
 	})
 	// Stop drops the uploads that wait for a connection.
 	profiler.Flush(true)
-	must(profiler.Stop())
 	close(done)
 	must(json.NewEncoder(os.Stdout).Encode(map[string]int64{
 		"cpu_ns":      spun,

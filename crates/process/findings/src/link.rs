@@ -18,6 +18,7 @@ pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, 
         .append_pair("function", &regression.function)
         .append_pair("since", &regression.since_ms.to_string())
         .extend_pairs(regression.version.iter().map(|version| ("version", version)))
+        .extend_pairs(regression.workload.iter().map(|workload| ("workload", workload)))
         .extend_pairs(extra)
         .finish();
     format!("{external_url}/regression?{query}")
@@ -28,7 +29,7 @@ pub(crate) fn link_to_stacks(external_url: &str, advice: &Advice, extra: &[(&str
     let query = form_urlencoded::Serializer::new(String::new())
         .append_pair("query", &advice.query)
         .extend_pairs(extra)
-        .extend_pairs(advice.stacks_with.iter().map(|function| ("keep", function)))
+        .extend_pairs(advice.kept_frames().map(|function| ("keep", function)))
         .finish();
     format!("{external_url}/explore?{query}")
 }

@@ -3,7 +3,7 @@
 use flamestore_compare::Sides;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
-use flamestore_report::regressions::{RuntimeEffect, ShareEstimate};
+use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
 
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
@@ -14,7 +14,7 @@ use crate::reader::Reader;
 use crate::screen::Screen;
 use crate::statistics::median;
 use crate::window::Windows;
-use crate::{DAY, HOUR, deploys, growth, steps};
+use crate::{DAY, HOUR, deploys, growth, locks, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
 pub const BASELINE_MS: i64 = 26 * HOUR;
@@ -22,6 +22,8 @@ pub const BASELINE_MS: i64 = 26 * HOUR;
 const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 /// More JIT compilation is a finding of a deploy only if it adds this part.
 const MIN_COMPILATION: f64 = 0.05;
+/// More JIT compilation that ends within this time is a warm-up.
+pub const MAX_WARM_UP_MS: i64 = HOUR / 2;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME: i64 = 1_000_000 * DAY;
 
@@ -86,6 +88,15 @@ pub struct Detected {
     pub cost: f64,
     /// The growth of the level of one instance.
     pub growth_per_hour: Option<f64>,
+    /// Set for a lock.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<Waiting>,
+    /// The function of a library that the own code calls.
+    #[serde(skip)]
+    pub call: Option<String>,
+    /// Empty unless it is confined to a few instances.
+    #[serde(skip)]
+    pub instance_names: Vec<String>,
     pub affected_instances: u32,
     pub instances: u32,
     /// The sides of a comparison that shows it.
@@ -104,6 +115,7 @@ impl Detected {
         Detected {
             function: suspect.function.to_string(),
             caller: suspect.place.caller.clone(),
+            call: suspect.place.call.clone(),
             work: suspect.place.work,
             since_ms,
             before: suspect.shares.before,
@@ -120,7 +132,7 @@ impl Detected {
 
     /// Compilers work more in young processes, and their results differ a little between processes.
     fn is_lasting_compilation(&self) -> bool {
-        self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= HOUR / 2
+        self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= MAX_WARM_UP_MS
     }
 
     /// Returns whether a later regression is this one again: the same function, from the same old level.
@@ -158,6 +170,7 @@ pub async fn detect<H: History>(
     };
     let mut reader = Reader::new(history, measure, max_bytes);
     let (found, sufficiency) = match measure.quantity {
+        QuantityKind::Rate if measure.is_lock_time => locks::regressions(&mut reader, &fleet).await?,
         QuantityKind::Rate => of_rate(&mut reader, &fleet).await?,
         QuantityKind::Level => growth::regressions(&mut reader, &fleet).await?,
     };

@@ -2,7 +2,9 @@
 
 use std::cmp::Ordering;
 
+use flamestore_model::ProfileType;
 use flamestore_model::frame::RuntimeWork;
+use flamestore_model::meaning::table::{BLOCK_TIME, MUTEX_TIME};
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -13,6 +15,11 @@ pub struct RegressionReport {
     pub regressions: Vec<Regression>,
     /// One entry for each service and profile type that was to be examined.
     pub services: Vec<ServiceCheck>,
+    /// The entries about locks, if they are [set apart](RegressionReport::set_locks_apart).
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lock_regressions: Vec<Regression>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub lock_services: Vec<ServiceCheck>,
     pub deploys: Vec<DeployMark>,
     /// Whether regressions may be missing because data could not be read, or because the time ran out.
     pub partial: bool,
@@ -27,14 +34,44 @@ impl RegressionReport {
         self.partial |= other.partial;
     }
 
+    /// Gates fail on any entry of `regressions`, so locks stay there only if nothing else was examined.
+    pub fn set_locks_apart(&mut self) {
+        if self.services.iter().any(|check| !is_id_of_lock_time(&check.profile_type)) {
+            self.lock_regressions.extend(self.regressions.extract_if(.., |one| one.is_about_lock()));
+            self.lock_services.extend(self.services.extract_if(.., |check| is_id_of_lock_time(&check.profile_type)));
+        }
+    }
+
+    /// Lists the locks with the other entries again.
+    pub fn with_locks(mut self) -> RegressionReport {
+        self.regressions.append(&mut self.lock_regressions);
+        self.services.append(&mut self.lock_services);
+        self
+    }
+
     /// Sorts regressions by cost, services by name and deploys by time.
     pub fn sort(&mut self) {
         self.regressions.sort_by(Regression::cmp_by_cost);
         self.services.sort_by(|a, b| {
-            (&a.service, &a.container, &a.profile_type).cmp(&(&b.service, &b.container, &b.profile_type))
+            (&a.service, &a.container, &a.workload, &a.profile_type).cmp(&(
+                &b.service,
+                &b.container,
+                &b.workload,
+                &b.profile_type,
+            ))
         });
-        self.deploys.sort_by(|a, b| (a.time_ms, &a.service).cmp(&(b.time_ms, &b.service)));
+        self.deploys.sort_by(|a, b| (a.time_ms, &a.service, &a.workload).cmp(&(b.time_ms, &b.service, &b.workload)));
     }
+}
+
+/// Returns whether a type has the time of waiting for locks. The block profile of a JVM has those of `java.util.concurrent`.
+/// That of Go has another period, and is mostly idle goroutines.
+pub fn is_lock_time(profile_type: &ProfileType) -> bool {
+    MUTEX_TIME.includes(profile_type) || (profile_type.period_type == "block" && BLOCK_TIME.includes(profile_type))
+}
+
+fn is_id_of_lock_time(id: &str) -> bool {
+    ProfileType::parse(id).is_ok_and(|profile_type| is_lock_time(&profile_type))
 }
 
 /// The function of a finding about a version that is slower everywhere than the one beside it.
@@ -47,7 +84,7 @@ pub const BYTES: &str = "bytes";
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub struct Regression {
-    /// Depends only on the service, the container, the profile type, the function and the version.
+    /// Depends only on the service, the container, the workload, the profile type, the function and the version.
     pub id: String,
     /// The same for all causes of one deploy, and for the changes of a service without one.
     #[serde(default)]
@@ -57,6 +94,8 @@ pub struct Regression {
     /// Set if the service has several containers, each of which is examined alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub profile_type: String,
     pub function: String,
     /// The nearest own code that calls the function, unless that is own code itself.
@@ -91,7 +130,19 @@ pub struct Regression {
     /// The growth in one instance, in `cost_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth_per_hour: Option<f64>,
+    /// Set for a lock, whose shares say little. It is in `cost_unit`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub waiting: Option<Waiting>,
+    /// The function of a library that the own code calls, if it has most of the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub call: Option<String>,
+    /// Set if the change is confined to one endpoint.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
     pub instances: InstanceCount,
+    /// Empty unless it is confined to a few instances.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub instance_names: Vec<String>,
     /// One sentence for people.
     pub summary: String,
     pub baseline: QueryWindow,
@@ -105,7 +156,24 @@ pub struct RuntimeEffect {
     pub cost: f64,
 }
 
+/// The waiting of a function for locks in a second, in all affected instances together.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+pub struct Waiting {
+    pub before: f64,
+    pub after: f64,
+}
+
 impl Regression {
+    /// Such a finding alerts, or fails a gate, only on request.
+    pub fn is_about_lock(&self) -> bool {
+        is_id_of_lock_time(&self.profile_type)
+    }
+
+    /// Returns the workload, unless the service is named after it.
+    pub fn distinct_workload(&self) -> Option<&String> {
+        self.workload.as_ref().filter(|name| self.service.rsplit('/').next() != Some(name.as_str()))
+    }
+
     /// Orders the more expensive one first. Costs in cores come before other units.
     pub fn cmp_by_cost(&self, other: &Regression) -> Ordering {
         let [own, others] = [self, other].map(|one| (one.cost_unit != CORES, one.cost_unit != BYTES, &one.cost_unit));
@@ -166,6 +234,8 @@ pub struct ServiceCheck {
     pub service: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub profile_type: String,
     pub status: CheckStatus,
     /// Explains each status but `Examined`.
@@ -190,10 +260,17 @@ pub enum CheckStatus {
 #[serde(rename_all = "camelCase")]
 pub struct DeployMark {
     pub service: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub container: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workload: Option<String>,
     pub version: String,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
     pub version_label: String,
+    /// Set if the versions are the digests of images with this tag.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub image_tag: Option<String>,
     pub time_ms: i64,
     /// The end of the version's data that follows, within the range.
     pub last_ms: i64,

@@ -1,53 +1,11 @@
-//! The words for results, so that the API, MCP and flamectl agree.
+//! The words for findings, so that the API, MCP and flamectl agree.
 
 use chrono::DateTime;
 use flamestore_model::meaning::table::WALL_TIME;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Labels, ProfileType, QuantityKind};
+use flamestore_model::{Labels, ProfileType};
 
-use crate::comparison::{Breakdown, CostChange, RowKind};
 use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
-
-impl RowKind {
-    pub fn word(self) -> &'static str {
-        match self {
-            RowKind::Slower => "slower",
-            RowKind::Faster => "faster",
-            RowKind::Moved => "moved",
-            RowKind::Follows => "follows",
-            RowKind::Noise => "noise",
-        }
-    }
-}
-
-/// A line of a comparison that is no function.
-pub struct SumLine {
-    pub kind: &'static str,
-    pub words: &'static str,
-    pub costs: CostChange,
-}
-
-impl Breakdown {
-    /// Returns the lines below the first `listed` causes. With these causes, they add up to the last line.
-    pub fn lines_after(&self, listed: usize, quantity: QuantityKind) -> Vec<SumLine> {
-        let unlisted = self.causes.iter().skip(listed).map(|cause| cause.costs).chain(self.other_causes);
-        let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
-        let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
-        let has_grown = self.rest.difference > 0.0;
-        let words = match quantity {
-            _ if !self.is_load => "(everything else)",
-            QuantityKind::Rate if has_grown => "(more load, or a slower machine: most functions grew alike)",
-            QuantityKind::Rate => "(less load, or a faster machine: most functions shrank alike)",
-            QuantityKind::Level if has_grown => "(more load, or a leak in many places: most functions grew alike)",
-            QuantityKind::Level => "(less load, or a restart: most functions shrank alike)",
-        };
-        if self.is_load || !self.causes.is_empty() || self.other_causes.is_some() {
-            lines.push(SumLine { kind: if self.is_load { "load" } else { "" }, words, costs: self.rest });
-        }
-        lines.push(SumLine { kind: "total", words: "(all functions)", costs: self.whole });
-        lines
-    }
-}
 
 impl RegressionState {
     pub fn word(self) -> &'static str {
@@ -65,14 +23,38 @@ impl Regression {
         format!("+{}", crate::costs::amount(value, &self.cost_unit))
     }
 
+    /// Returns the amounts before and after, which a table shows for a lock in place of its shares.
+    pub fn waiting_cells(&self) -> Option<[String; 2]> {
+        self.waiting.map(|it| [it.before, it.after].map(|value| crate::costs::amount(value, &self.cost_unit)))
+    }
+
+    /// Connects the function with own code and its library call.
+    fn calls(&self) -> Option<String> {
+        match (&self.caller, self.call.as_ref().filter(|call| **call != self.function)) {
+            (Some(caller), Some(call)) => Some(format!("called by {caller} through {call}")),
+            (Some(caller), None) => Some(format!("called by {caller}")),
+            (None, Some(call)) => Some(format!("which calls {call}")),
+            (None, None) => None,
+        }
+    }
+
     /// Returns the text after the function in a table, such as `  (called by main.save)`. It can be empty.
     pub fn details(&self) -> String {
-        let caller = self.caller.iter().map(|caller| format!("called by {caller}"));
+        let caller = self.calls().into_iter();
         let cause = if self.allocations.is_some() { "its allocations cause " } else { "" };
         let work = self.runtime_work.iter().map(|work| format!("{cause}{}", work.words()));
         let load = (self.function == ALL_FUNCTIONS).then(|| "it may also have more load".to_owned());
         let effects = self.effects.iter().map(|it| format!("{} {}", it.work.words(), self.increase(it.cost)));
-        let all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
+        let mut all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
+        if self.waiting.is_some() {
+            all.push("waits for a lock".to_owned());
+        }
+        if let Some(endpoint) = &self.endpoint {
+            all.push(format!("only in {endpoint}"));
+        }
+        if !self.instance_names.is_empty() {
+            all.push(format!("only in {}", self.instance_names.join(", ")));
+        }
         if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
 }
@@ -87,8 +69,14 @@ pub fn group(regression: &Regression) -> String {
     hash(regression, &[])
 }
 
-fn hash(Regression { service, container, version, .. }: &Regression, more: &[(&str, &String)]) -> String {
-    let own = [("service", Some(service)), ("container", container.as_ref()), ("version", version.as_ref())];
+fn hash(regression: &Regression, more: &[(&str, &String)]) -> String {
+    let Regression { service, container, version, .. } = regression;
+    let own = [
+        ("service", Some(service)),
+        ("container", container.as_ref()),
+        ("workload", regression.distinct_workload()),
+        ("version", version.as_ref()),
+    ];
     let own = own.into_iter().filter_map(|(name, value)| Some((name, value?)));
     format!("{:016x}", Labels::from_pairs(own.chain(more.iter().copied())).fingerprint().0)
 }
@@ -131,11 +119,16 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         (_, other) => other,
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
-    let called = regression.caller.as_ref().map_or(String::new(), |caller| format!(", called by {caller},"));
+    let called = regression.calls().map_or(String::new(), |calls| format!(", {calls},"));
     let change = match (regression.growth_per_hour, regression.runtime_work) {
         (Some(growth), _) => {
             format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
         }
+        _ if let Some(waiting) = regression.waiting => format!(
+            "waiting for a lock in {function}{called} grew from {} to {}",
+            amount(waiting.before),
+            amount(waiting.after)
+        ),
         _ if function == ALL_FUNCTIONS => format!(
             "an instance needs {:.0} % more {resource} than those beside it, in all functions (it may also have more load)",
             (after.share / before.share - 1.0) * 100.0
@@ -164,14 +157,20 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
     };
     let place = match instances.total {
         0 | 1 => String::new(),
-        total => format!(", in {} of {total} instances", instances.affected),
+        total if regression.instance_names.is_empty() => format!(", in {} of {total} instances", instances.affected),
+        total => format!(", in {} of {total} instances ({})", instances.affected, regression.instance_names.join(", ")),
     };
+    let endpoint = regression.endpoint.as_ref().map_or(String::new(), |name| format!(", only in {name}"));
     let effect =
         |RuntimeEffect { work, cost }: &RuntimeEffect| format!("; {} takes {} more", work.words(), amount(*cost));
     let effects: String = regression.effects.iter().map(effect).collect();
     let container = regression.container.iter().filter(|name| !name.is_empty());
     let container: String = container.map(|name| format!(" (container {name})")).collect();
-    format!("{service}{container}{version}: {change}, {} more, {period}{place}{effects}", amount(regression.cost))
+    let workload = regression.distinct_workload().map(|name| format!(" (workload {name})")).unwrap_or_default();
+    format!(
+        "{service}{workload}{container}{version}: {change}, {} more, {period}{endpoint}{place}{effects}",
+        amount(regression.cost)
+    )
 }
 
 fn time(ms: i64) -> String {

@@ -95,6 +95,7 @@ export interface Report {
 }
 
 export interface Deploy {
+  service: string;
   version: string;
   previousVersion: string;
   versionLabel: string;
@@ -161,8 +162,9 @@ function readCheck(value: unknown): ServiceCheck {
 }
 
 function readDeploy(value: unknown): Deploy {
-  const { version, previousVersion, versionLabel, timeMs } = fields(value);
+  const { service, version, previousVersion, versionLabel, timeMs } = fields(value);
   return {
+    service: string(service),
     version: string(version),
     previousVersion: string(previousVersion),
     versionLabel: string(versionLabel),
@@ -195,7 +197,8 @@ export class Regressions {
   /** Analyses the profiles of each service that `query` selects, which takes a while. */
   async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
     const answer = await this.ask('regressions', query, period, signal);
-    return { regressions: list(answer.regressions, readRegression), checks: list(answer.services, readCheck) };
+    const regressions = [...list(answer.regressions, readRegression), ...list(answer.lockRegressions, readRegression)];
+    return { regressions, checks: list(answer.services, readCheck) };
   }
 
   /** The oldest is first. */

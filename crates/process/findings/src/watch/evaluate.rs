@@ -14,7 +14,7 @@ use flamestore_analysis::regressions::{
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
 use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, TenantId};
-use flamestore_report::regressions::Regression;
+use flamestore_report::regressions::{Regression, is_lock_time};
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
@@ -46,16 +46,32 @@ pub(super) struct SubjectKey {
     service: String,
     container: Option<String>,
     profile_type: String,
+    workload: Option<String>,
 }
 
 impl SubjectKey {
     fn of_subject(subject: &Subject) -> Self {
         let profile_type = subject.profile_type.to_string();
-        SubjectKey { service: subject.service.clone(), container: subject.container_name(), profile_type }
+        SubjectKey {
+            service: subject.service.clone(),
+            container: subject.container_name(),
+            profile_type,
+            workload: subject.workload_name(),
+        }
     }
 
-    fn of_finding(Regression { service, container, profile_type, .. }: &Regression) -> Self {
-        SubjectKey { service: service.clone(), container: container.clone(), profile_type: profile_type.clone() }
+    /// A finding of version 0.4 names no workload. It belongs to the first one of its service, until an analysis names it.
+    fn of_finding(finding: &Regression, subjects: &BTreeMap<SubjectKey, Subject>) -> Self {
+        let key = SubjectKey {
+            service: finding.service.clone(),
+            container: finding.container.clone(),
+            profile_type: finding.profile_type.clone(),
+            workload: finding.workload.clone(),
+        };
+        match subjects.range(key.clone()..).next() {
+            Some((next, _)) if key == (SubjectKey { workload: None, ..next.clone() }) => next.clone(),
+            _ => key,
+        }
     }
 }
 
@@ -153,7 +169,7 @@ impl<'a> Evaluation<'a> {
             batches.extend(self.screen(wave, screens).await);
         }
         for tracked in known {
-            let key = SubjectKey::of_finding(&tracked.regression);
+            let key = SubjectKey::of_finding(&tracked.regression, &subjects);
             if let Some(screened) = screens.get_mut(&key)
                 && tracked.is_open()
                 && tracked.confirmed_at_ms.max(screened.analysed_ms) < self.until_ms - RECENT_MS
@@ -175,15 +191,17 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. A level counts only
-    /// for a service without rates, because it needs no samples.
+    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. Levels and locks count
+    /// only for a service without other rates, because they need no samples.
     fn watched(
         &self,
         screens: &Screens,
         subjects: &BTreeMap<SubjectKey, Subject>,
         known: &[Tracked],
     ) -> WatchedServices {
-        let is_rate = |subject: &Subject| QuantityKind::of(&subject.profile_type) == QuantityKind::Rate;
+        let is_rate = |subject: &Subject| {
+            QuantityKind::of(&subject.profile_type) == QuantityKind::Rate && !is_lock_time(&subject.profile_type)
+        };
         let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
         for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {
@@ -285,6 +303,7 @@ impl<'a> Evaluation<'a> {
                 subjects.len()
             );
             self.failure.get_or_insert(Fault::unavailable(message));
+            new.sort_by_cached_key(|key| is_lock_time(&subjects[*key].profile_type));
             new.truncate(room);
         }
         if new.is_empty() {

@@ -5,25 +5,32 @@ use std::sync::Arc;
 
 use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
-    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries,
+    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning,
+    VersionSeries,
 };
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
-use flamestore_model::frame::{CodeKind, OwnCode, function_of};
+use flamestore_model::frame::OwnCode;
+use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
+use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
+use flamestore_model::senders::MarkFinder;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, Kind, LabelQuery, LabelSet, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
+    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
     TypeWanted, value_of,
 };
+use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
-use foldhash::HashSet;
 
+use super::digests::Digests;
 use super::subjects::is_about_type;
-use super::{RegressionRequest, Subject};
+use super::{RegressionRequest, Subject, workloads};
+use crate::confined::has_endpoints;
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
+use crate::owners::unless_refused;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -47,14 +54,18 @@ pub(super) struct LoadedPoints {
 /// The profiles of a subject.
 #[derive(Clone)]
 pub(super) struct StoredHistory<'a> {
-    session: &'a Session,
+    pub(super) session: &'a Session,
     pub(super) subject: Subject,
     /// The service, and the conditions of the request that are about neither the type nor the version.
     selector: Selector,
     pub(super) version_label: Option<String>,
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
-    instance_label: Option<String>,
+    pub(super) digests: Digests,
+    pub(super) instance_label: Option<String>,
+    pub(super) has_endpoints: bool,
+    /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
+    pub(super) misses_leaks: bool,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -81,8 +92,11 @@ impl Session {
             history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
         }
         let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
-        let select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
-        history.choose_labels(&self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?, candidates);
+        let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
+        select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
+        let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
+        history.choose_labels(&series, candidates);
+        history.misses_leaks = series.iter().any(misses_leaks);
         Ok(history)
     }
 
@@ -98,6 +112,7 @@ impl Session {
         let mut history = self.open_history(subject, Vec::new());
         let series: Vec<LabelSet> =
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
+        let series = history.select_workload(series);
         history.choose_labels(&series, &candidates);
         history.loaded = Some(points);
         history
@@ -112,6 +127,7 @@ impl Session {
     ) -> StoredHistory<'_> {
         let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
         history.choose_labels(series, &self.limits.version_labels);
+        history.misses_leaks = series.iter().any(misses_leaks);
         history
     }
 
@@ -126,7 +142,10 @@ impl Session {
             selector,
             version_label: None,
             versions: 0,
+            digests: Digests::default(),
             instance_label: None,
+            has_endpoints: false,
+            misses_leaks: false,
             oldest_ms: 0,
             loaded: None,
         }
@@ -134,12 +153,28 @@ impl Session {
 }
 
 impl StoredHistory<'_> {
+    /// Narrows the selector to the workload of the subject. Returns the series that remain.
+    fn select_workload(&mut self, mut series: Vec<LabelSet>) -> Vec<LabelSet> {
+        let Some(name) = &self.subject.workload else { return series };
+        for condition in workloads::conditions(name, &series) {
+            series.retain(|set| workloads::holds(&condition, set));
+            if !self.selector.matchers.contains(&condition) {
+                self.selector.matchers.push(condition);
+            }
+        }
+        series
+    }
+
     fn choose_labels(&mut self, series: &[LabelSet], candidates: &[String]) {
         if let Some((label, versions)) = version_label(series, candidates) {
             self.version_label = Some(label.to_owned());
-            self.versions = versions;
+            if label == DIGEST_LABEL {
+                self.digests = Digests::of(series);
+            }
+            self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, candidates);
+        self.has_endpoints = has_endpoints(series);
     }
 
     fn max_bytes(&self) -> usize {
@@ -153,44 +188,7 @@ impl StoredHistory<'_> {
 
     /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
     pub(super) async fn allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
-        self.unless_refused("allocations", self.read_allocator(collections).await)
-    }
-
-    /// A finding stands without a read that exceeds a limit. Other faults may be temporary, so they fail the analysis.
-    fn unless_refused<T: Default>(&self, what: &str, result: Result<T, Fault>) -> Result<T, Fault> {
-        result.or_else(|fault| {
-            if fault.kind != Kind::Invalid {
-                return Err(fault);
-            }
-            tracing::warn!(service = self.subject.service, %fault, "cannot read the {what} for a finding");
-            Ok(T::default())
-        })
-    }
-
-    /// Functions can share a name, such as `<lambda>`. It is own code only if all of them are.
-    async fn read_owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
-        let query = Query::Profile(self.wanted(scope).within(self.readable(scope).map(without_end)));
-        let profile = self.session.read(query).await?.profile()?.value;
-        let prefixes = self.session.limits.own_code.clone();
-        let service = self.subject.service.clone();
-        blocking(move || {
-            let own = OwnCode { prefixes: &prefixes, service: &service };
-            let totals = profile.own_totals(own);
-            let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
-            let foreign: HashSet<&str> = foreign.into_iter().collect();
-            let functions = profile.cost_by(|frame| {
-                let origin = frame.origin(own);
-                let is_foreign = foreign.contains(&*origin.library);
-                let tells_more = is_foreign || (!frame.file.is_empty() && origin.kind != CodeKind::Unknown);
-                tells_more.then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own && !is_foreign))
-            });
-            let mut owners = BTreeMap::new();
-            for ((name, is_own), _) in functions {
-                *owners.entry(name).or_insert(true) &= is_own;
-            }
-            owners
-        })
-        .await
+        unless_refused("allocations", self.read_allocator(collections).await)
     }
 
     async fn read_allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
@@ -215,6 +213,7 @@ impl StoredHistory<'_> {
             quantity: QuantityKind::of(profile_type),
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
+            is_lock_time: is_lock_time(profile_type),
         }
     }
 
@@ -230,14 +229,14 @@ impl StoredHistory<'_> {
         let pairs = [(&self.version_label, &scope.version), (&self.instance_label, &scope.instance)];
         let matchers =
             pairs.into_iter().filter_map(|(label, value)| Some(Matcher::equal(label.as_ref()?, value.as_ref()?)));
-        matchers.fold(self.selector.clone(), Selector::and)
+        matchers.map(|matcher| self.digests.widen(matcher)).fold(self.selector.clone(), Selector::and)
     }
 
-    fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
+    pub(super) fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
         CheckedSelect::new(self.subject.profile_type.clone(), self.selector_of(scope))
     }
 
-    fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
+    pub(super) fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
         self.session.limits.readable(scope.from_ms, scope.until_ms)
     }
 
@@ -268,7 +267,7 @@ impl StoredHistory<'_> {
         let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit: MAX_VERSIONS, ..Default::default() };
         let Quantities { total, groups, .. } = self.quantities(scope, options).await?;
         let series = if self.version_label.is_some() { groups } else { vec![total] };
-        Ok(series.into_iter().filter(|series| !series.points.is_empty()).collect())
+        Ok(self.digests.join(series.into_iter().filter(|series| !series.points.is_empty()).collect()))
     }
 }
 
@@ -280,18 +279,25 @@ impl History for StoredHistory<'_> {
     }
 
     async fn owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
-        self.unless_refused("source files", self.read_owners(scope).await)
+        self.session
+            .owners(self.wanted(scope).within(self.readable(scope).map(without_end)), &self.subject.service)
+            .await
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
-        let convert = |series: &QuantitySeries| VersionSeries {
-            version: group_name(series).to_owned(),
-            profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
-            points: (series.points.iter())
-                .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
-                .collect(),
-        };
-        Ok(self.by_version(scope, step_ms).await?.iter().map(convert).collect())
+        Ok(self.by_version(scope, step_ms).await?.iter().map(version_series).collect())
+    }
+
+    async fn instance_timelines(&self, scope: &HistoryScope, step_ms: i64) -> Result<InstanceTimelines, Fault> {
+        let Some(label) = &self.instance_label else { return Ok(Vec::new()) };
+        let group_by = vec![label.clone()];
+        let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit: MAX_INSTANCES, ..Default::default() };
+        let quantities = self.quantities(scope, options).await?;
+        if splits_processes(&quantities) {
+            return Ok(Vec::new());
+        }
+        let named = quantities.groups.iter().filter(|group| !group.labels.is_empty());
+        Ok(named.map(|group| (group_name(group).to_owned(), vec![version_series(group)])).collect())
     }
 
     async fn instances(&self, scopes: &[HistoryScope]) -> Result<Vec<Vec<InstanceSpan>>, Fault> {
@@ -327,6 +333,21 @@ impl History for StoredHistory<'_> {
         }
         Ok(())
     }
+}
+
+pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
+    VersionSeries {
+        version: group_name(series).to_owned(),
+        profile_ms: (series.summary.profiled_seconds * 1e3 / series.summary.profiles.max(1) as f64) as i64,
+        points: (series.points.iter())
+            .map(|point| LoadPoint { time_ms: point.time_ms, value: point.value, instances: point.instances })
+            .collect(),
+    }
+}
+
+fn misses_leaks(series: &LabelSet) -> bool {
+    let labels = Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)));
+    MarkFinder::default().marks_of(&labels).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
 }
 
 /// Returns the value of the one label of a group. It is empty if the series lack the label.
