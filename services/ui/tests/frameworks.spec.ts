@@ -120,7 +120,7 @@ test('the first page has advice, which leads to the stacks of the waste', async 
   await expect(page.getByRole('region', { name: 'Own code' }).getByRole('listitem').first()).toContainText(
     'cart.Validate',
   );
-  expect(Number.parseFloat(await page.locator('.mean h2').innerText()) * 1000).toBeCloseTo(cost, -0.5);
+  expect(Number.parseFloat(await page.locator('.mean h2').innerText())).toBeCloseTo(cost, -0.5);
 
   await page.goto(latest('explore', of('checkout')));
   await expect(advice.first()).toContainText('cart.Validate');

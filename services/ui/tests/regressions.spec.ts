@@ -70,15 +70,15 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await page.getByRole('combobox', { name: /^Service to analyse/ }).press('Enter');
   const analysis = page.getByRole('region', { name: 'Analysis' });
   const row = analysis.getByRole('link');
-  await expect(row).toContainText(`shop 1 → ${VERSION}${SLOWER} 10 % → 25 % of CPU time`);
-  await expect(row).toContainText('4 of 4 instances+0.8 cores');
+  await expect(row).toContainText(`shop 1 → ${VERSION}serve 10 % → 25 % of CPU time`);
+  await expect(row).toContainText(`4 of 4 instances+0.8 cores calls ${SLOWER}`);
   await analysis.getByText('Too little data for 1 service').press('Enter');
   await expect(analysis.getByText(/^young, CPU time: \w/)).toBeVisible();
 
   await row.press('Enter');
-  await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: ${SLOWER}`);
+  await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: serve`);
   await expect(fact(page, 'Share of the service')).toContainText('10 % → 25 % ±');
-  await expect(page.locator('.changes tbody tr').first().locator('.function-name')).toHaveText(SLOWER);
+  await expect(page.locator('.changes tbody tr').first()).toContainText(`servecalls ${SLOWER}`);
   await expect(await pointAt(page, 0.25)).toContainText('1: 10 %');
   await expect(await pointAt(page, 0.75)).toContainText(`${VERSION}: 25 %`);
   await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);
@@ -185,7 +185,7 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
 
   await page.locator('.service-main', { hasText: 'cart' }).click();
-  await expect(page.locator('.glance')).toContainText(`+0.8 cores ${SLOWER}`);
+  await expect(page.locator('.glance')).toContainText('+0.8 cores serve');
 
   // The server writes the link of the alert.
   await page.goto((await stored())[0].link);
