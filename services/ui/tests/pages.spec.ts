@@ -35,7 +35,7 @@ const REGRESSION = at('regression', {
 const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> = {
   services: { path: '', ready: '.service' },
   regression: { path: REGRESSION, ready: '.flame-canvas' },
-  explore: { path: at('explore', { query: QUERY, from: 'now-45m', group: 'version' }), ready: '.flame-canvas' },
+  explore: { path: at('explore', { query: QUERY, from: 'now-40m' }), ready: '.flame-canvas' },
   compare: { path: at('compare', { query: cpuOf('demo-storefront') }), ready: '.flame-canvas' },
   labels: { path: at('label-explorer', { query: QUERY }), ready: '.small-chart canvas' },
   values: { path: at('label-explorer', { query: QUERY, group: 'pod' }), ready: '.functions tbody tr' },

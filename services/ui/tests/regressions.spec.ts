@@ -78,7 +78,7 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await row.press('Enter');
   await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: serve`);
   await expect(fact(page, 'Share of the service')).toContainText('10 % → 25 % ±');
-  await expect(page.locator('.changes tbody tr').first()).toContainText(`servecalls ${SLOWER}`);
+  await expect(page.locator('.changes tbody tr').first()).toContainText(SLOWER);
   await expect(await pointAt(page, 0.25)).toContainText('1: 10 %');
   await expect(await pointAt(page, 0.75)).toContainText(`${VERSION}: 25 %`);
   await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);

@@ -157,7 +157,7 @@ function Stretches({ sides, selections }: { sides: Sides; selections: Record<Whi
                   <Timeline
                     chart={chart}
                     deploysOf={right}
-                    height={120}
+                    height={92}
                     highest={highest}
                     colors={colors.map((color) => COLORS[scheme.value][color] ?? '')}
                     onBrush={(start, end) => change(nearest(start, end), { start, end })}

@@ -15,7 +15,7 @@ import { Popover } from './popover';
 import { RegressionRow } from './regression-row';
 
 /** The number of entries, and of causes in each, that are shown at first. */
-const FIRST = 3;
+const FIRST = 4;
 const MOST_CHECKS = 100;
 
 /** One entry for each deploy, with its causes in the server's order: by cost. */

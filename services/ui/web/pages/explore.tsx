@@ -58,7 +58,7 @@ export function Explore() {
   const advice = useAdvice(whole?.selector ?? '', type.onCpu ? whole?.range : undefined);
   const origin = useOrigin(single ? selection : undefined, labels.data);
   const [senderTitle, setSenderTitle] = useState<string>();
-  const current = useCurrent([choice.service]);
+  const current = useCurrent(choice.service && fn === null ? [choice.service] : undefined);
   const open = current.data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service) ?? [];
   const hasOverview = choice.service !== '' && fn === null && !kiosk.value;
   const overviewRange = range && rangeOfTimeline(selection?.range ?? range);

@@ -14,11 +14,11 @@ import { now, span } from './time';
 /** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
 const SAME_START = HOUR;
 
-/** The stored regressions, and those of the demo for the `services` that the page shows. */
-export function useCurrent(services: readonly string[]): Loaded<Current> {
-  const ofDemo = DEMO.services.filter((name) => services.includes(name));
+/** The stored regressions, and those of the demo for the `services` that the page shows. `undefined` asks nothing. */
+export function useCurrent(services: readonly string[] | undefined): Loaded<Current> {
+  const ofDemo = DEMO.services.filter((name) => services?.includes(name));
   return useLoad(
-    `${tenant.value} current ${ofDemo}`,
+    services && `${tenant.value} current ${ofDemo}`,
     async (signal) => {
       const [stored, found] = await Promise.all([regressions.current(signal), demoFindings(ofDemo, signal)]);
       return { ...stored, regressions: [...stored.regressions, ...found] };
