@@ -131,6 +131,10 @@ impl Frame<'_> {
         if let Some(library) = synthetic::runtime_of(name) {
             return Some(origin(library, Runtime));
         }
+        // V8 names a module of WebAssembly by its hash.
+        if name.starts_with("wasm://") || file.starts_with("wasm://") {
+            return Some(origin("wasm", Unknown));
+        }
         if let Some(in_name) = unnamed_binary(name) {
             return Some(of_binary(if binary.is_empty() && in_name != "unknown" { in_name } else { binary }));
         }
@@ -426,6 +430,7 @@ mod tests {
         Lio/netty/channel/Pipeline:::read|||io.netty|dependency
         Cart$$Lambda$14.0x00007f.run||||unknown origin
         :RegExp: [a-z]:[0-9]:0|||v8|runtime
+        wasm://wasm/004fef76:wasm-function[722]|||wasm|unknown origin
         sock_send|/tmp/build/Python-3.11.7/Modules/socketmodule.c||python|runtime
         <module> (uvicorn:8)|||uvicorn|dependency
         ./usr/lib/x86_64-linux-gnu/libz.so.1.2.13|||libz.so|dependency

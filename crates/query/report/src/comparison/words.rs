@@ -70,7 +70,7 @@ impl Report {
             RowKind::Faster => "faster",
             RowKind::Moved => "moved",
             RowKind::Follows => "follows",
-            RowKind::Noise if self.common != 0.0 => "like most",
+            RowKind::Noise if self.common != 0.0 => "no cause",
             RowKind::Noise => "noise",
         }
     }
@@ -82,7 +82,11 @@ impl Report {
         let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
         let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
         if breakdown.is_load {
-            lines.push(SumLine { kind: "load", words: self.load_words(), costs: breakdown.rest });
+            lines.push(SumLine {
+                kind: if self.is_of_runs() { "alike" } else { "load" },
+                words: self.load_words(),
+                costs: breakdown.rest,
+            });
         } else if !breakdown.causes.is_empty() || breakdown.other_causes.is_some() {
             lines.push(SumLine { kind: "", words: "(everything else)", costs: breakdown.rest });
         }
@@ -90,7 +94,7 @@ impl Report {
         lines
     }
 
-    /// Returns the sentences about that which the comparison cannot know.
+    /// Returns the limits of the comparison.
     pub fn caveats(&self) -> Vec<&'static str> {
         let mut caveats = Vec::new();
         if self.warnings.contains(&Warning::WarmingUp) {
@@ -99,7 +103,7 @@ impl Report {
             );
         }
         if self.quantity == QuantityKind::Level {
-            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one: check the growth within processes.");
+            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one. Findings measure steady growth.");
         } else if self.rows.first().is_some_and(|row| row.kind == RowKind::Slower) {
             caveats.push("Profiles do not count calls: a function may take longer, or be called more often.");
         }
