@@ -149,7 +149,7 @@ fn gitlab(request: &Request) -> Response {
         "shop/commits/0123456?stats=false" => json!({"id": COMMIT}).to_string().into_response(),
         "shop/tree" => page("README.md", "page_token=a%3D"),
         "shop/tree&page_token=a%3D" => page("LICENSE", "page=3"),
-        "shop/tree&page=3" => axum::Json([entry("blob", "cart/main.go")]).into_response(),
+        "shop/tree&page=3" | "endless/tree&path=cart" => axum::Json([entry("blob", "cart/main.go")]).into_response(),
         "endless/tree" | "endless/tree&page=2" => page("cart/main.go", "page=2"),
         "shop/files/cart%2Fmain.go/raw?ref=COMMIT" | "endless/files/cart%2Fmain.go/raw?ref=COMMIT" => {
             "cart\n".into_response()
@@ -179,7 +179,9 @@ fn gitlab_has_groups_paged_trees_and_a_rate_limit() {
     assert_eq!(ask("shop", &[("gitRef", "0123456")]), found);
 
     absent(&ask("endless", &[]), "too-large", "too many files to list");
+    let before = host.count();
     assert_eq!(ask("endless", &[("rootPath", "cart")])["source"]["text"], "cart\n");
+    assert!(host.count() - before < 20, "the listing ends with the folder of the service");
     let expired = ask("expired", &[]);
     absent(&expired, "denied", "401");
     assert!(!expired.to_string().contains(TOKEN) && !server.log().contains(TOKEN));

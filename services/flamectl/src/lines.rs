@@ -106,6 +106,13 @@ struct SourceFile {
     lines: Vec<SourceLine>,
 }
 
+impl SourceFile {
+    /// Returns the last line with a cost, or 0.
+    fn last_line(&self) -> usize {
+        self.lines.last().map_or(0, |last| usize::try_from(last.line).unwrap_or(0))
+    }
+}
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
 struct SourceLine {

@@ -59,11 +59,12 @@ impl Toolbox {
         let mut notes = scope.notes(&quantity.summary);
         notes.extend(caveats(&report));
         notes.push(format!("Function: {}", arguments.shown(&function)));
-        notes.extend(found.first().and_then(|(.., line)| line.url.as_ref()).map(|url| format!("First line: {url}")));
         let listing = match report.builds.first() {
             Some(build) => self.listing(&function, build, report.total, arguments.max_rows()).await,
             None => Listing::default(),
         };
+        let first_url = found.first().and_then(|(.., line)| line.url.as_ref()).filter(|_| !listing.is_mismatch);
+        notes.extend(first_url.map(|url| format!("First line: {url}")));
         notes.extend(listing.note);
         Ok(Page {
             notes,

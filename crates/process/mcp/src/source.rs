@@ -20,6 +20,8 @@ const PATIENCE: Duration = Duration::from_secs(5);
 pub(crate) struct Listing {
     pub note: Option<String>,
     pub table: Option<Table>,
+    /// Whether a link to a line would lead to other code.
+    pub is_mismatch: bool,
 }
 
 impl Toolbox {
@@ -41,11 +43,14 @@ impl Toolbox {
             SourceAnswer::Source(source) => Listing {
                 note: Some(format!("Source of #1: {}", source.origin())),
                 table: Some(table(file, &source.text, total, max_rows)),
+                is_mismatch: false,
             },
             SourceAnswer::Absent(absence) if absence.reason == AbsenceReason::Off => Listing::default(),
-            SourceAnswer::Absent(absence) => {
-                Listing { note: Some(format!("No source of #1: {}", absence.message)), table: None }
-            }
+            SourceAnswer::Absent(absence) => Listing {
+                note: Some(format!("No source of #1: {}", absence.message)),
+                table: None,
+                is_mismatch: absence.reason == AbsenceReason::Mismatch,
+            },
         }
     }
 }

@@ -11,7 +11,7 @@ use quick_cache::{DefaultHashBuilder, OptionsBuilder, Weighter};
 use crate::answer::{Absence, AbsenceReason};
 
 /// The lifetime of a failure. It spares the host when a page asks again, and lets a remedy work soon.
-const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
+pub(crate) const FAILURE_LIFETIME: Duration = Duration::from_secs(5);
 /// The memory of an entry besides its key and its value.
 const ENTRY_BYTES: usize = 512;
 const USUAL_ENTRY_BYTES: u64 = 16 << 10;

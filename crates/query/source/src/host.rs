@@ -17,12 +17,10 @@ use self::listing::Listing;
 pub(crate) use self::server::Server;
 use crate::answer::{Absence, AbsenceReason};
 use crate::cache::Cached;
-use crate::repository::{Repository, encoded, is_dirty, is_hash, is_segment};
+use crate::repository::{Repository, encoded, hash_in_version, is_hash, is_segment};
 use crate::text::Content;
 use crate::tree::Tree;
 
-/// A tag can move, and a token can lose its access. Both show after this time, also for cached files.
-const COMMIT_LIFETIME: Duration = Duration::from_secs(60);
 /// Repositories move seldom, and each check counts against the rate limit.
 const ADDRESS_LIFETIME: Duration = Duration::from_secs(10 * 60);
 
@@ -60,22 +58,12 @@ impl HostKind {
 #[derive(Clone)]
 pub(crate) struct Commit(pub String);
 
-impl Cached for Commit {
+/// The segments of the address that a repository has today. Hosts answer under its former names too.
+pub(crate) struct Address(pub Vec<String>);
+
+impl Cached for Address {
     fn bytes(&self) -> usize {
-        self.0.len()
-    }
-
-    fn lifetime(&self) -> Duration {
-        COMMIT_LIFETIME
-    }
-}
-
-/// The host knows the repository by the name that was asked for.
-pub(crate) struct ConfirmedAddress;
-
-impl Cached for ConfirmedAddress {
-    fn bytes(&self) -> usize {
-        0
+        self.0.iter().map(|segment| size_of::<String>() + segment.len()).sum()
     }
 
     fn lifetime(&self) -> Duration {
@@ -103,8 +91,8 @@ pub(crate) struct Remote {
     origin: String,
     /// The path of the repository below the URL of the API.
     route: String,
-    /// The owner, the groups and the name.
-    full_name: String,
+    /// The number of the repository's segments that belong to the address of the host.
+    host_folders: usize,
 }
 
 impl Remote {
@@ -127,8 +115,8 @@ impl Remote {
                 return Err(AbsenceReason::NotFound.because(format!("{repository} is not the address of a repository")));
             }
         };
-        let full_name = names.join("/");
-        Ok(Remote { kind, server, repository, origin, route, full_name })
+        let host_folders = repository.segments.len() - names.len();
+        Ok(Remote { kind, server, repository, origin, route, host_folders })
     }
 
     /// Returns a key for the cache.
@@ -147,38 +135,28 @@ impl Remote {
     }
 
     /// Resolves a hash or a tag. A branch is refused, because it may have moved since the build.
-    pub(crate) async fn resolve(&self, git_ref: &str) -> Result<Commit, Absence> {
+    pub(crate) async fn resolve(&self, git_ref: &str) -> Result<Option<Commit>, Absence> {
         let tag = git_ref.strip_prefix("refs/tags/").unwrap_or(git_ref);
-        if is_hash(git_ref)
-            && let Some(commit) = self.commit(Reference::Hash(git_ref)).await?
+        let hash = hash_in_version(git_ref).unwrap_or(git_ref);
+        if is_hash(hash)
+            && let Some(commit) = self.commit(Reference::Hash(hash)).await?
             // Hosts also accept a branch here.
-            && commit.0.starts_with(&git_ref.to_ascii_lowercase())
+            && commit.0.starts_with(&hash.to_ascii_lowercase())
         {
-            return Ok(commit);
+            return Ok(Some(commit));
         }
         // Git has a language for revisions, in which `v1~1` is the commit before a tag.
         let is_name = tag.split('/').all(is_segment) && !tag.contains(['~', '^', ':', '\\', '{', ' ']);
-        if is_name && let Some(commit) = self.commit(Reference::Tag(tag)).await? {
-            return Ok(commit);
-        }
-        self.confirm_address().await?;
-        let hint = if is_dirty(git_ref) {
-            "the build had changes that are in no commit"
-        } else {
-            "a commit must be pushed, and be written alone with at least 7 digits; a branch does not count, because it moves"
-        };
-        Err(AbsenceReason::UnknownRevision
-            .because(format!("{} has no commit or tag {git_ref}: {hint}", self.repository)))
+        if is_name { self.commit(Reference::Tag(tag)).await } else { Ok(None) }
     }
 
-    /// Hosts answer for a repository under its former names too. Its new owner has not been listed.
-    pub(crate) async fn confirm_address(&self) -> Result<ConfirmedAddress, Absence> {
+    pub(crate) async fn address(&self) -> Result<Address, Absence> {
         let repository = &self.repository;
         match self.server.json::<Description>(&self.route).await? {
-            Some(description) if description.full_name.eq_ignore_ascii_case(&self.full_name) => Ok(ConfirmedAddress),
-            Some(_) => Err(AbsenceReason::NotListed.because(format!(
-                "{repository} has moved: write its new address in service_repository and source_repositories"
-            ))),
+            Some(Description { full_name }) => {
+                let folders = repository.segments[..self.host_folders].iter().cloned();
+                Ok(Address(folders.chain(full_name.split('/').map(str::to_owned)).collect()))
+            }
             None => Err(AbsenceReason::Denied.because(format!(
                 "{repository} does not exist, or the token in outbound.credentials_files may not read it"
             ))),
@@ -197,12 +175,13 @@ impl Remote {
         }
     }
 
-    pub(crate) async fn tree(&self, commit: &Commit) -> Result<Tree, Absence> {
-        let mut listing = Listing::new(&self.server);
+    /// Lists a folder, which is empty for the root or ends with a slash. The paths start at the root.
+    pub(crate) async fn tree(&self, commit: &Commit, folder: &str, max_requests: usize) -> Result<Tree, Absence> {
+        let mut listing = Listing::new(&self.server, max_requests);
         match self.kind {
-            HostKind::GitHub => github::list(&self.route, commit, &mut listing).await?,
-            HostKind::GitLab => gitlab::list(&self.route, commit, &mut listing).await?,
-            HostKind::Gitea => gitea::list(&self.route, commit, &mut listing).await?,
+            HostKind::GitHub => github::list(&self.route, commit, folder, &mut listing).await?,
+            HostKind::GitLab => gitlab::list(&self.route, commit, folder, &mut listing).await?,
+            HostKind::Gitea => gitea::list(&self.route, commit, folder, &mut listing).await?,
         }
         Ok(listing.tree)
     }

@@ -3,7 +3,7 @@
 use flamestore_model::frame::without_position;
 use serde::Deserialize;
 
-use crate::paths::with_slashes;
+use crate::paths::{FileOrigin, with_slashes};
 use crate::repository::is_hash;
 
 pub(crate) const FILE: &str = ".pyroscope.yaml";
@@ -94,12 +94,13 @@ impl Mappings {
     /// Applies the mapping with the longest prefix.
     pub(crate) fn apply(&self, function: &str, file: &str) -> Option<Mapped> {
         let file = with_slashes(file);
+        let in_goroot = FileOrigin { function, binary: "", root_path: "" }.in_goroot(&file);
         // Profilers separate the packages of Java with slashes or with dots.
         let function = without_position(function).replace('/', ".");
         let mut matches = Vec::new();
         for mapping in &self.source_code.mappings {
             for Prefix { prefix } in &mapping.path {
-                let rest = file.strip_prefix(prefix.as_str());
+                let rest = in_goroot.iter().chain([&file]).find_map(|path| path.strip_prefix(prefix.as_str()));
                 matches.extend(rest.map(|rest| PrefixMatch { mapping, length: prefix.len(), rest }));
             }
             for Prefix { prefix } in &mapping.function_name {
@@ -153,6 +154,16 @@ source_code:
         let module = mappings.apply("github.com/a/b/c.Do", "github.com/a/b@v1.10.0/c/do.go").unwrap();
         assert_eq!(module.paths, ["/c/do.go"]);
         assert_eq!(module.github.unwrap().git_ref, "1.10");
+    }
+
+    #[test]
+    fn goroot_stands_for_any_installation_of_go() {
+        let text = "source_code: {mappings: [{path: [{prefix: $GOROOT/src}], source: {local: {path: go}}}]}";
+        let mappings = Mappings::parse(text).unwrap();
+        for file in ["/usr/local/go/src/log/log.go", "log/log.go", "$GOROOT/src/log/log.go"] {
+            assert_eq!(mappings.apply("log.Print", file).unwrap().paths, ["go//log/log.go"], "{file}");
+        }
+        assert_eq!(mappings.apply("shop/log.Print", "/src/log/log.go"), None);
     }
 
     #[test]

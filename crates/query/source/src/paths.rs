@@ -38,12 +38,23 @@ impl FileOrigin<'_> {
     pub fn is_external(&self, file: &str) -> bool {
         let file = with_slashes(file);
         let starts = |list: &str, text: &str| list.split_whitespace().any(|start| text.starts_with(start));
-        let first_package = self.go_package(&file).and_then(|package| package.split('/').next());
         starts(FOREIGN_STARTS, &file)
             || (jvm_language(&file).is_some() && starts(JVM_PACKAGES, &file))
             || is_in_foreign_folder(&file)
             || ["/lib/python", "/lib/ruby/", "/include/c++/", "/target/release/build/"].iter().any(|p| file.contains(p))
-            || first_package.is_some_and(|package| is_in(GO_PACKAGES, package))
+            || self.is_in_standard_go_package(&file)
+    }
+
+    fn is_in_standard_go_package(&self, file: &str) -> bool {
+        let first_folder = self.go_package(file).and_then(|package| package.split('/').next());
+        first_folder.is_some_and(|folder| is_in(GO_PACKAGES, folder))
+    }
+
+    /// Returns the path of a file of Go's standard library, with `$GOROOT` in place of the folder of the installation.
+    pub(crate) fn in_goroot(&self, file: &str) -> Option<String> {
+        let rest = file.rsplit_once("/src/").map_or(file, |(_, rest)| rest);
+        let is_standard = self.is_in_standard_go_package(file) || self.go_package(file)?.starts_with("vendor/");
+        (is_standard && !is_absolute(rest)).then(|| format!("$GOROOT/src/{rest}"))
     }
 
     /// Whether a file is below a folder `vendor` of the program. Libraries and Go itself have such folders too.

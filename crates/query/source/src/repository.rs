@@ -120,7 +120,15 @@ fn known(host: &str) -> Option<SourceHost> {
 /// Returns the name that the pages of hosts have for a revision, unless it has none or would change the target of a link.
 fn revision_name(git_ref: &str) -> Option<&str> {
     let name = ["refs/heads/", "refs/tags/"].iter().find_map(|start| git_ref.strip_prefix(start)).unwrap_or(git_ref);
-    (name.split('/').all(is_segment) && !is_dirty(name)).then_some(name)
+    (name.split('/').all(is_segment) && !is_dirty(name)).then_some(hash_in_version(name).unwrap_or(name))
+}
+
+/// Returns the hash at the end of `v1.2-3-g0a1b2c3` from `git describe`, or of a pseudo-version of Go.
+pub(crate) fn hash_in_version(version: &str) -> Option<&str> {
+    let (start, end) = version.trim_end_matches("+incompatible").rsplit_once('-')?;
+    let (_, number) = start.rsplit_once(['-', '.']).filter(|(_, number)| number.parse::<u64>().is_ok())?;
+    let is_pseudo_version = number.len() == "yyyymmddhhmmss".len() && end.len() == 12;
+    end.strip_prefix('g').or(is_pseudo_version.then_some(end)).filter(|hash| is_hash(hash))
 }
 
 /// Whether a revision has the mark that Git and Go give to a build with uncommitted changes.
@@ -190,6 +198,19 @@ mod tests {
             ("git@bitbucket.org:a/b.git", "v1", "https://code.example.org/a/b/src/v1/m.go#lines-7"),
         ] {
             assert_eq!(link(repository, git_ref, "m.go").as_deref(), Some(url));
+        }
+    }
+
+    #[test]
+    fn a_version_can_end_with_its_commit() {
+        for (version, name) in [
+            ("v1.2-3-g0a1b2c3", Some("0a1b2c3")),
+            ("v0.0.0-20260101000000-0123456789ab", Some("0123456789ab")),
+            ("v2.1.1-0.20260101000000-0123456789ab+incompatible", Some("0123456789ab")),
+            ("v1.2-202601011200", Some("v1.2-202601011200")),
+            ("v1.2-3-g0a1b2c3-dirty", None),
+        ] {
+            assert_eq!(revision_name(version), name);
         }
     }
 

@@ -3,24 +3,50 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use flamestore_limits::Limits;
 use flamestore_tasks::blocking;
 
 use crate::answer::{Absence, AbsenceReason, SourceText, Wanted, short};
-use crate::cache::SourceCache;
-use crate::host::{Commit, Remote};
+use crate::cache::{Cached, FAILURE_LIFETIME, SourceCache};
+use crate::host::{Address, Commit, Remote};
 use crate::mappings::{self, Mapped, Mappings};
 use crate::matching::{Match, Search};
 use crate::paths::{FileOrigin, is_absolute, is_library_module, normalised, with_slashes};
+use crate::repository::{is_dirty, is_segment};
 use crate::rust_crate::{RustFunction, manifest_path};
 use crate::text::{Content, declared_name, has_word};
-use crate::tree::Excess;
+use crate::tree::{Excess, PathKind, Tree};
 
+/// A tag can move, and a token can lose its access. Both show after this time, also for cached files.
+const COMMIT_LIFETIME: Duration = Duration::from_secs(60);
 /// While its host cannot be asked, a revision keeps its commit for this long. It covers the longest pause of a rate limit.
 const LAST_COMMIT_LIFETIME: Duration = Duration::from_secs(3600);
+const MAX_LISTING_REQUESTS: usize = 200;
+/// If the whole repository takes more requests than this, only the folder of the service is listed.
+const SMALL_LISTING_REQUESTS: usize = 10;
+/// The most ends of a profiled path that are tried outside the folder of the service.
+const MAX_PATH_ENDS: usize = 10;
+
+/// The answers of a host about a revision. All tenants share them.
+#[derive(Clone)]
+struct Resolution {
+    commit: Option<Commit>,
+    address: Arc<Address>,
+}
+
+impl Cached for Resolution {
+    fn bytes(&self) -> usize {
+        self.commit.as_ref().map_or(0, |commit| commit.0.len()) + self.address.bytes()
+    }
+
+    fn lifetime(&self) -> Duration {
+        if self.commit.is_some() { COMMIT_LIFETIME } else { FAILURE_LIFETIME }
+    }
+}
 
 pub(crate) struct Revision<'a> {
     remote: Remote,
-    commit: Arc<Commit>,
+    commit: Commit,
     cache: &'a SourceCache,
 }
 
@@ -34,6 +60,14 @@ pub(crate) fn service_folder(root_path: &str) -> Result<String, Absence> {
 
 fn inside(path: &str) -> Result<String, Absence> {
     normalised(path).ok_or_else(|| AbsenceReason::InvalidPath.because(format!("the path {path} leaves the repository")))
+}
+
+/// Returns `a/b.go` and `b.go` for `/a/b.go`.
+fn path_ends(file: &str) -> Vec<String> {
+    let mut names: Vec<&str> =
+        file.rsplit(['/', '\\']).take_while(|name| is_segment(name)).take(MAX_PATH_ENDS).collect();
+    names.reverse();
+    (0..names.len()).map(|start| names[start..].join("/")).collect()
 }
 
 fn external(file: &str) -> Absence {
@@ -50,15 +84,50 @@ fn unlisted(excess: Excess) -> Absence {
     }
 }
 
+fn unknown_revision(remote: &Remote, git_ref: &str) -> Absence {
+    let hint = if is_dirty(git_ref) {
+        "the build had changes that are in no commit"
+    } else {
+        "a commit must be pushed, and be written alone with at least 7 digits; a branch does not count, because it moves"
+    };
+    AbsenceReason::UnknownRevision.because(format!("{} has no commit or tag {git_ref}: {hint}", remote.repository))
+}
+
+async fn search_among(search: Search, tree: Arc<Tree>) -> Result<Match, Absence> {
+    if let Some(excess) = tree.excess {
+        let path = search.usual_path.filter(|_| search.has_root_path);
+        return path.map(|path| Match { path, is_certain: false }).ok_or_else(|| unlisted(excess));
+    }
+    let found = blocking(move || search.among(&tree)).await;
+    found.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
+}
+
 impl<'a> Revision<'a> {
     /// Every later request names the commit, because Gitea answers for the default branch if it does not know a name.
-    pub(crate) async fn resolve(remote: Remote, git_ref: &str, cache: &'a SourceCache) -> Result<Self, Absence> {
+    pub(crate) async fn resolve(
+        remote: Remote,
+        git_ref: &str,
+        tenants: &[Arc<Limits>],
+        cache: &'a SourceCache,
+    ) -> Result<Self, Absence> {
         let resolve = async {
             let commit = remote.resolve(git_ref).await?;
-            cache.get(remote.key("address", ""), remote.confirm_address()).await?;
-            Ok(commit)
+            let address = if commit.is_some() {
+                cache.get(remote.key("address", ""), remote.address()).await?
+            } else {
+                // The token may have lost its access, which a cached address would hide.
+                Arc::new(remote.address().await?)
+            };
+            Ok(Resolution { commit, address })
         };
-        let commit = cache.get_or_last(remote.key("commit", git_ref), LAST_COMMIT_LIFETIME, resolve).await?;
+        let resolution = cache.get_or_last(remote.key("commit", git_ref), LAST_COMMIT_LIFETIME, resolve).await?;
+        let repository = &remote.repository;
+        let segments = &resolution.address.0;
+        if tenants.iter().all(|limits| limits.source_repositories.allowing(&repository.host, segments).is_none()) {
+            let message = format!("{repository} has moved: add its new address to source_repositories");
+            return Err(AbsenceReason::NotListed.because(message));
+        }
+        let commit = resolution.commit.clone().ok_or_else(|| unknown_revision(&remote, git_ref))?;
         Ok(Revision { remote, commit, cache })
     }
 
@@ -144,13 +213,44 @@ impl<'a> Revision<'a> {
     }
 
     async fn find(&self, search: Search) -> Result<Match, Absence> {
-        let tree = self.cache.get(self.remote.key("tree", &self.commit.0), self.remote.tree(&self.commit)).await?;
-        if let Some(excess) = tree.excess {
-            let path = search.usual_path.filter(|_| search.has_root_path);
-            return path.map(|path| Match { path, is_certain: false }).ok_or_else(|| unlisted(excess));
+        let service = search.service.clone();
+        let max_requests = if service.is_empty() { MAX_LISTING_REQUESTS } else { SMALL_LISTING_REQUESTS };
+        let whole = self.tree("", max_requests).await?;
+        if whole.excess.is_none() || service.is_empty() {
+            return search_among(search, whole).await;
         }
-        let found = blocking(move || search.among(&tree)).await;
-        found.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
+        let part = self.service_tree(&service, &search.file).await?;
+        search_among(search, part).await.map_err(|absence| match absence.reason {
+            AbsenceReason::NotFound => absence.reason.because(format!(
+                "{}; only {service} of this large repository is listed, so map shared code in {}",
+                absence.message,
+                mappings::FILE
+            )),
+            _ => absence,
+        })
+    }
+
+    /// Returns the files of the service, and those elsewhere whose whole path is an end of the profiled one.
+    async fn service_tree(&self, service: &str, file: &str) -> Result<Arc<Tree>, Absence> {
+        let mut tree = self.tree(service, MAX_LISTING_REQUESTS).await?;
+        if tree.excess.is_some() {
+            return Ok(tree);
+        }
+        for path in path_ends(file) {
+            if path.starts_with(service) {
+                continue;
+            }
+            let content = self.content(&path).await?;
+            if !matches!(*content, Content::Missing) {
+                Arc::make_mut(&mut tree).add(PathKind::File, &path);
+            }
+        }
+        Ok(tree)
+    }
+
+    async fn tree(&self, folder: &str, max_requests: usize) -> Result<Arc<Tree>, Absence> {
+        let key = self.remote.key("tree", &format!("{} {max_requests} {folder}", self.commit.0));
+        self.cache.get(key, self.remote.tree(&self.commit, folder, max_requests)).await
     }
 
     async fn file(&self, path: &str, line: usize) -> Result<SourceText, Absence> {

@@ -11,6 +11,7 @@ use flamestore_clock::Clock;
 use flamestore_limits::Limits;
 use flamestore_limits::source_repositories::is_name;
 use flamestore_model::BuildId;
+use flamestore_tasks::blocking;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -19,6 +20,7 @@ use crate::cache::SourceCache;
 use crate::debuginfod;
 use crate::host::{HostKind, Remote, Server};
 use crate::mappings::{GitHub, Mapped};
+use crate::placement::check_placement;
 use crate::repository::Repository;
 use crate::revision::{Revision, service_folder};
 use crate::web::Web;
@@ -60,7 +62,7 @@ impl Sources {
     pub async fn find(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> SourceAnswer {
         let limit = self.settings.timeout;
         let found = match self.requests.try_acquire() {
-            Ok(_permit) => tokio::time::timeout(limit, self.ask_all(tenants, wanted)).await.unwrap_or_else(|_| {
+            Ok(_permit) => tokio::time::timeout(limit, self.checked_text(tenants, wanted)).await.unwrap_or_else(|_| {
                 Err(AbsenceReason::Unavailable.because(format!("the host has not answered within {limit:?}")))
             }),
             Err(_) => Err(AbsenceReason::Unavailable.because("too many requests for source text are in progress")),
@@ -81,6 +83,14 @@ impl Sources {
             Ok(Ok(answer)) => answer,
             _ => SourceAnswer::Absent(AbsenceReason::Unavailable.because("the host has not answered yet: ask again")),
         }
+    }
+
+    async fn checked_text(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
+        let source = self.ask_all(tenants, wanted).await?;
+        let function = wanted.function.clone();
+        let line = wanted.line;
+        let checked = blocking(move || check_placement(&source.path, &source.text, &function, line).map(|()| source));
+        checked.await.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
     }
 
     async fn ask_all(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
@@ -113,7 +123,7 @@ impl Sources {
             return Err(no_label("service_git_ref"));
         }
         let service = service_folder(&wanted.root_path)?;
-        let revision = Revision::resolve(remote, &wanted.git_ref, &self.cache).await?;
+        let revision = Revision::resolve(remote, &wanted.git_ref, tenants, &self.cache).await?;
         match revision.mapped(&service, wanted).await? {
             Ok(None) => revision.search(&service, wanted).await,
             Ok(Some(Mapped { github: None, paths })) => match revision.first_of(&service, &paths, wanted.line).await {
@@ -141,7 +151,8 @@ impl Sources {
     async fn dependency(&self, tenants: &[Arc<Limits>], github: &GitHub) -> Result<Revision<'_>, Absence> {
         let repository = Repository::parse(&format!("github.com/{}/{}", github.owner, github.repo));
         let invalid = || AbsenceReason::NotListed.because(".pyroscope.yaml has an invalid `owner` or `repo`");
-        Revision::resolve(self.remote(tenants, repository.ok_or_else(invalid)?)?, &github.git_ref, &self.cache).await
+        Revision::resolve(self.remote(tenants, repository.ok_or_else(invalid)?)?, &github.git_ref, tenants, &self.cache)
+            .await
     }
 
     fn remote(&self, tenants: &[Arc<Limits>], repository: Repository) -> Result<Remote, Absence> {

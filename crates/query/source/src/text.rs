@@ -112,7 +112,7 @@ fn utf8_or_latin1(bytes: &[u8]) -> String {
     text
 }
 
-fn separates_words(c: char) -> bool {
+pub(crate) fn separates_words(c: char) -> bool {
     !c.is_alphanumeric() && c != '_'
 }
 

@@ -25,7 +25,7 @@ pub(crate) enum Excess {
     Time,
 }
 
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Tree {
     /// For each kind, one path on each line.
     paths: [String; 3],

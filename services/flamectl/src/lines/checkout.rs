@@ -7,7 +7,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use flamestore_source::{Overlap, comparable_names, is_in_foreign_folder, may_lack_lines};
+use flamestore_source::{Overlap, check_placement, comparable_names, is_in_foreign_folder, may_lack_lines};
 
 use super::texts::Text;
 use super::{SourceFile, source_text};
@@ -46,8 +46,10 @@ impl Checkout {
     }
 
     /// The error says why there is no text.
-    pub(super) fn read(&self, path: &str) -> Result<Text, String> {
-        let lines = source_text::read(&self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
+    pub(super) fn read(&self, path: &str, function: &str, file: &SourceFile) -> Result<Text, String> {
+        let text = source_text::read(&self.root.join(path)).map_err(|error| format!("{path}: {error}"))?;
+        check_placement(path, &text, function, file.last_line()).map_err(|absence| absence.message)?;
+        let lines = source_text::lines(&text);
         Ok(Text { origin: path.to_owned(), url: None, lines, may_lack_lines: may_lack_lines(path) })
     }
 

@@ -42,7 +42,7 @@ fn ask(client: &Client, function: &str, build: &Build, file: &SourceFile) -> Res
     let query = Serializer::new(String::new())
         .append_pair("file", &file.file)
         .append_pair("function", function)
-        .append_pair("line", &file.lines.last().map_or(0, |last| last.line.max(0)).to_string())
+        .append_pair("line", &file.last_line().to_string())
         .append_pair("repository", &build.repository)
         .append_pair("gitRef", &build.git_ref)
         .append_pair("rootPath", &build.root_path)

@@ -13,13 +13,13 @@ const MAX_FILE_BYTES: u64 = 16 << 20;
 const MAX_LINE_CHARS: usize = 200;
 const TAB: &str = "    ";
 
-pub(super) fn read(path: &Path) -> io::Result<Vec<String>> {
+pub(super) fn read(path: &Path) -> io::Result<String> {
     let mut bytes = Vec::new();
     File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MAX_FILE_BYTES {
         return Err(io::Error::other(format!("the file is larger than {MAX_FILE_BYTES} bytes")));
     }
-    Ok(lines(&with_line_feeds(&path.to_string_lossy(), &decode(&bytes))))
+    Ok(with_line_feeds(&path.to_string_lossy(), &decode(&bytes)))
 }
 
 /// The text must have a line feed at the end of each line, as [`with_line_feeds`] and the server give it.

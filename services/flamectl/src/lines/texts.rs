@@ -35,9 +35,13 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
     for build in &mut report.builds {
         let mut texts = Vec::new();
         let mut local_paths = Vec::new();
-        for file in &build.files {
+        let mut files = std::mem::take(&mut build.files);
+        for file in &mut files {
             let is_asked = folder.is_none() && !file.file.is_empty() && !file.lines.is_empty();
             let served = if is_asked { server.fetch(&report.function, build, file)? } else { Served::Off };
+            if matches!(served, Served::Absent(Absence { reason: AbsenceReason::Mismatch, .. })) {
+                file.url.clear();
+            }
             let absence = match served {
                 Served::Text(source) => {
                     texts.push(Ok(Text {
@@ -65,14 +69,17 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
                 local_paths.extend(Some(path).filter(|_| !file.external));
                 warnings.extend(absence.as_ref().and_then(|absence| warning(path, absence)));
             }
-            texts.push(path.and_then(|path| checkout.read(path)).map_err(|local| match absence {
-                Some(absence) => format!("{}; {local}", absence.message),
-                None => local,
-            }));
+            texts.push(path.and_then(|path| checkout.read(path, &report.function, file)).map_err(
+                |local| match absence {
+                    Some(absence) => format!("{}; {local}", absence.message),
+                    None => local,
+                },
+            ));
         }
         if !local_paths.is_empty() {
             warnings.extend(revision::warnings(&checkout.root, &build.git_ref, &local_paths));
         }
+        build.files = files;
         build.texts = texts;
     }
     Ok(warnings)

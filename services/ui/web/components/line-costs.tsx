@@ -69,11 +69,17 @@ function SourceOrigin({ source, file }: { source: Source; file: FileCost }) {
   );
 }
 
+/** Lines that do not belong to the file would link to other code. */
+function withoutLinks(file: FileCost): FileCost {
+  return { ...file, url: undefined, lines: file.lines.map((line) => ({ ...line, url: undefined })) };
+}
+
 function FileLines(props: FileProps) {
-  const { name, build, file, unit, callLine } = props;
-  const answer = useSource(name, build, file);
+  const { name, build, unit, callLine } = props;
+  const answer = useSource(name, build, props.file);
   const source = answer.data?.source;
   const absence = answer.data?.absence;
+  const file = absence?.reason === 'mismatch' ? withoutLinks(props.file) : props.file;
   const path = source?.path ?? file.file;
   const place = file.startLine > 0 ? `${path}:${file.startLine}` : path;
   return (
@@ -88,7 +94,7 @@ function FileLines(props: FileProps) {
       )}
       {source && <SourceOrigin source={source} file={file} />}
       {source && <SourceListing source={source} file={file} total={build.total} unit={unit} callLine={callLine} />}
-      {!source && file.lines.length > 0 && <LineTable {...props} />}
+      {!source && file.lines.length > 0 && <LineTable {...props} file={file} />}
       {absence && absence.reason !== 'off' && (
         <p class="quiet source-origin">
           No source text: {absence.message}.{' '}

@@ -19,12 +19,10 @@ pub(super) struct Rules {
 }
 
 impl Rules {
+    /// Reads no file of credentials: all roles share one configuration, and only some have each file.
     pub(super) fn new(section: &OutboundSection) -> Result<Self, Fault> {
         let files = section.credentials_files.iter().map(String::as_str);
         let credentials_files = parse(files, "outbound.credentials_files", "PATH", |path| Some(PathBuf::from(path)))?;
-        for (_, path) in &credentials_files {
-            read_credentials(path).map_err(|fault| fault.at("outbound.credentials_files"))?;
-        }
         let headers = parse(section.headers.iter().map(Secret::expose), "outbound.headers", "NAME=VALUE", |header| {
             let (name, value) = header.split_once('=')?;
             Some((name.trim().parse().ok()?, value.trim().parse().ok()?))
@@ -66,10 +64,12 @@ fn parse<'a, T>(
     Ok(rules)
 }
 
+/// GitLab's API has an encoded slash between a group and its projects.
 fn matching<'a, T>(rules: &'a [(Url, T)], url: &Url) -> impl Iterator<Item = &'a T> {
     let covers = |base: &Url| {
         let rest = url.path().strip_prefix(base.path().trim_end_matches('/'));
-        base.origin() == url.origin() && rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+        base.origin() == url.origin()
+            && rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/') || rest.starts_with("%2F"))
     };
     rules.iter().filter(move |(base, _)| covers(base)).map(|(_, value)| value)
 }

@@ -83,6 +83,7 @@ async fn configured_credentials_and_headers_go_only_below_their_url() {
         (format!("http://{at}/a"), "Bearer token, far"),
         (format!("http://{at}/a/b/name@project"), "Bearer token, near"),
         (format!("http://u:p@{at}/a"), "Basic dTpw, far"),
+        (format!("http://{at}/a%2Fshop"), "Bearer token, far"),
         (format!("http://{at}/ab"), "far"),
         (format!("http://{other}/a"), ""),
     ] {
@@ -92,6 +93,15 @@ async fn configured_credentials_and_headers_go_only_below_their_url() {
     assert_eq!(posted(&destination, &[("X-Scope-OrgID", "anonymous")]).await, "far");
 }
 
+#[tokio::test]
+async fn a_missing_file_of_credentials_fails_only_its_own_requests() {
+    let at = echo().await;
+    let outbound = outbound(&[format!("-outbound.credentials-files=http://{at}/a /no/such/file")]).unwrap();
+    assert_eq!(fetched(&outbound, &format!("http://{at}/b")).await, "");
+    let fault = outbound.fetch(&format!("http://{at}/a"), TIMEOUT, 100).await.unwrap_err();
+    assert!(fault.message.contains("cannot use /no/such/file"), "{fault}");
+}
+
 #[test]
 fn a_wrong_entry_names_its_key_and_not_its_value() {
     for (flag, says) in [
@@ -99,7 +109,6 @@ fn a_wrong_entry_names_its_key_and_not_its_value() {
         ("headers=http://a X=1,http://a X-Key: hush", "outbound.headers: write entry 2"),
         ("headers=http://u:hush@a X=1", "outbound.headers: write entry 1"),
         ("credentials-files=hush", "outbound.credentials_files: write entry 1"),
-        ("credentials-files=http://a /no/such/file", "outbound.credentials_files: cannot use /no/such/file"),
         ("ca-files=/no/such/file", "outbound.ca_files: /no/such/file cannot be read"),
     ] {
         let refused = outbound(&[format!("-outbound.{flag}")]).err().unwrap().to_string();

@@ -37,12 +37,13 @@ pub(super) async fn file(remote: &Remote, commit: &Commit, path: &str) -> Result
 }
 
 /// `truncated` means that there are further pages. Older versions also set it on the last one, and then send empty pages.
-pub(super) async fn list(route: &str, commit: &Commit, listing: &mut Listing<'_>) -> Result<(), Absence> {
+pub(super) async fn list(route: &str, commit: &Commit, folder: &str, listing: &mut Listing<'_>) -> Result<(), Absence> {
+    let Some(id) = listing.tree_id(route, commit, folder).await? else { return Ok(()) };
     for number in 1_usize.. {
-        let route = format!("{route}/git/trees/{}?recursive=true&page={number}", commit.0);
+        let route = format!("{route}/git/trees/{}?recursive=true&page={number}", encoded(&id));
         let Some(page) = listing.page::<GitTree>(&route).await? else { break };
         let entries = page.content.tree.unwrap_or_default();
-        listing.add_files("", &entries);
+        listing.add_files(folder, &entries);
         if !page.content.truncated || entries.is_empty() {
             break;
         }

@@ -29,8 +29,9 @@ struct Folder {
 }
 
 /// GitHub has no pages of a tree. If it truncates one, each of its folders must be listed alone.
-pub(super) async fn list(route: &str, commit: &Commit, listing: &mut Listing<'_>) -> Result<(), Absence> {
-    let mut waiting = vec![Folder { path: String::new(), sha: commit.0.clone() }];
+pub(super) async fn list(route: &str, commit: &Commit, folder: &str, listing: &mut Listing<'_>) -> Result<(), Absence> {
+    let Some(id) = listing.tree_id(route, commit, folder).await? else { return Ok(()) };
+    let mut waiting = vec![Folder { path: folder.to_owned(), sha: id }];
     while let Some(Folder { path, sha }) = waiting.pop() {
         let route = format!("{route}/git/trees/{}", encoded(&sha));
         let Some(whole) = listing.page::<GitTree>(&format!("{route}?recursive=1")).await? else { break };

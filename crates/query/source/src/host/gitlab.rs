@@ -38,8 +38,9 @@ pub(super) async fn file(remote: &Remote, commit: &Commit, path: &str) -> Result
     remote.server.file(&route, "*/*").await
 }
 
-pub(super) async fn list(route: &str, commit: &Commit, listing: &mut Listing<'_>) -> Result<(), Absence> {
-    let first = format!("{route}/repository/tree?ref={}&recursive=true&per_page=100&pagination=keyset", commit.0);
+pub(super) async fn list(route: &str, commit: &Commit, folder: &str, listing: &mut Listing<'_>) -> Result<(), Absence> {
+    let path = folder.strip_suffix('/').map(|path| format!("&path={}", as_segment(path))).unwrap_or_default();
+    let first = format!("{route}/repository/tree?ref={}&recursive=true&per_page=100&pagination=keyset{path}", commit.0);
     let mut position = Some(String::new());
     while let Some(parameters) = position {
         let Some(page) = listing.page::<Vec<Entry>>(&format!("{first}{parameters}")).await? else { break };

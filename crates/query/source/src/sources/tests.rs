@@ -30,13 +30,21 @@ struct State {
 }
 
 impl State {
-    fn tree(&self) -> String {
+    /// The id of a folder is its name.
+    fn tree(&self, id: &str) -> String {
         let entry = |path: &str| match (path.strip_suffix('@'), path.strip_suffix('!')) {
             (Some(path), _) => json!({"path": path, "type": "blob", "mode": "120000"}),
             (_, Some(path)) => json!({"path": path, "type": "commit", "mode": "160000"}),
             _ => json!({"path": path, "type": "blob", "mode": "100644"}),
         };
-        let entries = Vec::from_iter(self.paths.split_whitespace().map(entry));
+        let paths = self.paths.split_whitespace();
+        if id != COMMIT {
+            let below = paths.filter_map(|path| path.strip_prefix(id)?.strip_prefix('/'));
+            return json!({"tree": Vec::from_iter(below.map(entry)), "truncated": false}).to_string();
+        }
+        let folder = |(name, _): (&str, &str)| json!({"path": name, "type": "tree", "mode": "040000", "sha": name});
+        let folders = paths.clone().filter_map(|path| path.split_once('/')).map(folder);
+        let entries = Vec::from_iter(paths.map(entry).chain(folders));
         json!({"tree": entries, "truncated": self.is_truncated}).to_string()
     }
 }
@@ -62,9 +70,9 @@ impl Web for Host {
                 Some(json!({"full_name": full_name}).to_string())
             }
             [_, _, "commits", "tags/v1"] => Some(COMMIT.to_owned()),
-            [_, _, "git", _] => {
+            [_, _, "git", tree] => {
                 self.clock.advance(state.tree_delay);
-                Some(state.tree())
+                Some(state.tree(tree.trim_start_matches("trees/")))
             }
             [_, _, "contents", ".pyroscope.yaml"] => state.mappings.map(str::to_owned),
             [_, _, "contents", "folder"] => {
@@ -72,7 +80,7 @@ impl Web for Host {
                 Some("[]".to_owned())
             }
             [_, _, "contents", path] => {
-                state.paths.split_whitespace().any(|known| known == path).then(|| "run(target)\n".to_owned())
+                state.paths.split_whitespace().any(|known| known == path).then(|| "run(target)\nstop()\n".to_owned())
             }
             _ => None,
         };
@@ -257,12 +265,34 @@ async fn a_rate_limit_stops_neither_cached_files_nor_other_accounts() {
 }
 
 #[tokio::test]
-async fn a_repository_that_has_moved_is_not_read_by_its_former_name() {
-    let site = Site::with("a.go");
+async fn a_moved_repository_is_read_only_by_tenants_that_list_its_new_name() {
+    let mut site = Site::with("a.go");
     site.check(&[("a.go", "", Ok("a.go"))]).await;
     site.host.state.lock().new_name = Some("bank/shop");
     site.host.clock.advance(10 * MINUTE);
+    site.check(&[("a.go", "", Ok("a.go"))]).await;
+    let source_repositories = vec!["https://github.com/acme/*".to_owned()].try_into().unwrap();
+    site.tenants = vec![Arc::new(Limits { source_repositories, ..Limits::default() })];
     site.check(&[("a.go", "", Err(NotListed))]).await;
+}
+
+#[tokio::test]
+async fn a_large_repository_is_listed_only_in_the_folder_of_the_service() {
+    let site = Site::with("tax/src/rates/find.go libs/money/round.go");
+    site.host.state.lock().is_truncated = true;
+    site.check(&[
+        ("/ci/rates/find.go", "tax", Ok("tax/src/rates/find.go")),
+        ("/ci/libs/money/round.go", "tax", Ok("libs/money/round.go")),
+        ("/ci/money/round.go", "tax", Err(NotFound)),
+    ])
+    .await;
+}
+
+#[tokio::test]
+async fn a_line_outside_the_function_has_no_text() {
+    let site = Site::with("a.ts");
+    assert!(site.ask(Wanted { line: 1, ..wanted("a.ts", "") }).await.is_ok());
+    assert_eq!(site.ask(Wanted { line: 2, ..wanted("a.ts", "") }).await.unwrap_err().reason, Mismatch);
 }
 
 #[tokio::test]
