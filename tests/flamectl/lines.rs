@@ -50,6 +50,8 @@ fn the_text_comes_from_the_given_folder_and_never_from_outside() {
 
     push(&server, "script", "work (a.py:3) 1\nwork (a.py:4) 2\n");
     has(lines("script", "wor", &other, "table").text(), &["33.33% 3\n", "66.67% 4"]);
+    fs::write(other.join("a.py"), "def work():\n    pass\ndef rest():\n    pass\n").unwrap();
+    has(lines("script", "work", &other, "table").text(), &["no text: the profile's lines do not belong to a.py"]);
     lines("paths", "plain", &other, "table").failed(7, "no line numbers for plain");
     lines("shop", "pay", &other, "table").failed(7, "no function contains \"pay\"");
     lines("shop", "a", &other, "table").failed(2, "2 functions contain");

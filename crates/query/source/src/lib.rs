@@ -24,7 +24,7 @@ pub use answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
 pub use matching::{Overlap, comparable_names};
 pub use paths::{FileOrigin, is_in_foreign_folder, is_library_module};
 pub use placement::check_placement;
-pub use repository::{Repository, RevisionLinks};
+pub use repository::{Repository, RevisionLinks, hash_in_version};
 pub use sources::{SourceSettings, Sources};
 pub use text::{decode, may_lack_lines, with_line_feeds};
 pub use web::{Reply, Web};

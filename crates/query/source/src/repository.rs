@@ -124,7 +124,7 @@ fn revision_name(git_ref: &str) -> Option<&str> {
 }
 
 /// Returns the hash at the end of `v1.2-3-g0a1b2c3` from `git describe`, or of a pseudo-version of Go.
-pub(crate) fn hash_in_version(version: &str) -> Option<&str> {
+pub fn hash_in_version(version: &str) -> Option<&str> {
     let (start, end) = version.trim_end_matches("+incompatible").rsplit_once('-')?;
     let (_, number) = start.rsplit_once(['-', '.']).filter(|(_, number)| number.parse::<u64>().is_ok())?;
     let is_pseudo_version = number.len() == "yyyymmddhhmmss".len() && end.len() == 12;

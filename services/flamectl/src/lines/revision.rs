@@ -3,6 +3,8 @@
 use std::path::Path;
 use std::process::{Command, Stdio};
 
+use flamestore_source::hash_in_version;
+
 /// The length of a commit in messages.
 const SHORT_DIGITS: usize = 12;
 
@@ -15,7 +17,7 @@ pub(super) fn warnings(root: &Path, git_ref: &str, shown: &[&str]) -> Vec<String
     let Some(head) = commit(root, "HEAD") else {
         return vec![format!("the profiled revision is {git_ref}, and git does not know that of {folder}")];
     };
-    if commit(root, git_ref).as_ref() != Some(&head) {
+    if commit(root, hash_in_version(git_ref).unwrap_or(git_ref)).as_ref() != Some(&head) {
         let head = head.get(..SHORT_DIGITS).unwrap_or(&head);
         return vec![format!("the profiled revision is {git_ref}, but {folder} has {head}: lines may differ")];
     }
