@@ -18,6 +18,7 @@ pub(crate) mod fake;
 mod fleet;
 mod generated;
 mod lines;
+pub(crate) mod login;
 mod push;
 mod quantities;
 mod query;

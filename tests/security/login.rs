@@ -61,6 +61,7 @@ impl Site {
         let callback = browser.authorize(&page);
         let mut copy = browser.clone();
         assert_eq!(browser.finish(second, &callback), format!("../../../{DEEP_LINK}"));
+        second.wait_for_log(" user=owner subject=");
         let session = browser.session(first);
         let facts = ["name", "method", "roles", "tenants"].map(|field| session[field].clone());
         assert_eq!(json!(facts), json!(["owner", "session", ["reader"], ["shop"]]));

@@ -5,7 +5,7 @@ use flamestore_tests::run::signal;
 use flamestore_tests::{Client, Server};
 use serde_json::{Value, json};
 
-use super::support::{AuthFiles, SESSION, cookie, credential, log_in, password, token, with_password};
+use super::support::{AuthFiles, ISSUER, SESSION, cookie, credential, issuer, log_in, password, token, with_password};
 use super::wire::{Protocol, Wire, header};
 
 fn files() -> AuthFiles {
@@ -92,4 +92,19 @@ fn without_a_file_everybody_has_all_roles() {
     let found = who(&server.client());
     assert_eq!([&found["authEnabled"], &found["allTenants"], &found["multitenancy"]], [false, true, false]);
     assert_eq!(found["roles"].as_array().unwrap().len(), 7);
+}
+
+#[test]
+fn a_refused_client_of_mcp_is_led_to_the_provider() {
+    let files = files();
+    let provider = issuer(&files.write("keys.json", &files.keys()), &[credential("perf", "reader", &["a"])]);
+    files.set(&json!({ "issuers": [provider] }));
+    let server = files.start(&["-server.path-prefix=/pre"]);
+    let path = "/pre/.well-known/oauth-protected-resource/mcp";
+    let refused = server.client().exchange("/pre/mcp", "application/json", &[], b"{}").unwrap();
+    let bearer = format!("Bearer realm=\"flamestore\", resource_metadata=\"http://{}{path}\"", server.http());
+    assert_eq!(header(&refused, "www-authenticate"), bearer);
+    let metadata: Value = serde_json::from_str(&server.client().get(path).unwrap()).unwrap();
+    assert_eq!(metadata["resource"], format!("http://{}/pre/mcp", server.http()));
+    assert_eq!(metadata["authorization_servers"], json!([ISSUER]));
 }

@@ -26,6 +26,8 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         ("GET", "/explore" | "/compare" | "/diff" | "/label-explorer" | "/request" | "/adhoc" | "/status") => "none",
         ("GET", "/regression" | "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
         ("GET", "/api/v1/login" | "/api/v1/login/callback") => "none",
+        ("POST", "/api/v1/login/code" | "/api/v1/login/token") => "none",
+        ("GET", "/.well-known/oauth-protected-resource/mcp") => "none",
         _ if is_below(&["/grpc.health."]) => "none",
         ("GET", "/version" | "/api/v1/status/buildinfo") => "any",
         _ if is_below(&["/version.v1.", "/capabilities.v1.", "/grpc.reflection."]) => "any",

@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, import, labels, lines, man, pgo, push,
-    query, record, regressions, series, spans, targets, times, token, top, types, watch,
+    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, import, labels, lines, login, man, pgo,
+    push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -96,6 +96,9 @@ pub(crate) enum Command {
     Delete(delete::Delete),
     RemoveTenant(delete::RemoveTenant),
     Targets(targets::Targets),
+    Login(login::Login),
+    /// Delete the token that `flamectl login` has kept for this URL.
+    Logout,
     Token(token::Token),
     /// Serve the tools for coding agents on standard input and output.
     ///

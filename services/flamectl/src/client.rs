@@ -157,6 +157,17 @@ impl Client {
         &self.url
     }
 
+    /// Returns the options whose credential takes precedence over a stored token.
+    pub(crate) fn given_credential(&self) -> Option<&'static str> {
+        self.login.as_ref().map(|login| login.source).filter(|source| *source != target::STORED)
+    }
+
+    /// Follows a `flamectl login` or `logout` since the start of this process.
+    pub(crate) fn reload_login(&mut self, connection: &Connection) -> Result<(), Failure> {
+        (_, self.login) = target::read(connection)?;
+        Ok(())
+    }
+
     /// Returns what the responses so far have lacked.
     pub(crate) fn completeness(&self) -> Completeness {
         self.completeness.borrow().clone()

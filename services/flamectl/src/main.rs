@@ -20,6 +20,7 @@ mod function_args;
 mod import;
 mod labels;
 mod lines;
+mod login;
 mod man;
 mod mcp;
 mod merged;
@@ -100,6 +101,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Debuginfo(args) => read(&client()?, |client| debuginfo::run(client, args)),
         Command::Blocks(args) => blocks::run(&cli.connection, args),
         Command::Import(args) => import::run(&cli.connection, args),
+        Command::Login(args) => login::log_in(&client()?, args),
+        Command::Logout => login::log_out(&client()?),
         Command::Token(args) => token::run(cli.connection.tenant.as_deref(), args),
         Command::Mcp => mcp::run(&cli.connection),
         Command::Ready => status::ready(&cli.connection),

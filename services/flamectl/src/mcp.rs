@@ -23,10 +23,11 @@ const INTERNAL_ERROR: i64 = -32603;
 pub(crate) fn run(connection: &Connection) -> Result<Exit, Failure> {
     let clients = (0..WORKERS).map(|_| Client::new(connection)).collect::<Result<Vec<_>, _>>()?;
     let (input, version) = (&Mutex::new(io::BufReader::new(io::stdin())), &OnceLock::new());
-    let work = move |client: Client| -> Result<(), Failure> {
+    let work = move |mut client: Client| -> Result<(), Failure> {
         loop {
             let line = read_line(&mut *input.lock().unwrap_or_else(PoisonError::into_inner));
             let Some(line) = line.map_err(|e| Failure::file("-", &e))? else { return Ok(()) };
+            client.reload_login(connection)?;
             if let Some(reply) = relay(&client, &line, version) {
                 writeln!(io::stdout().lock(), "{reply}")?;
             }

@@ -227,3 +227,18 @@ test('an uploader is offered only the upload command', async ({ page, server }) 
   const command = `flamectl --url '${server.url.slice(0, -1)}' --tenant 'shop' debuginfo upload './BINARY'`;
   await expect(page.locator('pre')).toHaveText([command]);
 });
+
+test('the link of flamectl leads through the login and a confirmation to a code', async ({ page, request }) => {
+  const verifier = randomUUID();
+  await page.goto(`?flamectl=${createHash('sha256').update(verifier).digest('hex')}`);
+  await logIn(page, 'ann');
+  await page.getByRole('button', { name: 'Confirm' }).click();
+  const code = await page.getByRole('textbox', { name: 'Code' }).inputValue();
+  const issued = await request.post('api/v1/login/token', { data: { code, verifier } });
+  expect(await issued.json()).toMatchObject({ name: 'ann' });
+
+  const body = `<link rel="icon" href="icon.svg"><iframe src="${page.url()}"></iframe>`;
+  await page.route('**/framing', (route) => route.fulfill({ contentType: 'text/html', body }));
+  await page.goto('framing');
+  await expect(page.frameLocator('iframe').getByText('Open this link in a tab of its own')).toBeVisible();
+});

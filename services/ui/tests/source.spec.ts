@@ -197,6 +197,9 @@ test('a user without a grant is told so, at the link that was asked for', async 
   await expect(page.getByRole('alert')).toContainText('guest has no access to this server, because no grant');
   expect(await barriers(page)).toEqual([]);
   expect(page.url()).toBe(site.url + lines('checkout'));
+  const asked = page.waitForRequest(/[?&]prompt=login/);
+  await page.getByRole('button', { name: 'Use another account' }).click();
+  await asked;
 });
 
 test('the link survives an attempt that has expired', async ({ page, site }) => {

@@ -10,6 +10,7 @@ import { CostsPage } from './pages/costs';
 import { Difference } from './pages/diff';
 import { EndpointsPage } from './pages/endpoints';
 import { Explore } from './pages/explore';
+import { FlamectlLoginPage } from './pages/flamectl-login';
 import { Labels } from './pages/labels';
 import { LoginPage } from './pages/login';
 import { NoReader, NoTenant } from './pages/no-access';
@@ -39,6 +40,7 @@ const TITLES: Partial<Record<Page, string>> = {
 
 function Content() {
   const { page, params } = location.value;
+  if (params.has('flamectl')) return <FlamectlLoginPage />;
   if (!mayOpen(page)) return <NoReader />;
   // Status has parts that need no tenant.
   if (!tenantAllowed.value && page !== 'status') return <NoTenant />;
@@ -82,13 +84,19 @@ function Content() {
 export function App() {
   const { page, params } = location.value;
   const { authEnabled, method } = identity.value;
-  const allowed = mayOpen(page) && (tenantAllowed.value || !tenant.value);
+  const forFlamectl = params.has('flamectl');
+  const allowed = !forFlamectl && mayOpen(page) && (tenantAllowed.value || !tenant.value);
   const login = authEnabled && !method && (askLogin.value || !allowed);
   const service = page === 'regression' ? params.get('service') : readQuery(params.get('query')).service;
-  const title = login ? 'Log in' : [service, TITLES[page]].filter(Boolean).join(' · ');
+  const title = login || forFlamectl ? 'Log in' : [service, TITLES[page]].filter(Boolean).join(' · ');
   // The other pages, and those that refuse, have a visible heading.
   const heading =
-    !login && page !== 'regression' && page in TITLES && mayOpen(page) && (tenantAllowed.value || page === 'status');
+    !login &&
+    !forFlamectl &&
+    page !== 'regression' &&
+    page in TITLES &&
+    mayOpen(page) &&
+    (tenantAllowed.value || page === 'status');
   useEffect(() => {
     document.title = title ? `${title} · Flamestore` : 'Flamestore';
   }, [title]);

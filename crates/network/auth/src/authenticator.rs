@@ -1,5 +1,7 @@
 //! The order in which the credentials of a request are checked.
 
+mod handover;
+
 use std::collections::HashMap;
 use std::fmt;
 use std::net::IpAddr;
@@ -9,16 +11,18 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use parking_lot::Mutex;
 
+pub use self::handover::CODE_LIFETIME;
+use self::handover::TOKEN_PREFIX;
 use crate::credentials::{Credential, Credentials};
 use crate::error::CredentialsError;
 use crate::jwt::{Jwt, invalid};
-use crate::login::{FinishedLogin, Login, LoginReply, Provider, StartedLogin};
+use crate::login::{Account, FinishedLogin, Login, LoginReply, Provider, StartedLogin};
 use crate::passwords::{Attempt, Passwords};
 use crate::presented::{Authorization, Presented};
 use crate::principal::{AuthMethod, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::{MAX_TOKEN_BYTES, Secret, Verifier, sha256};
-use crate::session::{SESSION_LIFETIME, SealedCookie};
+use crate::session::{Purpose, SESSION_LIFETIME, SealedCookie};
 use crate::settings::AuthSettings;
 
 /// A secret is revoked if its file is empty or absent for this long. A file that is being replaced is so for a moment.
@@ -102,8 +106,11 @@ impl Authenticator {
                 return Ok(check.basic(&name, &password).await?.principal());
             }
             Some(Authorization::Bearer(token)) => {
-                return match check.token(token) {
-                    Some(found) => Ok(found.unexpired(check.now_ms)?.principal()),
+                if let Some(found) = check.token(token) {
+                    return Ok(found.unexpired(check.now_ms)?.principal());
+                }
+                return match token.strip_prefix(TOKEN_PREFIX.as_bytes()) {
+                    Some(sealed) => check.session_token(sealed).await,
                     None => check.bearer_jwt(token, id_token()?).await,
                 };
             }
@@ -118,7 +125,7 @@ impl Authenticator {
             return Ok(credential.principal(AuthMethod::Certificate, None));
         }
         if let Some(cookie) = request.session {
-            return check.session(cookie).await;
+            return check.session(cookie, Purpose::Cookie).await;
         }
         credentials.anonymous.clone().ok_or_else(|| {
             let note = if request.certificate.is_some() { "; no credential names the client certificate" } else { "" };
@@ -163,6 +170,15 @@ impl Authenticator {
         credentials.issuers.iter().filter_map(|issuer| Some(issuer.login.as_ref()?.provider.clone())).collect()
     }
 
+    /// Returns the issuers at which a client can get a JWT. Clients take the first one, so those for people lead.
+    pub fn authorization_servers(&self) -> Vec<String> {
+        let credentials = self.credentials.load();
+        let mut issuers: Vec<_> =
+            credentials.issuers.iter().filter(|issuer| issuer.is_authorization_server()).collect();
+        issuers.sort_by_key(|issuer| issuer.login.is_none());
+        issuers.into_iter().map(|issuer| issuer.name.to_string()).collect()
+    }
+
     /// Starts a login at a provider, which sends the browser back to `redirect_uri`. The end of the login returns `next`.
     ///
     /// # Errors
@@ -172,11 +188,12 @@ impl Authenticator {
         provider: &str,
         redirect_uri: &str,
         next: &str,
+        account: Account,
     ) -> Result<StartedLogin, AuthRefusal> {
         let credentials = self.credentials.load_full();
         let login = Login::find(&credentials, provider, self.settings.clock.now_millis());
         let login = login.ok_or_else(|| RefusalReason::LoginFailed.because("auth.file has no such provider"))?;
-        login.start(redirect_uri, next).await.map_err(|refusal| login.refused(refusal))
+        login.start(redirect_uri, next, account).await.map_err(|refusal| login.refused(refusal))
     }
 
     /// Checks the reply of a provider. `attempt` is the cookie of the start, which any process may have made.
@@ -292,9 +309,9 @@ impl<'a> Check<'a> {
         issuer.verify(jwt, self.now_ms).await.map_err(|refusal| refusal.of(&issuer.name))
     }
 
-    async fn session(&self, cookie: &str) -> Result<Principal, AuthRefusal> {
+    async fn session(&self, cookie: &str, purpose: Purpose) -> Result<Principal, AuthRefusal> {
         let ended = || RefusalReason::SessionEnded.because("the session has ended: log in again");
-        let cookie = SealedCookie::parse(cookie).ok_or_else(ended)?;
+        let cookie = SealedCookie::parse_as(cookie, purpose).ok_or_else(ended)?;
         if let Some(principal) = Login::resume(self.credentials, &cookie, self.now_ms) {
             return Ok(principal);
         }
@@ -345,7 +362,7 @@ mod tests {
             for sent in ["right", "guess", &token, &password] {
                 let cookie =
                     credentials.sessions.seal("a", &secret.verifier, sent.as_bytes(), 0, SESSION_LIFETIME).unwrap();
-                let session = authenticator.check(&credentials, None).session(&cookie).await;
+                let session = authenticator.check(&credentials, None).session(&cookie, Purpose::Cookie).await;
                 assert_eq!(session.is_ok(), sent == "right", "{sent}");
             }
         }

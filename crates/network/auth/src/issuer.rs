@@ -13,7 +13,7 @@ use crate::files::Files;
 use crate::jwk::{KeySet, Signed};
 use crate::jwt::{Jwt, invalid};
 use crate::key_cache::{KeyCache, Keys};
-use crate::login::LoginClient;
+use crate::login::{LoginClient, web_host};
 use crate::principal::{AuthMethod, Permission, Principal};
 use crate::refusal::{AuthRefusal, RefusalReason};
 use crate::secret::sha256;
@@ -92,6 +92,11 @@ impl Issuer {
             .then(|| format!("the keys of the issuer {} are fetched without TLS: use https or a file", self.name))
     }
 
+    /// Whether its JWTs are accepted in requests, and its name is an address.
+    pub(crate) fn is_authorization_server(&self) -> bool {
+        !self.audiences.is_empty() && web_host(&self.name).is_some()
+    }
+
     /// Checks a JWT that names this issuer.
     pub(crate) async fn verify(&self, jwt: &Jwt<'_>, now_ms: i64) -> Result<Principal, AuthRefusal> {
         jwt.check(&self.audiences, now_ms)?;
@@ -161,6 +166,11 @@ pub(crate) async fn check_signature(keys: &Keys, jwt: &Jwt<'_>) -> Result<(), Au
 }
 
 impl Grant {
+    /// Returns the condition, for the log.
+    pub(crate) fn condition(&self) -> String {
+        format!("{}:{}", self.claim, self.has)
+    }
+
     /// Providers copy the address into other claims, such as `preferred_username`. Only `sub` is their own choice.
     fn names_unverified_address(&self, jwt: &Jwt<'_>) -> bool {
         self.claim != "sub" && jwt.is_unverified(&self.has)

@@ -70,6 +70,17 @@ impl<'a> Jwt<'a> {
         find(&self.claims, claim).is_some_and(|value| !value.is_null())
     }
 
+    /// Returns the values of a claim, each as JSON.
+    pub(crate) fn values(&self, claim: &str) -> Vec<String> {
+        find(&self.claims, claim).map(items).unwrap_or_default().iter().map(Value::to_string).collect()
+    }
+
+    /// Whether the provider has left out a claim for its size, as Entra ID does above 200 groups.
+    pub(crate) fn has_overage(&self, claim: &str) -> bool {
+        let is_elsewhere = self.claims.get("_claim_names").is_some_and(|names| names.get(claim).is_some());
+        !self.has_claim(claim) && (is_elsewhere || (claim == "groups" && self.has("hasgroups", "true")))
+    }
+
     /// Adds claims from another source. Those of the token take precedence.
     pub(crate) fn add_missing(&mut self, claims: Map<String, Value>) {
         self.unverified.extend(unverified_addresses(&claims));

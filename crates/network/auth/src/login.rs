@@ -15,7 +15,8 @@ use http::Uri;
 use tokio::sync::Semaphore;
 
 use self::discovery::Discovery;
-pub use self::flow::{ATTEMPT_LIFETIME, FinishedLogin, LoginReply, NewSession, StartedLogin};
+pub(crate) use self::flow::no_randomness;
+pub use self::flow::{ATTEMPT_LIFETIME, Account, FinishedLogin, LoginReply, NewSession, StartedLogin};
 use crate::credentials::Credentials;
 use crate::document::LoginEntry;
 use crate::error::{CredentialsError, fail};
@@ -118,7 +119,7 @@ impl<'a> Login<'a> {
 }
 
 /// Returns `None` unless the text is an HTTP or HTTPS URL.
-fn web_host(url: &str) -> Option<String> {
+pub(crate) fn web_host(url: &str) -> Option<String> {
     let url: Uri = url.parse().ok()?;
     url.host().filter(|_| matches!(url.scheme_str(), Some("http" | "https"))).map(str::to_owned)
 }

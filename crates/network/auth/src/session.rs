@@ -41,9 +41,29 @@ impl Default for Sessions {
     }
 }
 
+/// The use for which a session is sealed. It is authenticated with the content, so the session opens for no other use.
+#[derive(Clone)]
+pub(crate) enum Purpose {
+    Cookie,
+    Code { challenge: String, end_ms: i64 },
+    Token,
+}
+
+impl Purpose {
+    /// No name of a credential or a provider has a NUL.
+    fn associated_data(&self, name: &str) -> Aad<String> {
+        Aad::from(match self {
+            Purpose::Cookie => name.to_owned(),
+            Purpose::Code { challenge, end_ms } => format!("{name}\0code {end_ms} {challenge}"),
+            Purpose::Token => format!("{name}\0token"),
+        })
+    }
+}
+
 /// A cookie that is not yet decrypted or verified.
 pub(crate) struct SealedCookie {
     pub name: String,
+    purpose: Purpose,
     nonce: [u8; NONCE_LEN],
     sealed: Vec<u8>,
 }
@@ -56,11 +76,16 @@ pub(crate) struct Opened<T> {
 
 impl SealedCookie {
     pub(crate) fn parse(value: &str) -> Option<Self> {
+        Self::parse_as(value, Purpose::Cookie)
+    }
+
+    pub(crate) fn parse_as(value: &str, purpose: Purpose) -> Option<Self> {
         let bytes = BASE64_URL_SAFE_NO_PAD.decode(Some(value).filter(|v| v.len() <= MAX_COOKIE_BYTES)?).ok()?;
         let [VERSION, length, rest @ ..] = bytes.as_slice() else { return None };
         let (name, rest) = rest.split_at_checked(usize::from(*length))?;
         let (nonce, sealed) = rest.split_first_chunk()?;
-        Some(SealedCookie { name: str::from_utf8(name).ok()?.to_owned(), nonce: *nonce, sealed: sealed.to_vec() })
+        let name = str::from_utf8(name).ok()?.to_owned();
+        Some(SealedCookie { name, purpose, nonce: *nonce, sealed: sealed.to_vec() })
     }
 }
 
@@ -86,9 +111,18 @@ impl Sessions {
         let mut content =
             [&end_ms.to_be_bytes()[..], &u16::try_from(secret.len()).ok()?.to_be_bytes(), secret].concat();
         content.resize(content.len().next_multiple_of(PADDED_BYTES), 0);
+        self.encrypt(name, verifier, &Purpose::Cookie, content)
+    }
+
+    /// Returns the same content, with the same end, for another purpose.
+    pub(crate) fn reseal(&self, cookie: &SealedCookie, verifier: &Verifier, purpose: &Purpose) -> Option<String> {
+        self.encrypt(&cookie.name, verifier, purpose, self.decrypt(cookie, verifier)?)
+    }
+
+    fn encrypt(&self, name: &str, verifier: &Verifier, purpose: &Purpose, mut content: Vec<u8>) -> Option<String> {
         let nonce = random::<NONCE_LEN>().ok()?;
         self.key(verifier)?
-            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), Aad::from(name), &mut content)
+            .seal_in_place_append_tag(Nonce::assume_unique_for_key(nonce), purpose.associated_data(name), &mut content)
             .ok()?;
         let start = [VERSION, u8::try_from(name.len()).ok()?];
         Some(BASE64_URL_SAFE_NO_PAD.encode([&start[..], name.as_bytes(), &nonce, &content].concat()))
@@ -102,9 +136,7 @@ impl Sessions {
         now_ms: i64,
         lifetime: Duration,
     ) -> Option<Opened<Vec<u8>>> {
-        let mut sealed = cookie.sealed.clone();
-        let nonce = Nonce::assume_unique_for_key(cookie.nonce);
-        let content = self.key(verifier)?.open_in_place(nonce, Aad::from(&cookie.name), &mut sealed).ok()?;
+        let content = self.decrypt(cookie, verifier)?;
         let (end_ms, rest) = content.split_first_chunk()?;
         let (length, padded) = rest.split_first_chunk()?;
         let secret = padded.get(..usize::from(u16::from_be_bytes(*length)))?;
@@ -112,6 +144,13 @@ impl Sessions {
         let end_ms = i64::from_be_bytes(*end_ms);
         let is_running = (1..=(lifetime + MAX_SKEW).as_millis() as i64).contains(&end_ms.saturating_sub(now_ms));
         is_running.then(|| Opened { content: secret.to_vec(), end_ms })
+    }
+
+    fn decrypt(&self, cookie: &SealedCookie, verifier: &Verifier) -> Option<Vec<u8>> {
+        let mut sealed = cookie.sealed.clone();
+        let nonce = Nonce::assume_unique_for_key(cookie.nonce);
+        let associated = cookie.purpose.associated_data(&cookie.name);
+        Some(self.key(verifier)?.open_in_place(nonce, associated, &mut sealed).ok()?.to_vec())
     }
 
     fn key(&self, verifier: &Verifier) -> Option<LessSafeKey> {

@@ -23,7 +23,7 @@ use crate::body::declared_size;
 use crate::body_budget::{BodyBudget, FREE_BYTES};
 use crate::caps::BodyCaps;
 use crate::errors::{connect_response, plain_response, text_response, to_status};
-use crate::gate::{Gate, Requester, challenge, is_browser};
+use crate::gate::{Gate, Requester, is_browser};
 use crate::internal::{self, is_internal};
 use crate::methods::{Method, Methods};
 use crate::observe::{RequestObserver, Watch};
@@ -194,7 +194,7 @@ impl ProcessService {
                 Err(fault) => {
                     let mut response = target.error(&parts.headers, fault);
                     // The admin port has no login page.
-                    challenge(&mut response, self.port == Port::Admin || !is_browser(&parts.headers));
+                    gate.challenge(&parts, &mut response, self.port == Port::Admin || !is_browser(&parts.headers));
                     return response;
                 }
             }

@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use flamestore_auth::{
-    AccessRole, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginReply, Presented, Principal, Provider,
-    RefusalReason, StartedLogin,
+    AccessRole, Account, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginReply, Presented, Principal,
+    Provider, RefusalReason, StartedLogin,
 };
 use flamestore_model::{Fault, FaultId, Kind};
 use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, USER_AGENT, VARY, WWW_AUTHENTICATE};
 use http::request::Parts;
 use http::{HeaderMap, HeaderValue, Response};
 
-use self::audit::Audit;
 pub use self::audit::AuditDetail;
+use self::audit::{Audit, log_login};
 pub use self::requester::Requester;
 use crate::errors::ERROR_HEADER;
 use crate::routes::Access;
@@ -66,16 +66,26 @@ pub trait AccessObserver: Send + Sync + 'static {
     fn refused(&self, request: &RefusedRequest<'_>);
 }
 
+/// Returns the URL of the server for a request, without a slash at its end.
+type OwnUrl = Arc<dyn Fn(&Parts) -> String + Send + Sync>;
+
 /// The check of credentials, shared by all ports.
 #[derive(Clone)]
 pub struct Gate {
     authenticator: Arc<Authenticator>,
     observer: Arc<dyn AccessObserver>,
+    own_url: Option<OwnUrl>,
 }
 
 impl Gate {
     pub fn new(authenticator: Arc<Authenticator>, observer: Arc<dyn AccessObserver>) -> Self {
-        Gate { authenticator, observer }
+        Gate { authenticator, observer, own_url: None }
+    }
+
+    /// Lets a refusal name the address of the metadata of RFC 9728.
+    #[must_use]
+    pub fn with_own_url(self, own_url: impl Fn(&Parts) -> String + Send + Sync + 'static) -> Self {
+        Gate { own_url: Some(Arc::new(own_url)), ..self }
     }
 
     /// Finds the credential of a request. An ended session counts as none.
@@ -107,7 +117,57 @@ impl Gate {
         let found = self.authenticator.login(name, secret, visit.address.map(|address| address.ip())).await;
         let (principal, session) = found.map_err(|refusal| self.refuse(&visit, &refusal))?;
         self.observer.admitted(&principal);
+        log_login(&principal, "browser", None, visit.address);
         Ok((principal, session))
+    }
+
+    /// Returns a code for `flamectl login`. Only the cookie counts, so a token cannot get another one.
+    ///
+    /// # Errors
+    /// If the request has no running session.
+    pub async fn issue_code(&self, parts: &Parts, challenge: &str) -> Result<String, Fault> {
+        let visit = Visit::of(parts, Access::Public, "login".into());
+        let session = cookie(&parts.headers, SESSION_COOKIE).unwrap_or_default();
+        let code = self.authenticator.issue_code(session, challenge, visit.address.map(|address| address.ip())).await;
+        code.map_err(|refusal| self.refuse(&visit, &refusal))
+    }
+
+    /// Returns the token for a code.
+    ///
+    /// # Errors
+    /// If the code is invalid, or is not for this verifier.
+    pub async fn redeem_code(&self, parts: &Parts, code: &str, verifier: &str) -> Result<(Principal, String), Fault> {
+        let visit = Visit::of(parts, Access::Public, "login".into());
+        let found = self.authenticator.redeem_code(code, verifier, visit.address.map(|address| address.ip())).await;
+        let (principal, token) = found.map_err(|refusal| self.refuse(&visit, &refusal))?;
+        self.observer.admitted(&principal);
+        log_login(&principal, "flamectl", None, visit.address);
+        Ok((principal, token))
+    }
+
+    pub fn authorization_servers(&self) -> Vec<String> {
+        self.authenticator.authorization_servers()
+    }
+
+    /// Like [`challenge`], but leads a client of MCP to its provider. Such clients read only the first scheme.
+    pub(crate) fn challenge(&self, parts: &Parts, response: &mut Response<Body>, with_basic: bool) {
+        match self.bearer_with_metadata(parts) {
+            Some(bearer) if response.status() == http::StatusCode::UNAUTHORIZED => {
+                for scheme in [bearer].into_iter().chain(with_basic.then_some(BASIC)) {
+                    response.headers_mut().append(WWW_AUTHENTICATE, scheme);
+                }
+            }
+            _ => challenge(response, with_basic),
+        }
+    }
+
+    fn bearer_with_metadata(&self, parts: &Parts) -> Option<HeaderValue> {
+        if !parts.uri.path().trim_end_matches('/').ends_with("/mcp") || self.authorization_servers().is_empty() {
+            return None;
+        }
+        let own_url = self.own_url.as_ref()?;
+        let metadata = format!("{}/.well-known/oauth-protected-resource/mcp", own_url(parts));
+        HeaderValue::from_str(&format!("Bearer realm=\"flamestore\", resource_metadata=\"{metadata}\"")).ok()
     }
 
     pub fn providers(&self) -> Vec<Provider> {
@@ -124,16 +184,25 @@ impl Gate {
         provider: &str,
         redirect_uri: &str,
         next: &str,
+        account: Account,
     ) -> Result<StartedLogin, Fault> {
-        let started = self.authenticator.start_login(provider, redirect_uri, next).await;
+        let started = self.authenticator.start_login(provider, redirect_uri, next, account).await;
         started.map_err(|refusal| self.refuse(&Visit::of(parts, Access::Public, "login".into()), &refusal))
     }
 
     pub async fn finish_login(&self, parts: &Parts, reply: &LoginReply) -> FinishedLogin {
         let finished = self.authenticator.finish_login(cookie(&parts.headers, LOGIN_COOKIE), reply).await;
+        let visit = Visit::of(parts, Access::Public, "login".into());
         match &finished.session {
-            Ok(session) => self.observer.admitted(&session.principal),
-            Err(refusal) => _ = self.refuse(&Visit::of(parts, Access::Public, "login".into()), refusal),
+            Ok(session) => {
+                self.observer.admitted(&session.principal);
+                log_login(&session.principal, "browser", Some(&session.grants.join(", ")), visit.address);
+                if let Some(detail) = session.warning.as_deref() {
+                    let user = session.principal.full_name();
+                    tracing::warn!(user = user.as_str(), detail, "a login may lack grants");
+                }
+            }
+            Err(refusal) => _ = self.refuse(&visit, refusal),
         }
         finished
     }

@@ -18,6 +18,7 @@ use serde_json::{Value, json};
 use crate::context::Context;
 use crate::forget::Forgetting;
 use crate::metrics::RequestMetrics;
+use crate::own_url::own_url;
 use crate::pages::Pages;
 use crate::refusals::Refusals;
 use crate::role::{Component, Endpoints};
@@ -31,7 +32,10 @@ pub(crate) fn build(
 ) -> Result<PortServices<ProcessService>, Fault> {
     let Context { config, memory, clock, decode_budget, metrics, authenticator, .. } = &**context;
     let refusals = Arc::new(Refusals::new(metrics.get(), clock.clone()));
-    let gate = authenticator.clone().map(|authenticator| Gate::new(authenticator, refusals));
+    let gate = authenticator.clone().map(|authenticator| {
+        let context = Arc::clone(context);
+        Gate::new(authenticator, refusals).with_own_url(move |parts| own_url(&context.config, parts))
+    });
     let pages = Pages::new(context);
     let declared = Arc::new(OnceLock::<Vec<Value>>::new());
     let list = declared.clone();

@@ -1,11 +1,14 @@
 //! The session of the UI at `/api/v1/session`: GET describes the caller, POST logs in, and DELETE logs out.
 
+mod handover;
 mod login;
+mod metadata;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
+use axum::body::Body;
 use axum::extract::{Request, State};
 use axum::response::{AppendHeaders, IntoResponse, Response};
 use flamestore_auth::{AccessRole, AuthMethod, Principal, SESSION_LIFETIME, TenantScope};
@@ -49,6 +52,9 @@ pub(crate) fn routes(context: Arc<Context>, gate: Option<Gate>) -> HttpRoutes {
         .delete(PATH, Access::Public, log_out)
         .get("/api/v1/login", Access::Public, login::start)
         .get("/api/v1/login/callback", Access::Public, login::finish)
+        .post("/api/v1/login/code", Access::Public, handover::code)
+        .post("/api/v1/login/token", Access::Public, handover::token)
+        .get("/.well-known/oauth-protected-resource/mcp", Access::Public, metadata::show)
         .with_state(Arc::new(sessions))
 }
 
@@ -63,10 +69,8 @@ async fn show(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
 async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Response {
     let (parts, body) = request.into_parts();
     let checked = async {
-        let gate = sessions.gate.as_ref().ok_or_else(|| Fault::invalid("there is no login without auth.file"))?;
-        let body = read_body(&parts, body, MAX_LOGIN_BYTES).await?;
-        // The message of the parser could quote the secret.
-        let form: Value = serde_json::from_slice(&body).unwrap_or_default();
+        let gate = sessions.required_gate()?;
+        let form = read_form(&parts, body).await?;
         let secret =
             form["secret"].as_str().ok_or_else(|| Fault::invalid("a login needs JSON with name and secret"))?;
         gate.log_in(&parts, form["name"].as_str().unwrap_or(""), secret).await
@@ -76,12 +80,24 @@ async fn log_in(State(sessions): State<Arc<Sessions>>, request: Request) -> Resp
             let cookie = sessions.cookie(&parts, is_https(&parts), &session, SESSION_LIFETIME, sessions.allows_frames);
             ([(SET_COOKIE, cookie)], sessions.describe(Some(&principal))).into_response()
         }
-        Err(fault) => {
-            let mut response = plain_response(fault);
-            challenge(&mut response, false);
-            response
-        }
+        Err(fault) => refused(fault),
     }
+}
+
+/// Invalid JSON counts as empty, because the message of the parser could quote a secret.
+async fn read_form(parts: &Parts, body: Body) -> Result<Value, Fault> {
+    let body = read_body(parts, body, MAX_LOGIN_BYTES).await?;
+    Ok(serde_json::from_slice(&body).unwrap_or_default())
+}
+
+fn no_login() -> Fault {
+    Fault::invalid("there is no login without auth.file")
+}
+
+fn refused(fault: Fault) -> Response {
+    let mut response = plain_response(fault);
+    challenge(&mut response, false);
+    response
 }
 
 async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
@@ -92,6 +108,10 @@ async fn log_out(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Respons
 }
 
 impl Sessions {
+    fn required_gate(&self) -> Result<&Gate, Fault> {
+        self.gate.as_ref().ok_or_else(no_login)
+    }
+
     fn describe(&self, principal: Option<&Principal>) -> Response {
         let (roles, scope) = match principal {
             Some(principal) => (principal.roles(), principal.tenants(shown_role(principal))),

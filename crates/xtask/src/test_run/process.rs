@@ -42,6 +42,8 @@ fn execute(test: &Test, environment: &[(&str, &str)], start: Instant) -> io::Res
         .args(["--exact", &test.name, "--include-ignored", "--nocapture", "--quiet"])
         .current_dir(&test.program.package)
         .envs(environment.iter().copied())
+        // Keeps flamectl away from the logins in the home folder.
+        .env("FLAMESTORE_LOGINS", "/dev/null/logins")
         .stdin(Stdio::null())
         .stdout(file.try_clone()?)
         .stderr(file.try_clone()?)

@@ -3,7 +3,7 @@
 use http::StatusCode;
 use prost::Message;
 
-use crate::client::target::Login;
+use crate::client::target::{Login, STORED};
 use crate::failure::{Exit, Failure};
 
 /// Maximum number of characters that are shown from an error response in an unknown format.
@@ -43,8 +43,9 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
     Some(match (status, login) {
         (StatusCode::UNAUTHORIZED, _) if is_about_tenant => "check --tenant or FLAMESTORE_TENANT".to_owned(),
         (StatusCode::UNAUTHORIZED, None) => {
-            "set FLAMESTORE_TOKEN or FLAMESTORE_BASIC_AUTH, or use --tls-cert".to_owned()
+            "run `flamectl login`, set FLAMESTORE_TOKEN or FLAMESTORE_BASIC_AUTH, or use --tls-cert".to_owned()
         }
+(StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED => "run `flamectl login`".to_owned(),
         (StatusCode::UNAUTHORIZED, Some(login)) => format!("check {}", login.source),
         (StatusCode::FORBIDDEN, _) => "use another credential or --tenant, or ask the operator for access".to_owned(),
         (StatusCode::NOT_FOUND, _) if words == "404 page not found" => {

@@ -9,6 +9,10 @@ use percent_encoding::percent_decode_str;
 
 use crate::cli::Connection;
 use crate::failure::Failure;
+use crate::login::stored::TokenFile;
+
+/// The source of a token that no option has given.
+pub(super) const STORED: &str = "the token of `flamectl login`";
 
 /// A shorter secret is not masked, because it would also match ordinary words.
 const MIN_MASKED_BYTES: usize = 6;
@@ -29,8 +33,11 @@ impl fmt::Debug for Login {
 }
 
 impl Login {
-    fn bearer(token: &str) -> Result<Login, Failure> {
-        let source = "--token or FLAMESTORE_TOKEN";
+    fn stored(url: &str) -> Option<Login> {
+        Login::bearer(TokenFile::of(url)?.read()?.trim(), STORED).ok()
+    }
+
+    fn bearer(token: &str, source: &'static str) -> Result<Login, Failure> {
         if HeaderValue::from_str(token).is_err() {
             return Err(Failure::usage(format!("{source} must be one line without control characters")));
         }
@@ -49,7 +56,8 @@ impl Login {
     }
 }
 
-/// Returns the URL without user, password and final slash, and the credentials. Options take precedence over the URL.
+/// Returns the URL without user, password and final slash, and the credentials. Options take precedence over the URL,
+/// and both over a stored token.
 pub(super) fn read(connection: &Connection) -> Result<(String, Option<Login>), Failure> {
     let (url, userinfo) = split_url(&connection.url)?;
     let login = match (given(connection.token.as_deref()), given(connection.basic_auth.as_deref())) {
@@ -58,10 +66,11 @@ pub(super) fn read(connection: &Connection) -> Result<(String, Option<Login>), F
                 "give only one of --token (FLAMESTORE_TOKEN) and --basic-auth (FLAMESTORE_BASIC_AUTH)",
             ));
         }
-        (Some(token), None) => Some(Login::bearer(token.trim())?),
+        (Some(token), None) => Some(Login::bearer(token.trim(), "--token or FLAMESTORE_TOKEN")?),
         (None, Some(pair)) => Some(Login::basic(pair, "--basic-auth or FLAMESTORE_BASIC_AUTH")),
         (None, None) => userinfo.map(|pair| Login::basic(&pair, "the user and password in --url")),
     };
+    let login = login.or_else(|| Login::stored(&url));
     Ok((url, login))
 }
 

@@ -65,6 +65,12 @@ export function LoginPage({ optional }: { optional: boolean }) {
           Log in with {provider.name}
         </button>
       ))}
+      {loginProblem &&
+        providers.map((provider) => (
+          <button key={provider.url} type="button" onClick={() => leaveForProvider(provider, 'another')}>
+            Use another account{providers.length > 1 && ` of ${provider.name}`}
+          </button>
+        ))}
       {providers.length > 0 && <p class="quiet alternative">or with a password or a token</p>}
       <label>
         Name

@@ -34,7 +34,7 @@ function restoreLink(): boolean {
 export const loginProblem = takeProblem();
 export const returnedFromProvider = restoreLink();
 
-export function leaveForProvider({ url }: Provider) {
+export function leaveForProvider({ url }: Provider, account?: 'another') {
   const { page, params } = location.value;
   const link = href(page, params).slice(base.length);
   try {
@@ -44,5 +44,6 @@ export function leaveForProvider({ url }: Provider) {
   }
   const start = new URL(url, document.baseURI);
   start.searchParams.set('next', link.length > MAX_NEXT ? `?${RESUME}` : link);
+  if (account) start.searchParams.set('account', account);
   window.location.assign(start);
 }

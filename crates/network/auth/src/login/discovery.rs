@@ -24,6 +24,15 @@ pub(super) struct Endpoints {
     jwks_uri: String,
     pub scopes_supported: Option<Vec<String>>,
     pub token_endpoint_auth_methods_supported: Option<Vec<String>>,
+    prompt_values_supported: Option<Vec<String>>,
+}
+
+impl Endpoints {
+    /// Some providers refuse `select_account`. Google documents no `login`, and lists no values.
+    pub(super) fn prompt_for_another_account(&self) -> &'static str {
+        let is_listed = self.prompt_values_supported.iter().flatten().any(|value| value == "select_account");
+        if is_listed || self.issuer == "https://accounts.google.com" { "select_account" } else { "login" }
+    }
 }
 
 pub(super) struct Discovery {

@@ -34,6 +34,14 @@ pub(super) struct Attempt {
     next: String,
 }
 
+/// The account for a login.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Account {
+    /// The provider may use the one that is signed in.
+    Current,
+    Another,
+}
+
 pub struct StartedLogin {
     /// The page of the provider.
     pub url: String,
@@ -63,18 +71,27 @@ pub struct NewSession {
     pub principal: Principal,
     pub cookie: String,
     pub lifetime: Duration,
+    /// The conditions of the grants that matched.
+    pub grants: Vec<String>,
+    /// Says why the session may lack grants.
+    pub warning: Option<String>,
 }
 
 fn failed(message: impl Into<String>) -> AuthRefusal {
     RefusalReason::LoginFailed.because(message)
 }
 
-pub(super) fn no_randomness() -> AuthRefusal {
+pub(crate) fn no_randomness() -> AuthRefusal {
     RefusalReason::Busy.because("the session cannot be started: try again")
 }
 
 impl<'a> Login<'a> {
-    pub(crate) async fn start(&self, redirect_uri: &str, next: &str) -> Result<StartedLogin, AuthRefusal> {
+    pub(crate) async fn start(
+        &self,
+        redirect_uri: &str,
+        next: &str,
+        account: Account,
+    ) -> Result<StartedLogin, AuthRefusal> {
         let endpoints = self.client.discovery.endpoints().await?;
         let fresh = || random::<32>().map(|bytes| BASE64_URL_SAFE_NO_PAD.encode(bytes)).map_err(|_| no_randomness());
         let attempt = Attempt {
@@ -84,6 +101,7 @@ impl<'a> Login<'a> {
             redirect_uri: redirect_uri.to_owned(),
             next: next.to_owned(),
         };
+        let prompt = (account == Account::Another).then(|| ("prompt", endpoints.prompt_for_another_account()));
         let query = Serializer::new(String::new())
             .append_pair("response_type", "code")
             .append_pair("client_id", &self.client.client_id)
@@ -93,6 +111,7 @@ impl<'a> Login<'a> {
             .append_pair("nonce", &attempt.nonce)
             .append_pair("code_challenge", &BASE64_URL_SAFE_NO_PAD.encode(sha256(attempt.code_verifier.as_bytes())))
             .append_pair("code_challenge_method", "S256")
+            .extend_pairs(prompt)
             .finish();
         let page = &endpoints.authorization_endpoint;
         let separator = if page.contains('?') { '&' } else { '?' };

@@ -12,15 +12,19 @@ use serde::{Deserialize, Serialize};
 use super::flow::{NewSession, no_randomness};
 use super::{Login, MAX_LIFETIME, shown};
 use crate::credentials::Credentials;
+use crate::issuer::Grant;
 use crate::jwt::Jwt;
 use crate::principal::{AuthMethod, Permission, Principal, User};
 use crate::refusal::{AuthRefusal, RefusalReason};
+use crate::secret::Verifier;
 use crate::session::{MAX_SKEW, Opened, SealedCookie};
 
 /// The start of the name in the cookie of a session.
 const SESSION: &str = "login:";
 /// More grants would not fit into a cookie.
 const MAX_GRANTS: usize = 160;
+/// The message of a failure must fit into a cookie, in which a byte can take three.
+const MAX_RECEIVED_BYTES: usize = 500;
 const NAME_CLAIMS: [&str; 3] = ["preferred_username", "email", "name"];
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +57,13 @@ impl<'a> Login<'a> {
         let Some(principal) = self.principal(&content, self.now_ms.saturating_add(lifetime.as_millis() as i64)) else {
             return Err(self.no_grant(jwt, &content.name, user_info_problem));
         };
-        Ok(NewSession { principal, cookie: self.seal(SESSION, &content, lifetime)?, lifetime })
+        Ok(NewSession {
+            principal,
+            cookie: self.seal(SESSION, &content, lifetime)?,
+            lifetime,
+            grants: self.issuer.matching(jwt).map(Grant::condition).collect(),
+            warning: self.overage(jwt),
+        })
     }
 
     fn no_grant(&self, jwt: &Jwt<'_>, name: &str, user_info_problem: Option<String>) -> AuthRefusal {
@@ -61,7 +71,16 @@ impl<'a> Login<'a> {
         if self.issuer.withholds_grant(jwt) {
             message += "; the provider says that the e-mail address is not verified";
         }
-        let absent: BTreeSet<&str> = self.issuer.claims().filter(|claim| !jwt.has_claim(claim)).collect();
+        let (present, mut absent): (BTreeSet<&str>, BTreeSet<&str>) =
+            self.issuer.claims().partition(|claim| jwt.has_claim(claim));
+        for claim in &present {
+            let values = listed(&jwt.values(claim), MAX_RECEIVED_BYTES / present.len());
+            message += &format!("; the claim `{claim}` has {values}");
+        }
+        if let Some(overage) = self.overage(jwt) {
+            message += &format!("; {overage}");
+        }
+        absent.retain(|claim| !jwt.has_overage(claim));
         if !absent.is_empty() {
             message += &format!("; the provider has sent no claim `{}`", Vec::from_iter(absent).join("` or `"));
             message += " (the user may be in no group, or the client may lack a scope)";
@@ -72,9 +91,26 @@ impl<'a> Login<'a> {
         RefusalReason::NoGrant.because(message)
     }
 
+    fn overage(&self, jwt: &Jwt<'_>) -> Option<String> {
+        let claim = self.issuer.claims().find(|claim| jwt.has_overage(claim))?;
+        Some(format!(
+            "the provider has left out the claim `{claim}`, as Entra ID does above 200 groups (overage): let it send only \
+             the groups that are assigned to the application, or grant by app roles"
+        ))
+    }
+
+    /// Returns the login that a session names, without a check of the session.
+    pub(crate) fn of_session(credentials: &'a Credentials, cookie: &SealedCookie, now_ms: i64) -> Option<Self> {
+        Login::find(credentials, cookie.name.strip_prefix(SESSION)?, now_ms)
+    }
+
+    pub(crate) fn cookie_key(&self) -> &Verifier {
+        &self.client.cookie_key
+    }
+
     /// Returns `None` if the cookie is of another kind, or if its session has ended or has no grant left.
     pub(crate) fn resume(credentials: &'a Credentials, cookie: &SealedCookie, now_ms: i64) -> Option<Principal> {
-        let login = Login::find(credentials, cookie.name.strip_prefix(SESSION)?, now_ms)?;
+        let login = Login::of_session(credentials, cookie, now_ms)?;
         let Opened { content, end_ms } = login.open::<Content>(cookie, MAX_LIFETIME)?;
         let end_ms = end_ms.min(content.start_ms.saturating_add(login.client.lifetime.as_millis() as i64));
         let has_started = content.start_ms.saturating_sub(now_ms) <= MAX_SKEW.as_millis() as i64;
@@ -102,4 +138,19 @@ impl<'a> Login<'a> {
         let opened = self.credentials.sessions.open(cookie, &self.client.cookie_key, self.now_ms, lifetime)?;
         Some(Opened { content: serde_json::from_slice(&opened.content).ok()?, end_ms: opened.end_ms })
     }
+}
+
+/// Lists the first values, and counts the others.
+fn listed(values: &[String], max_bytes: usize) -> String {
+    if values.is_empty() {
+        return "no value".to_owned();
+    }
+    let mut text = String::new();
+    for (position, value) in values.iter().enumerate() {
+        if text.len() + value.len() > max_bytes {
+            return format!("{text}… ({} more)", values.len() - position);
+        }
+        text += &format!("{}, ", shown(value));
+    }
+    text.trim_end_matches(", ").to_owned()
 }

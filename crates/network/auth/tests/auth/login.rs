@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use flamestore_auth::RefusalReason::{InvalidJwt, ProviderUnavailable, SessionEnded};
 use flamestore_auth::{
-    ATTEMPT_LIFETIME, AccessRole, AuthRefusal, AuthSettings, Authenticator, CallIssuer, IssuerRequest, IssuerResponse,
-    LoginReply, NewSession, REVOKE_AFTER,
+    ATTEMPT_LIFETIME, AccessRole, Account, AuthRefusal, AuthSettings, Authenticator, CODE_LIFETIME, CallIssuer,
+    IssuerRequest, IssuerResponse, LoginReply, NewSession, REVOKE_AFTER, token_sha256,
 };
 use http::StatusCode;
 use parking_lot::Mutex;
@@ -68,7 +68,8 @@ impl Setup {
     /// Runs a login whose ID token has these changes of its claims. The user takes `delay` at the provider.
     async fn log_in(&self, signer: &Signer, claims: &Value, delay: Duration) -> Result<NewSession, AuthRefusal> {
         let first = self.process();
-        let started = first.start_login(&first.providers()[0].id, "https://profiles.example/back", "").await?;
+        let started =
+            first.start_login(&first.providers()[0].id, "https://profiles.example/back", "", Account::Current).await?;
         let query = started.url.split_once('?').unwrap().1;
         let parameters: HashMap<_, _> = form_urlencoded::parse(query.as_bytes()).into_owned().collect();
         assert_eq!([&parameters["policy"], &parameters["code_challenge_method"]], ["a", "S256"]);
@@ -80,6 +81,15 @@ impl Setup {
         assert_eq!(brief(session(&started.attempt).to(&first).await), Err(SessionEnded));
         assert!(!first.finish_login(Some(&started.attempt), &LoginReply::default()).await.ends_attempt);
         self.process().finish_login(Some(&started.attempt), &reply).await.session
+    }
+
+    /// Returns the cookie, the code and the token of one session. Each comes from another process.
+    async fn hand_over(&self, delay: Duration) -> [String; 3] {
+        let cookie = self.with_claims(json!({})).await.unwrap().cookie;
+        self.site.clock.advance(delay);
+        let code = self.process().issue_code(&cookie, &token_sha256("verifier"), None).await.unwrap();
+        let (_, token) = self.process().redeem_code(&code, "verifier", None).await.unwrap();
+        [cookie, code, token]
     }
 
     async fn with_claims(&self, claims: Value) -> Result<NewSession, AuthRefusal> {
@@ -272,4 +282,66 @@ async fn an_unverified_address_in_a_bearer_token_gets_no_grant() {
             setup.signer.token(&json!({"aud": "api", "email": "ops@example.org", "email_verified": is_verified}));
         assert_eq!(bearer(&token).to(&setup.process()).await.is_ok(), is_verified);
     }
+}
+
+#[tokio::test]
+async fn a_refusal_shows_the_groups_that_arrived_or_their_overage() {
+    let setup = Setup::new();
+    refused(setup.with_claims(json!({"groups": ["/perf", "a"]})).await, r#"`groups` has "/perf", "a""#);
+    refused(setup.with_claims(json!({"groups": vec!["group1"; 200]})).await, "(150 more)");
+    setup.responses.lock().insert("/user", json!({"sub": "ada"}));
+    refused(setup.with_claims(json!({"groups": null, "_claim_names": {"groups": "src1"}})).await, "(overage)");
+}
+
+#[tokio::test]
+async fn a_token_has_the_rights_and_the_end_of_its_session() {
+    let setup = Setup::new();
+    let [_, _, token] = setup.hand_over(Duration::from_secs(8 * 3600 - 1)).await;
+    assert_eq!(bearer(&token).to(&setup.process()).await.unwrap().roles(), [AccessRole::Reader]);
+    setup.site.clock.advance(Duration::from_secs(1));
+    assert_eq!(brief(bearer(&token).to(&setup.process()).await), Err(SessionEnded));
+}
+
+#[tokio::test]
+async fn an_altered_token_and_one_of_another_installation_are_refused() {
+    let setup = Setup::new();
+    let [_, _, token] = setup.hand_over(Duration::ZERO).await;
+    let process = setup.process();
+    for (position, old) in token.char_indices() {
+        let mut altered = token.clone();
+        altered.replace_range(position..=position, if old == 'A' { "B" } else { "A" });
+        assert!(bearer(&altered).to(&process).await.is_err(), "{position}");
+    }
+    let other = Setup::new();
+    let session_key_file = Some(other.site.write("key", "the-key-of-another-installation"));
+    let with_key = Authenticator::load(AuthSettings { session_key_file, ..other.site.settings() }).unwrap();
+    assert_eq!(brief(bearer(&token).to(&with_key).await), Err(SessionEnded));
+    other.site.write("secret", "the-secret-of-another-installation");
+    assert_eq!(brief(bearer(&token).to(&other.process()).await), Err(SessionEnded));
+}
+
+#[tokio::test]
+async fn a_cookie_a_code_and_a_token_cannot_stand_for_each_other() {
+    let setup = Setup::new();
+    let [cookie, code, token] = setup.hand_over(Duration::ZERO).await;
+    let process = setup.process();
+    let (_, code) = code.split_once('.').unwrap();
+    for sealed in [code, token.strip_prefix("fsl_").unwrap()] {
+        assert_eq!(brief(session(sealed).to(&process).await), Err(SessionEnded));
+        assert!(process.issue_code(sealed, &token_sha256("verifier"), None).await.is_err());
+    }
+    for sealed in [code, cookie.as_str()] {
+        assert_eq!(brief(bearer(&format!("fsl_{sealed}")).to(&process).await), Err(SessionEnded));
+    }
+}
+
+#[tokio::test]
+async fn a_code_needs_its_verifier_and_expires() {
+    let setup = Setup::new();
+    let [_, code, _] = setup.hand_over(Duration::ZERO).await;
+    let process = setup.process();
+    assert!(process.redeem_code(&code, &token_sha256("verifier"), None).await.is_err());
+    setup.site.clock.advance(CODE_LIFETIME);
+    assert!(process.redeem_code(&code, "verifier", None).await.is_err());
+    assert!(process.redeem_code(&format!("9{code}"), "verifier", None).await.is_err(), "its end is sealed");
 }

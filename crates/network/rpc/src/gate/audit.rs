@@ -1,4 +1,4 @@
-//! Logs administrative changes with their credential.
+//! Logs logins and administrative changes with their credential.
 
 use std::net::SocketAddr;
 
@@ -13,6 +13,19 @@ use crate::tenant::Tenants;
 /// A response extension that says in the audit log what was changed, if the path does not.
 #[derive(Debug, Clone)]
 pub struct AuditDetail(pub String);
+
+/// `grants` are known only at the end of a login at a provider.
+pub(super) fn log_login(principal: &Principal, client: &str, grants: Option<&str>, address: Option<SocketAddr>) {
+    tracing::info!(
+        credential = principal.name(),
+        user = principal.user().map(|user| &*user.name),
+        subject = principal.subject(),
+        client,
+        grants,
+        address = address.map(display),
+        "logged in"
+    );
+}
 
 /// A change in progress. It is logged on drop, because it may take effect even if the client disconnects.
 pub(super) struct Audit {
@@ -59,6 +72,7 @@ impl Drop for Audit {
     fn drop(&mut self) {
         tracing::info!(
             credential = self.principal.name(),
+            user = self.principal.user().map(|user| &*user.name),
             subject = self.principal.subject(),
             tenant = self.tenant.as_deref(),
             method = self.method.as_str(),

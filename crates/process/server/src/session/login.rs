@@ -8,15 +8,14 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::{AppendHeaders, IntoResponse, Response};
-use flamestore_auth::{ATTEMPT_LIFETIME, LoginReply, Provider};
-use flamestore_model::Fault;
+use flamestore_auth::{ATTEMPT_LIFETIME, Account, LoginReply, Provider};
 use flamestore_rpc::{LOGIN_COOKIE, plain_response};
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, LOCATION, REFERRER_POLICY, SET_COOKIE};
 use http::request::Parts;
 use serde_json::{Value, json};
 
-use super::{Sessions, is_https};
+use super::{Sessions, is_https, no_login};
 use crate::own_url::own_url;
 
 /// The ways from each route to the root of the UI.
@@ -30,13 +29,15 @@ const PROBLEM_LIFETIME: Duration = Duration::from_secs(60);
 const PROBLEM_FRAGMENT: &str = "#login-failed";
 
 pub(super) async fn start(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
-    let Some(gate) = &sessions.gate else { return no_login() };
+    let Some(gate) = &sessions.gate else { return plain_response(no_login()) };
     let mut parameters = parameters(&parts);
     let next = parameters.remove("next").filter(|next| is_page(next)).unwrap_or_default();
     let first_provider = || gate.providers().into_iter().next().map(|provider| provider.id);
     let provider = parameters.remove("provider").or_else(first_provider).unwrap_or_default();
     let redirect_uri = format!("{}/api/v1/login/callback", own_url(&sessions.context.config, &parts));
-    match gate.start_login(&parts, &provider, &redirect_uri, &next).await {
+    let wants_another = parameters.get("account").is_some_and(|account| account == "another");
+    let account = if wants_another { Account::Another } else { Account::Current };
+    match gate.start_login(&parts, &provider, &redirect_uri, &next, account).await {
         Ok(started) => redirect(&started.url, [sessions.attempt_cookie(&parts, &started.attempt, ATTEMPT_LIFETIME)]),
         Err(fault) => redirect(
             &format!("{FROM_START}{next}{PROBLEM_FRAGMENT}"),
@@ -47,7 +48,7 @@ pub(super) async fn start(State(sessions): State<Arc<Sessions>>, parts: Parts) -
 
 /// Unknown parameters are ignored, because providers add their own.
 pub(super) async fn finish(State(sessions): State<Arc<Sessions>>, parts: Parts) -> Response {
-    let Some(gate) = &sessions.gate else { return no_login() };
+    let Some(gate) = &sessions.gate else { return plain_response(no_login()) };
     let mut parameters = parameters(&parts);
     let reply = LoginReply {
         state: parameters.remove("state").unwrap_or_default(),
@@ -97,10 +98,6 @@ impl Sessions {
         let secure = if self.is_https_login(parts) { "; Secure" } else { "" };
         format!("Path={}; Max-Age={}; SameSite=Lax{secure}", self.cookie_path(parts), lifetime.as_secs())
     }
-}
-
-fn no_login() -> Response {
-    plain_response(Fault::invalid("there is no login without auth.file"))
 }
 
 fn parameters(parts: &Parts) -> HashMap<String, String> {

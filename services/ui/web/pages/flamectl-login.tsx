@@ -1,0 +1,63 @@
+import { useState } from 'preact/hooks';
+import { fields, string } from '../api/decode';
+import { CopyButton } from '../components/frame-actions';
+import { href, location } from '../state/location';
+import { client, identity } from '../state/session';
+
+function Code({ code }: { code: string }) {
+  return (
+    <>
+      <p role="status">Paste this code into your terminal. Give it to nobody else.</p>
+      <input type="text" aria-label="Code" readOnly value={code} />
+      <CopyButton text={code} />
+    </>
+  );
+}
+
+function Confirmation() {
+  const [code, setCode] = useState('');
+  const [problem, setProblem] = useState('');
+
+  async function confirm() {
+    const { params } = location.value;
+    const request = { challenge: params.get('flamectl'), listener: params.get('listener') ?? undefined };
+    try {
+      const answer = fields(await client.call('api/v1/login/code', request));
+      if (answer.redirect) window.location.replace(string(answer.redirect));
+      else setCode(string(answer.code));
+    } catch (e) {
+      setProblem(e instanceof Error ? e.message : String(e));
+    }
+  }
+
+  // A page that may frame the UI could hide the question, and steer a click to the button.
+  if (window.top !== window) return <p>Open this link in a tab of its own.</p>;
+  if (code) return <Code code={code} />;
+  return (
+    <>
+      <p>
+        flamectl will act as <strong>{identity.value.name}</strong> until this session expires. Confirm only if you have
+        just run <code>flamectl login</code> yourself.
+      </p>
+      {problem && (
+        <p class="notice error" role="alert">
+          {problem}
+        </p>
+      )}
+      <button type="button" class="primary" onClick={confirm}>
+        Confirm
+      </button>
+      <a href={href('')}>Cancel</a>
+    </>
+  );
+}
+
+/** The link of `flamectl login` leads here. */
+export function FlamectlLoginPage() {
+  return (
+    <div class="card login">
+      <h1>Log in to flamectl</h1>
+      <Confirmation />
+    </div>
+  );
+}
