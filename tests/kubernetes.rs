@@ -4,6 +4,7 @@ mod api_server;
 mod discovery;
 mod labels;
 mod pods;
+mod teams;
 mod untrusted;
 mod urls;
 

@@ -2,7 +2,7 @@
 
 mod admin_port;
 mod isolation;
-mod login;
+pub(crate) mod login;
 mod outbound;
 mod refusals;
 mod rotation;

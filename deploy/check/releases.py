@@ -30,6 +30,7 @@ CHART = pathlib.Path(__file__).resolve().parents[2] / "helm/flamestore"
 BUCKET = {"storage": {"backend": "s3", "s3": {"bucket_name": "profiles"}}}
 DISCOVERY = {"discovery": {"enabled": True}}
 EBPF = {"ebpf": {"enabled": True}}
+INGRESS: Manifest = {"enabled": True, "hosts": ["p.example.org"], "tls": [{"hosts": ["*.example.org"]}]}
 IDS = {"runAsUser", "runAsGroup", "fsGroup"}
 
 
@@ -89,12 +90,24 @@ class Rendered(unittest.TestCase):
             (DISCOVERY | {"pyroscope": {"serviceAccount": {"create": False}}}, "service account default"),
             ({"pyroscope": {"extraArgs": {"discovery.enabled": True}}}, "have no token"),
             ({**tenants, **EBPF}, "ebpf.tenant is anonymous"),
+            ({**tenants, **EBPF, "discovery": {"tenant": "a", "tenants": {"shop": "b"}}}, "discovery.tenants is b"),
+            ({"discovery": {"tenants": {"shop": "a"}}}, "discovery.tenants requires"),
             ({**tenants, "dataSource": {"enabled": True}}, "dataSource.tenant is anonymous"),
             (roles(service={"nodePort": 30040}), "Services of all roles"),
             (roles(service={"loadBalancerIP": "192.0.2.1"}), "Services of all roles"),
         ]
         for values, words in cases:
             self.assertRaisesRegex(Refused, words, render, values)
+
+    def test_only_an_unambiguous_ingress_sets_the_external_url(self) -> None:
+        self.assertIn('"-api.external-url=https://p.example.org"', json.dumps(render({"ingress": INGRESS})))
+        cases: list[Manifest] = [
+            {"ingress": INGRESS | {"hosts": ["p.example.org", "q.example.org"]}},
+            {"ingress": INGRESS | {"hosts": ["p.example.com"]}},
+            {"ingress": INGRESS, "pyroscope": {"structuredConfig": {"api": {"external-url": ""}}}},
+        ]
+        for values in cases:
+            self.assertNotIn("-api.external-url", json.dumps(render(values)))
 
     def test_own_pods_ask_only_for_the_profiles_that_they_have(self) -> None:
         asked = {f"profiles.grafana.com/{name}.scrape": "true" for name in ("cpu", "memory", "goroutine", "block", "mutex")}
@@ -301,6 +314,13 @@ class Installed(unittest.TestCase):
 
     def ingesters(self, method: str = "GET", path: str = "", body: Manifest | None = None) -> Any:
         return self.call(method, f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/flamestore-ingester{path}", body)
+
+    def test_an_upgrade_does_not_move_the_address_of_logins(self) -> None:
+        auth = {"auth": {"enabled": True}}
+        self.apply(auth)
+        self.apply(auth | {"ingress": INGRESS})
+        workload = self.call("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/flamestore")
+        self.assertNotIn("-api.external-url", json.dumps(workload))
 
     def test_the_notes_say_whether_pods_are_profiled(self) -> None:
         self.assertRegex(self.apply({"alloy": {"enabled": True}}), "Discovery is off.*alloy.enabled installs no agent")

@@ -192,7 +192,9 @@ discovery:
   namespaces: []
   # If false, grant the rights to the service account yourself.
   createRoles: true
-  # With multi-tenancy, the tenant of the profiles.
+  # With multi-tenancy, the tenants of namespaces, also for ebpf: {shop: team-a} (docs/operations/teams.md).
+  tenants: {}
+  # With multi-tenancy, the tenant of all other namespaces.
   tenant: anonymous
   interval: 15s
   # Any of cpu, memory, goroutine, block, mutex and fgprof. Default: all; with ebpf.enabled, all but cpu.

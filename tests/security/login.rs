@@ -1,6 +1,6 @@
 //! Tests the login with OpenID Connect at real providers. The tests of `auth` have the ID tokens that those never send.
 
-mod browser;
+pub(crate) mod browser;
 mod keycloak;
 
 use flamestore_tests::gitea::Gitea;

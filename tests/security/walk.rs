@@ -49,7 +49,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         }
         ("POST", "/mcp" | "/mcp/") => "reader",
         ("GET" | "POST", "/api/v1/lines" | "/api/v1/debuginfo/missing") => "reader",
-        ("GET", "/api/v1/regressions/current") => "reader",
+        ("GET", "/api/v1/regressions/current" | "/api/v1/status/targets") => "reader",
         ("DELETE", "/api/v1/adhoc/{id}") | ("POST", "/api/v1/regressions/accept") => "editor",
         ("POST", "/api/v1/delete" | "/api/v1/delete/plan" | "/api/v1/blocks/{id}/release") => "manager",
         _ if is_below(&["/metrics", "/debug/pprof/"]) && port == "admin" => "none",

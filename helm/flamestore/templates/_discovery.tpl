@@ -1,14 +1,22 @@
 {{/* The section of the configuration for discovery. */}}
 {{- define "flamestore.discoveryConfig" -}}
 {{- $discovery := .Values.discovery }}
+{{- if or $discovery.enabled $discovery.tenants }}
+discovery:
+  tenant: {{ quote $discovery.tenant }}
+  {{- with $discovery.tenants }}
+  tenants:
+    {{- range $namespace, $tenant := . }}
+    - {{ printf "%s %s" $namespace $tenant | quote }}
+    {{- end }}
+  {{- end }}
+{{- end }}
 {{- if $discovery.enabled }}
 {{- $types := $discovery.profileTypes }}
 {{- /* The profiler has the CPU time of all pods already, so a scrape would count it twice. */}}
 {{- if and .Values.ebpf.enabled (not $types) }}{{ $types = list "memory" "goroutine" "block" "mutex" "fgprof" }}{{ end }}
-discovery:
   enabled: true
   service_account_dir: /etc/flamestore-discovery
-  tenant: {{ quote $discovery.tenant }}
   interval: {{ $discovery.interval }}
   {{- range $key, $value := dict "namespaces" $discovery.namespaces "profile_types" $types "max_targets" $discovery.maxTargets }}
   {{- if $value }}

@@ -25,6 +25,12 @@ receivers:
   profiling:
     reporter_interval: 15s
 processors:
+  {{- if .Values.discovery.tenants }}
+  {{- /* k8s_attributes keeps attributes that exist, so a process that describes itself could name another namespace. */}}
+  transform/reset:
+    profile_statements:
+      - keep_keys(resource.attributes, ["container.id", "service.name", "process.executable.name"])
+  {{- end }}
   k8s_attributes:
     filter:
       node_from_env_var: NODE_NAME
@@ -74,6 +80,9 @@ exporters:
     endpoint: {{ include "flamestore.url" (dict "root" . "role" "distributor") }}
     headers:
       X-Scope-OrgID: {{ default .Values.discovery.tenant .Values.ebpf.tenant | quote }}
+      {{- if .Values.discovery.tenants }}
+      X-Flamestore-Tenant-By: namespace
+      {{- end }}
       {{- if .Values.auth.enabled }}
       Authorization: Bearer ${env:FLAMESTORE_TOKEN}
       {{- end }}
@@ -85,7 +94,7 @@ service:
   pipelines:
     profiles:
       receivers: [profiling]
-      processors: [k8s_attributes, transform]
+      processors: [{{ if .Values.discovery.tenants }}transform/reset, {{ end }}k8s_attributes, transform]
       exporters: [otlp_http]
 {{- end }}
 

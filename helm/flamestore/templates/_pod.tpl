@@ -1,5 +1,5 @@
 {{/*
-The pod template of a component. Call with (dict "root" $ "component" "ingester" "settings" $settings).
+The pod template of a component. Call with (dict "root" $ "component" "ingester" "settings" $settings "running" $workload).
 */}}
 {{- define "flamestore.pod" -}}
 {{- $root := .root }}
@@ -61,6 +61,9 @@ spec:
         - -server.grpc-listen-port={{ $s.grpc.port }}
         {{- with include "flamestore.shutdownTimeout" . }}
         - -server.graceful-shutdown-timeout={{ . }}
+        {{- end }}
+        {{- with include "flamestore.externalUrl" . }}
+        - -api.external-url={{ . }}
         {{- end }}
         - -memberlist.bind-port={{ $s.memberlist.port }}
         {{- if $cluster }}

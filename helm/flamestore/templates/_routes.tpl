@@ -19,3 +19,29 @@ query-frontend.
 {{- end }}
 - { path: {{ default "/" $prefix }}, service: {{ $query }} }
 {{- end }}
+
+{{/*
+The address of the UI, if the ingress leaves no doubt of it and the values do not set it. Without ingress.tls, a load balancer may end TLS.
+Call with (dict "root" $ "settings" $settings "running" $workload).
+*/}}
+{{- define "flamestore.externalUrl" -}}
+{{- $values := .root.Values }}
+{{- $ingress := $values.ingress }}
+{{- if and $ingress.enabled $ingress.tls (eq (len $ingress.hosts) 1) (not $values.httpRoute.enabled) }}
+{{- $host := first $ingress.hosts }}
+{{- if kindIs "map" $host }}{{ $host = default "" $host.host }}{{ end }}
+{{- $secured := list }}
+{{- range $ingress.tls }}{{ $secured = concat $secured (default (list $host) .hosts) }}{{ end }}
+{{- $hasTls := or (has $host $secured) (has (regexReplaceAll `^[^.]+` $host "*") $secured) }}
+{{- $config := include "flamestore.config" .root | fromYaml }}
+{{- $flags := .settings.extraArgs }}
+{{- $isSet := or (pick (default (dict) $config.api) "external-url" "base-url") (pick $flags "api.external-url" "api.base-url") }}
+{{- /* People may log in to running pods under another address, which is the one that their provider knows. */}}
+{{- $pod := dig "spec" "template" (dict) .running | toJson }}
+{{- $hasCredentials := and .running (or (contains "-auth.file=" $pod) (default (dict) $config.auth).file) }}
+{{- $wouldMoveLogin := and $hasCredentials (not (contains "-api.external-url=" $pod)) }}
+{{- if and $host (not (contains "*" $host)) $hasTls (not $isSet) (not $wouldMoveLogin) -}}
+https://{{ $host }}{{ include "flamestore.prefix" .root }}
+{{- end }}
+{{- end }}
+{{- end }}

@@ -125,6 +125,9 @@ Call with (dict "root" $ "credential" "writer" "value" "ebpf.tenant" "tenant" $t
 {{- if and .Values.auth.enabled (include "flamestore.serverSetting" (merge (dict "flag" "auth.file" "key" "auth.file") $setting)) }}
 {{- fail "auth.enabled creates the credentials file: move the entries of auth.file to auth.credentials" }}
 {{- end }}
+{{- if and .Values.discovery.tenants (not (include "flamestore.hasTenants" .)) }}
+{{- fail "discovery.tenants requires pyroscope.structuredConfig.multitenancy_enabled" }}
+{{- end }}
 {{- if and .Values.auth.tenants (not (include "flamestore.hasTenants" .)) }}
 {{- fail "auth.tenants requires pyroscope.structuredConfig.multitenancy_enabled" }}
 {{- end }}

@@ -2,6 +2,12 @@
 {{- if .Values.ebpf.enabled }}
 {{- $s := .Values.ebpf }}
 {{- include "flamestore.checkTenant" (dict "root" . "credential" "writer" "value" "ebpf.tenant" "tenant" (default .Values.discovery.tenant $s.tenant)) }}
+{{- if and .Values.discovery.tenants $s.tenant (ne $s.tenant .Values.discovery.tenant) }}
+{{- fail "with discovery.tenants, the other namespaces belong to discovery.tenant: remove ebpf.tenant" }}
+{{- end }}
+{{- range values .Values.discovery.tenants | uniq | sortAlpha }}
+{{- include "flamestore.checkTenant" (dict "root" $ "credential" "writer" "value" "a tenant of discovery.tenants" "tenant" .) }}
+{{- end }}
 {{- $name := printf "%s-ebpf" (include "flamestore.fullname" .) }}
 {{- $https := eq (include "flamestore.scheme" .) "https" }}
 {{- $config := mustMergeOverwrite (include "flamestore.ebpfConfig" . | fromYaml) $s.config | toYaml }}

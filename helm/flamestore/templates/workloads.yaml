@@ -46,7 +46,7 @@ spec:
       maxUnavailable: 0
   {{- end }}
   template:
-    {{- include "flamestore.pod" (dict "root" $ "component" $component "settings" $settings) | trim | nindent 4 }}
+    {{- include "flamestore.pod" (dict "root" $ "component" $component "settings" $settings "running" $running) | trim | nindent 4 }}
   {{- if and $stateful $settings.persistence.enabled (not $settings.persistence.existingClaim) }}
   volumeClaimTemplates:
     - apiVersion: v1

@@ -8,6 +8,7 @@ pub mod grpc;
 pub mod http;
 mod import;
 mod metrics;
+mod namespaces;
 mod observe;
 pub mod otlp;
 pub mod otlp_grpc;

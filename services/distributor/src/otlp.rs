@@ -13,6 +13,7 @@ use http::HeaderMap;
 
 use crate::content_id::IdempotencyKey;
 use crate::http::caps;
+use crate::namespaces::Destination;
 use crate::push::Distributor;
 use crate::reading;
 use crate::receipt::PushReceipt;
@@ -32,12 +33,13 @@ pub(crate) fn declared(headers: &HeaderMap) -> Result<Option<Declared>, Fault> {
 /// the refused ones. Fails if no profile is stored.
 pub(crate) async fn export(
     distributor: &Distributor,
-    tenant: &TenantId,
+    destination: Destination<'_>,
     messages: Vec<Bytes>,
     declared: Option<Declared>,
     key: Option<IdempotencyKey>,
     request_budget: &RequestBudget,
 ) -> Result<PushReceipt, Fault> {
+    let tenant = destination.tenant;
     let (mut profiles, mut reservations, mut left_out) = (Vec::new(), Vec::new(), LeftOut::default());
     let mut first_fault = None;
     for message in messages {
@@ -55,10 +57,7 @@ pub(crate) async fn export(
         profiles.extend(export.ingested.profiles);
     }
     key.inspect(|key| profiles.iter_mut().for_each(|profile| key.add_to(profile)));
-    let pushed = match profiles.is_empty() {
-        true => Ok(PushReceipt::default()),
-        false => distributor.push_partly(tenant, profiles, request_budget).await,
-    };
+    let pushed = distributor.push_partly(destination.split(profiles), request_budget).await;
     merged_result(pushed, first_fault, left_out)
 }
 

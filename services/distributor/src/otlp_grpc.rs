@@ -36,9 +36,15 @@ impl RawMethod for OtlpProfilesMethod {
             let request_budget = request_budget(request.extensions());
             let declared = otlp::declared(request.metadata().as_ref()).map_err(to_status)?;
             let key = IdempotencyKey::of(request.metadata().as_ref());
+            let destination = self
+                .0
+                .namespaces
+                .destination(&tenant, request.metadata().as_ref(), request.extensions())
+                .map_err(to_status)?;
             let messages = vec![request.into_inner()];
-            let receipt =
-                otlp::export(&self.0, &tenant, messages, declared, key, &request_budget).await.map_err(to_status)?;
+            let receipt = otlp::export(&self.0, destination, messages, declared, key, &request_budget)
+                .await
+                .map_err(to_status)?;
             Ok(response(otlp::response(&receipt).encode_to_vec().into(), &receipt))
         })
     }

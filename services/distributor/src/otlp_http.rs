@@ -123,6 +123,7 @@ async fn export(State(handler): State<Arc<Handler>>, request: Request) -> Respon
 impl Handler {
     async fn push(self: &Arc<Self>, encoding: Encoding, request: Request) -> Result<PushReceipt, Fault> {
         let tenant = Tenants::of(request.extensions())?.single()?.clone();
+        let destination = self.distributor.namespaces.destination(&tenant, request.headers(), request.extensions())?;
         let max = self.distributor.overrides().of(&tenant).body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
         let (parts, body) = request.into_parts();
         let request_budget = request_budget(&parts.extensions);
@@ -138,7 +139,7 @@ impl Handler {
         let declared = otlp::declared(&parts.headers)?;
         otlp::export(
             &self.distributor,
-            &tenant,
+            destination,
             messages,
             declared,
             IdempotencyKey::of(&parts.headers),

@@ -1,5 +1,6 @@
 //! Pushes uploaded profiles: applies the limits of the tenant and sends the profiles to an ingester.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
@@ -15,6 +16,7 @@ use flamestore_ring::Cluster;
 use crate::admission::{Admission, Gates};
 use crate::content_id::ContentIds;
 use crate::metrics::DistributorMetrics;
+use crate::namespaces::NamespaceTenants;
 use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
 use crate::ring::IngesterRing;
@@ -34,12 +36,18 @@ pub struct Distributor {
     parts: DistributorParts,
     pub(crate) gates: Gates,
     pub(crate) ring: IngesterRing,
+    pub(crate) namespaces: NamespaceTenants,
 }
 
 impl Distributor {
     pub fn new(parts: DistributorParts) -> Self {
         let gates = Gates::new(&parts);
-        Distributor { gates, ring: IngesterRing::new(parts.cluster.clone(), parts.peers.clone()), parts }
+        let ring = IngesterRing::new(parts.cluster.clone(), parts.peers.clone());
+        Distributor { parts, gates, ring, namespaces: NamespaceTenants::default() }
+    }
+
+    pub(crate) fn with_namespaces(self, namespaces: NamespaceTenants) -> Self {
+        Distributor { namespaces, ..self }
     }
 
     pub fn overrides(&self) -> &Arc<Overrides> {
@@ -88,14 +96,19 @@ impl Distributor {
     }
 
     /// Like [`Distributor::push`], but succeeds if any profile was stored and a retry is of no use. The receipt then
-    /// lists the refused ones.
+    /// lists the refused ones. So a tenant at its limit does not hold up the others.
     pub(crate) async fn push_partly(
         &self,
-        tenant: &TenantId,
-        uploads: impl IntoIterator<Item = RawProfile, IntoIter: Send>,
+        by_tenant: BTreeMap<TenantId, Vec<RawProfile>>,
         request_budget: &RequestBudget,
     ) -> Result<PushReceipt, Fault> {
-        let (mut receipt, faults) = self.push_each(tenant, uploads, request_budget).await;
+        let mut receipt = PushReceipt::default();
+        let mut faults = Faults::default();
+        for (tenant, uploads) in by_tenant {
+            let (stored, failed) = self.push_each(&tenant, uploads, request_budget).await;
+            receipt.merge(stored);
+            faults.merge(failed);
+        }
         let refused = faults.count;
         match faults.into_fault(receipt.profiles) {
             Some(fault) if receipt.profiles == 0 || fault.kind == Kind::Unavailable => return Err(fault),
@@ -207,6 +220,15 @@ struct Faults {
 }
 
 impl Faults {
+    fn merge(&mut self, other: Faults) {
+        self.count += other.count;
+        self.forbids_retry |= other.forbids_retry;
+        self.permanent = self.permanent.take().or(other.permanent);
+        // The rate limit of one tenant must not hide an outage, after which the client can store the rest.
+        let transient = self.transient.take().into_iter().chain(other.transient);
+        self.transient = transient.min_by_key(|fault| fault.kind != Kind::Unavailable);
+    }
+
     fn add(&mut self, fault: Fault) {
         self.count += 1;
         // `TooLarge` counts as transient, because its gRPC code `resource_exhausted` makes clients retry.

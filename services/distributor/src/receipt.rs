@@ -33,6 +33,17 @@ pub struct PushReceipt {
 }
 
 impl PushReceipt {
+    /// Adds the counts of another part of the same request.
+    pub(crate) fn merge(&mut self, other: PushReceipt) {
+        self.profiles += other.profiles;
+        self.duplicates += other.duplicates;
+        self.left_out.add(&other.left_out);
+        for (profile_type, value) in other.totals {
+            let total = self.totals.entry(profile_type).or_default();
+            *total = total.saturating_add(value);
+        }
+    }
+
     pub(crate) fn add_totals(&mut self, usage: &[ServiceUsage]) {
         for ServiceUsage { profile_type, value, .. } in usage {
             let total = self.totals.entry(profile_type.clone()).or_default();

@@ -14,6 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::grpc::PusherRpc;
 use crate::metrics::DistributorMetrics;
+use crate::namespaces::NamespaceTenants;
 use crate::otlp_grpc::OtlpProfilesRpc;
 use crate::scrape::{ScrapeMetrics, Scrapers};
 use crate::{Distributor, DistributorParts, http, otlp, otlp_http};
@@ -36,14 +37,15 @@ struct DistributorRole {
 impl DistributorRole {
     fn new(context: Arc<Context>) -> Result<Self, Fault> {
         context.metrics.get::<DistributorMetrics>().replication_factor.set(1);
-        let distributor = Arc::new(Distributor::new(DistributorParts {
+        let parts = DistributorParts {
             cluster: context.cluster.clone(),
             peers: context.peers.clone(),
             overrides: context.overrides.clone(),
             clock: context.clock.clone(),
             rng: context.rng.clone(),
             metrics: context.metrics.get(),
-        }));
+        };
+        let distributor = Arc::new(Distributor::new(parts).with_namespaces(NamespaceTenants::new(&context.config)?));
         let scrapers = Scrapers::new(context.clone(), distributor.clone())?;
         context.peers.local.distributor.set(scrapers.clone());
         context.peers.local.rates.set(distributor.gates.rate.clone());

@@ -1,6 +1,7 @@
 //! Profiles the targets of `pyroscope.scrape_profiles` and of discovery. Each distributor records the processes of its own
 //! machine. URLs and pods are shared among all.
 
+mod backlog;
 mod fetch;
 mod push;
 mod running;
@@ -74,8 +75,10 @@ impl Scrapers {
             ignored.push(format!("{setting}: ignored: multitenancy_enabled is false"));
             TenantId::anonymous()
         };
-        let of_pods = config.discovery.tenant.clone().unwrap_or_else(TenantId::anonymous);
-        let mut shared = SharedTargets::new(&context, usable(of_pods, "discovery.tenant".into()));
+        if let Some(tenant) = &config.discovery.tenant {
+            usable(tenant.clone(), "discovery.tenant".into());
+        }
+        let mut shared = SharedTargets::new(&context, distributor.namespaces.clone());
         let mut processes = Vec::new();
         for mut target in targets {
             target.tenant = usable(target.tenant, format!("the tenant of {:?}", target.service));

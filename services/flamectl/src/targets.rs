@@ -14,7 +14,7 @@ use crate::top::fetch;
 
 /// List the pods, URLs and processes that the server profiles, and why one fails.
 ///
-/// The list has the targets of all distributors, those with problems first. It needs the role admin. If a distributor
+/// The list has the targets of your tenants at all distributors, those with problems first. If a distributor
 /// does not answer, the exit code is 9.
 #[derive(Debug, Args)]
 pub(crate) struct Targets {

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 /// The address of Flamestore for the provider. No request goes there: the test chooses a process for each.
 pub(super) const EXTERNAL_URL: &str = "https://profiles.example/pre";
-pub(super) const CALLBACK: &str = "https://profiles.example/pre/api/v1/login/callback";
+pub(crate) const CALLBACK: &str = "https://profiles.example/pre/api/v1/login/callback";
 const MAX_STEPS: usize = 10;
 
 type Response = http::Response<ureq::Body>;
@@ -18,11 +18,15 @@ type Response = http::Response<ureq::Body>;
 struct Cookies(BTreeMap<String, String>);
 
 impl Cookies {
+    fn header(&self) -> String {
+        Vec::from_iter(self.0.iter().map(|(name, value)| format!("{name}={value}"))).join("; ")
+    }
+
     /// Sends a GET, or a POST of the form, and follows no redirect.
     fn send(&mut self, url: &str, form: Option<Vec<(String, String)>>) -> Response {
         let config = ureq::Agent::config_builder().timeout_global(Some(Duration::from_secs(120)));
         let agent: ureq::Agent = config.max_redirects(0).http_status_as_error(false).build().into();
-        let cookies = Vec::from_iter(self.0.iter().map(|(name, value)| format!("{name}={value}"))).join("; ");
+        let cookies = self.header();
         let response = match form {
             Some(form) => agent.post(url).header("cookie", cookies).send_form(form),
             None => agent.get(url).header("cookie", cookies).call(),
@@ -38,15 +42,19 @@ impl Cookies {
 }
 
 #[derive(Clone)]
-pub(super) struct Browser {
+pub(crate) struct Browser {
     user: &'static str,
     own: Cookies,
     of_provider: Cookies,
 }
 
 impl Browser {
-    pub(super) fn of(user: &'static str) -> Browser {
+    pub(crate) fn of(user: &'static str) -> Browser {
         Browser { user, own: Cookies::default(), of_provider: Cookies::default() }
+    }
+
+    pub(crate) fn cookie_header(&self) -> String {
+        self.own.header()
     }
 
     fn open(&mut self, server: &Server, path: &str) -> Response {
@@ -104,7 +112,7 @@ impl Browser {
         location(&self.open(server, callback.strip_prefix(EXTERNAL_URL).unwrap())).expect("a redirect")
     }
 
-    pub(super) fn log_in(&mut self, server: &Server, next: &str) -> String {
+    pub(crate) fn log_in(&mut self, server: &Server, next: &str) -> String {
         let page = self.start(server, next);
         let callback = self.authorize(&page);
         self.finish(server, &callback)

@@ -13,7 +13,7 @@ use futures::future::join_all;
 use crate::context::Context;
 
 pub(crate) fn routes(context: Arc<Context>) -> HttpRoutes {
-    HttpRoutes::new().get("/api/v1/status/targets", Access::Admin, targets).with_state(context)
+    HttpRoutes::new().get("/api/v1/status/targets", Access::Read, targets).with_state(context)
 }
 
 /// Lists the targets of the caller's tenants.
@@ -33,5 +33,12 @@ async fn targets(State(context): State<Arc<Context>>, requester: Requester) -> J
         all.ignored.extend(new);
     }
     all.targets.retain(|row| TenantId::parse(&row.tenant).is_ok_and(|tenant| requester.has_tenant(&tenant)));
+    if !requester.may(Access::Admin) {
+        // These texts can name the services and namespaces of other tenants.
+        all.ignored.clear();
+        if !all.problems.is_empty() {
+            all.problems = vec!["targets may be missing: the role admin sees the reason here".to_owned()];
+        }
+    }
     Json(all)
 }

@@ -356,6 +356,7 @@ spec:
             - -server.http-listen-port=4040
             - -server.grpc-listen-port=9095
             - -server.graceful-shutdown-timeout=75s
+            - -api.external-url=https://profiles.example.com
             - -memberlist.bind-port=7946
             - -memberlist.cluster-label=observability-profiles-flamestore
             - -memberlist.join=dns+profiles-flamestore-memberlist.observability.svc.cluster.local.:7946

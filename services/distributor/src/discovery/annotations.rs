@@ -258,6 +258,7 @@ mod tests {
             namespaces: Vec::new(),
             service_account_dir: Default::default(),
             tenant: None,
+            tenants: Default::default(),
             interval: Duration::from_secs(15),
             profile_types: ["cpu", "memory", "goroutine"].map(String::from).into(),
             max_targets: 0,

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use flamestore_formats::{Arrival, Identity, RawProfile};
-use flamestore_memory::Budget;
 use flamestore_model::{FaultId, Kind, TenantId};
 use flamestore_pprof::Spy;
 use flamestore_record::{Board, PushPauses, Recorded, Refusal, Sink};
@@ -11,6 +10,7 @@ use flamestore_server::Context;
 use tokio::runtime::Handle;
 use tokio_util::task::TaskTracker;
 
+use super::backlog::Backlog;
 use crate::Distributor;
 
 /// The waiting profiles of all scrapes get the memory of the process divided by this number.
@@ -20,7 +20,7 @@ const BACKLOG_SHARE: usize = 16;
 pub(super) struct Pusher {
     context: Arc<Context>,
     distributor: Arc<Distributor>,
-    backlog: Budget,
+    backlog: Arc<Backlog>,
     /// The pushes of scraped profiles.
     pub(super) tasks: TaskTracker,
 }
@@ -28,13 +28,14 @@ pub(super) struct Pusher {
 impl Pusher {
     pub(super) fn new(context: Arc<Context>, distributor: Arc<Distributor>) -> Self {
         let process = &context.memory.budget;
-        let backlog = process.part("scrapes", process.whole_bytes() / BACKLOG_SHARE);
+        let memory = process.part("scrapes", process.whole_bytes() / BACKLOG_SHARE);
+        let backlog = Arc::new(Backlog::new(memory, &distributor.namespaces));
         Pusher { context, distributor, backlog, tasks: TaskTracker::new() }
     }
 
     /// Pushes in the background, until the profile is stored or refused for good.
     pub(super) fn submit(&self, tenant: TenantId, board: Arc<Board>, profile: Recorded) {
-        let Some(held) = self.backlog.try_reserve(profile.bytes()) else {
+        let Some(held) = self.backlog.reserve(&tenant, profile.bytes()) else {
             let message = "too many profiles wait for the ingesters or for the rate limit".into();
             board.report_push(Some(&Refusal { message, is_temporary: false }));
             return board.count(0, 1);

@@ -180,7 +180,7 @@ export function StatusPage() {
           </Card>
         </>
       )}
-      {may('admin') && <Targets status={status} />}
+      {may('reader') && <Targets status={status} />}
       {admin && <Members status={status} />}
       {reader && <Blocks of={blocks} />}
       {reading.data && has(reading.data.samples, 'pyroscope_compactor_runs_started_total') && (
