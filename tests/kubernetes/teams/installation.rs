@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use flamestore_tests::gitea::Gitea;
 use flamestore_tests::history::FLAGS;
 use flamestore_tests::run::run;
@@ -53,10 +54,14 @@ fn render(dir: &Path, gitea: &Gitea, client_id: &str) -> Vec<Value> {
 }
 
 /// Returns a file of a ConfigMap or a Secret.
-fn file<'a>(objects: &'a [Value], object: &str, key: &str) -> &'a str {
-    let mut named = objects.iter().filter(|it| it["metadata"]["name"] == object);
-    let text = named.find_map(|it| it["data"][key].as_str().or(it["stringData"][key].as_str()));
-    text.unwrap_or_else(|| panic!("the chart renders no {key} in {object}"))
+fn file(objects: &[Value], name: &str, key: &str) -> String {
+    let object = objects.iter().find(|it| it["metadata"]["name"] == name && it["data"].is_object()).expect(name);
+    let text = object["data"][key].as_str().expect(key);
+    if object["kind"] == "Secret" {
+        String::from_utf8(BASE64_STANDARD.decode(text).unwrap()).unwrap()
+    } else {
+        text.to_owned()
+    }
 }
 
 impl Installation {
@@ -73,9 +78,12 @@ impl Installation {
 
         let objects = render(dir.path(), gitea, application["client_id"].as_str().unwrap());
         let mut flags = api.discovery_flags();
-        for (flag, name) in [("config", "config"), ("runtime-config", "overrides"), ("auth", "credentials")] {
-            let key = format!("{name}.yaml");
-            write(&key, file(&objects, &format!("flamestore-{name}"), &key));
+        for (flag, object, key) in [
+            ("config", "flamestore-config", "config.yaml"),
+            ("runtime-config", "flamestore-overrides", "overrides.yaml"),
+            ("auth", "flamestore-auth-file", "credentials.yaml"),
+        ] {
+            write(key, &file(&objects, object, key));
             flags.push(format!("-{flag}.file={}", dir.path().join(key).display()));
         }
         let workload = objects.iter().find(|it| it["kind"] == "StatefulSet").unwrap();
@@ -85,7 +93,7 @@ impl Installation {
         let environment = api.environment();
         let server =
             Server::start_with(&all_flags, &environment.each_ref().map(|(name, value)| (*name, value.as_str())));
-        let collector = serde_saphyr::from_str(file(&objects, "flamestore-ebpf", "config.yaml")).unwrap();
+        let collector = serde_saphyr::from_str(&file(&objects, "flamestore-ebpf", "config.yaml")).unwrap();
         Installation { server, collector, _dir: dir }
     }
 
