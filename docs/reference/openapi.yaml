@@ -465,7 +465,7 @@ paths:
         - { name: rootPath, in: query, schema: { type: string } }
         - { name: buildId, in: query, schema: { type: string }, description: "For debuginfod." }
         - { name: function, in: query, schema: { type: string }, example: cart.Add, description: "Selects a mapping, and confirms a doubtful file." }
-        - { name: line, in: query, schema: { type: integer }, example: 22, description: "The last line with a cost. A shorter file is refused, unless it is Kotlin." }
+        - { name: line, in: query, schema: { type: integer }, example: 22, description: "The last line with a cost. A shorter file is refused, unless it is Kotlin. So is a file that has this line outside the function." }
       responses:
         "200":
           description: The text, or the reason why there is none.
@@ -997,10 +997,60 @@ paths:
       description: "[login.md](../operations/login.md) describes the login."
       parameters:
         - { name: provider, in: query, schema: { type: string }, description: "As in `providers` of the session. Default: the first one." }
+        - { name: account, in: query, schema: { enum: [another] }, description: "Asks the provider to offer another account." }
         - { name: next, in: query, schema: { type: string }, example: "explore?query=checkout", description: "The page of the UI after the login, at most 2000 bytes. Anything else leads to the first page." }
       responses:
         "303": { description: "To the provider, or back to the UI after a failure." }
         "400": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/login/code:
+    post:
+      operationId: confirmLogin
+      tags: [ui]
+      summary: Get a code for `flamectl login`; needs the cookie of a session
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [challenge]
+              properties:
+                challenge: { type: string, description: "The SHA-256 of the verifier, in lower-case hexadecimal digits." }
+                listener: { type: string, description: "A loopback IP address with a port." }
+            example: { challenge: 88c9eae68eb300b2971a2bec9e5a26ff4179fd661d6b7d861e4c6557b9aaee14 }
+      responses:
+        "200":
+          description: The code, which lasts 5 minutes. With a listener, the URL that takes the code there.
+          content: { application/json: { schema: { type: object, properties: { code: { type: string }, redirect: { type: string } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/login/token:
+    post:
+      operationId: redeemCode
+      tags: [ui]
+      summary: Exchange a code for a bearer token; needs no credential
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: { type: object, required: [code, verifier], properties: { code: { type: string }, verifier: { type: string } } }
+            example: { code: the code, verifier: verifier }
+      responses:
+        "200":
+          description: A token with the rights and the end of the session. Only a session from a provider has `endsAtMs`.
+          content: { application/json: { schema: { type: object, properties: { token: { type: string }, name: { type: string }, endsAtMs: { type: integer } } } } }
+        "400": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /.well-known/oauth-protected-resource/mcp:
+    get:
+      operationId: resourceMetadata
+      tags: [ui]
+      summary: Get the metadata of RFC 9728 for `/mcp`; needs no credential
+      responses:
+        "200":
+          description: "`authorization_servers` lists the issuers whose JWTs are accepted, if there are any."
+          content: { application/json: { schema: { type: object } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/login/callback:
     get:
@@ -1035,7 +1085,7 @@ paths:
       operationId: recordedTargets
       tags: [process]
       summary: Get the state of the targets of discovery and of `pyroscope.scrape_profiles`
-      description: Any process lists the targets of all distributors, for the tenants of the credential.
+      description: Any process lists the targets of all distributors, for the tenants of the credential. Only `admin` gets `ignored`, and the reasons in `problems`.
       responses:
         "200":
           description: The targets, and the parts of the setting that are ignored.
