@@ -46,6 +46,7 @@ fn gate(keys: &[u8]) -> Option<Gate> {
     let authenticator = Authenticator::load(AuthSettings {
         file,
         session_key_file: None,
+        external_url: String::new(),
         multitenancy: false,
         clock: ManualClock::at_nanos(NOW_SECONDS * 1_000_000_000),
         call: Arc::new(|_| unreachable!("the keys are in a file")),

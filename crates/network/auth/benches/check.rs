@@ -34,6 +34,7 @@ fn check(bencher: Bencher, header: fn(&str) -> String, is_valid: bool) {
     let authenticator = Authenticator::load(AuthSettings {
         file: file.path().into(),
         session_key_file: None,
+        external_url: String::new(),
         multitenancy: true,
         clock: Arc::new(SystemClock::default()),
         call: Arc::new(|_| Box::pin(async { Err("no issuers".into()) })),

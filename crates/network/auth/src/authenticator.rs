@@ -110,7 +110,7 @@ impl Authenticator {
                     return Ok(found.unexpired(check.now_ms)?.principal());
                 }
                 return match token.strip_prefix(TOKEN_PREFIX.as_bytes()) {
-                    Some(sealed) => check.session_token(sealed).await,
+                    Some(sealed) => check.session_token(sealed, self.token_purpose()).await,
                     None => check.bearer_jwt(token, id_token()?).await,
                 };
             }
@@ -352,6 +352,7 @@ mod tests {
         let authenticator = Authenticator::load(AuthSettings {
             file: file.path().into(),
             session_key_file: None,
+            external_url: String::new(),
             multitenancy: false,
             clock: ManualClock::at_nanos(0),
             call: Arc::new(|_| Box::pin(async { Err(String::new()) })),

@@ -42,11 +42,12 @@ impl Default for Sessions {
 }
 
 /// The use for which a session is sealed. It is authenticated with the content, so the session opens for no other use.
+/// The URL tells apart installations that share a secret.
 #[derive(Clone)]
 pub(crate) enum Purpose {
     Cookie,
-    Code { challenge: String, end_ms: i64 },
-    Token,
+    Code { external_url: String, challenge: String, end_ms: i64 },
+    Token { external_url: String },
 }
 
 impl Purpose {
@@ -54,8 +55,10 @@ impl Purpose {
     fn associated_data(&self, name: &str) -> Aad<String> {
         Aad::from(match self {
             Purpose::Cookie => name.to_owned(),
-            Purpose::Code { challenge, end_ms } => format!("{name}\0code {end_ms} {challenge}"),
-            Purpose::Token => format!("{name}\0token"),
+            Purpose::Code { external_url, challenge, end_ms } => {
+                format!("{name}\0code {end_ms} {challenge} {external_url}")
+            }
+            Purpose::Token { external_url } => format!("{name}\0token {external_url}"),
         })
     }
 }

@@ -12,6 +12,8 @@ pub struct AuthSettings {
     pub file: PathBuf,
     /// A further key for session cookies. Sessions work across processes and restarts without it.
     pub session_key_file: Option<PathBuf>,
+    /// The codes and tokens of `flamectl login` are bound to it. It can be empty.
+    pub external_url: String,
     pub multitenancy: bool,
     pub clock: Arc<dyn Clock>,
     pub call: CallIssuer,

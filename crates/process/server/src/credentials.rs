@@ -30,6 +30,7 @@ pub(crate) fn load(
     let settings = AuthSettings {
         file,
         session_key_file: config.auth.session_key_file.clone(),
+        external_url: config.external_url.clone(),
         multitenancy: config.multitenancy_enabled,
         clock: clock.clone(),
         call: Arc::new(move |request| {

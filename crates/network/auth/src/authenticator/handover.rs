@@ -33,7 +33,7 @@ impl Authenticator {
         let credentials = self.credentials.load_full();
         let check = self.check(&credentials, address);
         let end_ms = check.now_ms.saturating_add(CODE_LIFETIME.as_millis() as i64);
-        let purpose = Purpose::Code { challenge: challenge.to_owned(), end_ms };
+        let purpose = self.code_purpose(challenge.to_owned(), end_ms);
         let (_, sealed) = check.convert(cookie, Purpose::Cookie, purpose).await?;
         Ok(format!("{end_ms}.{sealed}"))
     }
@@ -52,12 +52,20 @@ impl Authenticator {
         let check = self.check(&credentials, address);
         let (end_ms, sealed) = code.split_once('.').ok_or_else(wrong_code)?;
         let end_ms = end_ms.parse::<i64>().ok().filter(|end_ms| check.now_ms < *end_ms).ok_or_else(wrong_code)?;
-        let purpose = Purpose::Code { challenge: token_sha256(verifier), end_ms };
-        match check.convert(sealed, purpose, Purpose::Token).await {
+        let purpose = self.code_purpose(token_sha256(verifier), end_ms);
+        match check.convert(sealed, purpose, self.token_purpose()).await {
             Ok((principal, sealed)) => Ok((principal, format!("{TOKEN_PREFIX}{sealed}"))),
             Err(refusal) if refusal.reason == RefusalReason::SessionEnded => Err(wrong_code()),
             Err(refusal) => Err(refusal),
         }
+    }
+
+    fn code_purpose(&self, challenge: String, end_ms: i64) -> Purpose {
+        Purpose::Code { external_url: self.settings.external_url.clone(), challenge, end_ms }
+    }
+
+    pub(super) fn token_purpose(&self) -> Purpose {
+        Purpose::Token { external_url: self.settings.external_url.clone() }
     }
 }
 
@@ -67,8 +75,8 @@ fn wrong_code() -> AuthRefusal {
 
 impl Check<'_> {
     /// Checks a token without its prefix.
-    pub(super) async fn session_token(&self, sealed: &[u8]) -> Result<Principal, AuthRefusal> {
-        let session = self.session(str::from_utf8(sealed).unwrap_or_default(), Purpose::Token).await?;
+    pub(super) async fn session_token(&self, sealed: &[u8], purpose: Purpose) -> Result<Principal, AuthRefusal> {
+        let session = self.session(str::from_utf8(sealed).unwrap_or_default(), purpose).await?;
         let secret = Some(session.secret().into());
         Ok(Principal { method: AuthMethod::Token, secret, ..session })
     }

@@ -305,7 +305,7 @@ async fn a_token_has_the_rights_and_the_end_of_its_session() {
 #[tokio::test]
 async fn an_altered_token_and_one_of_another_installation_are_refused() {
     let setup = Setup::new();
-    let [_, _, token] = setup.hand_over(Duration::ZERO).await;
+    let [cookie, code, token] = setup.hand_over(Duration::ZERO).await;
     let process = setup.process();
     for (position, old) in token.char_indices() {
         let mut altered = token.clone();
@@ -313,6 +313,11 @@ async fn an_altered_token_and_one_of_another_installation_are_refused() {
         assert!(bearer(&altered).to(&process).await.is_err(), "{position}");
     }
     let other = Setup::new();
+    let external_url = "https://staging.example".to_owned();
+    let with_url = Authenticator::load(AuthSettings { external_url, ..other.site.settings() }).unwrap();
+    assert_eq!(brief(bearer(&token).to(&with_url).await), Err(SessionEnded));
+    assert!(with_url.redeem_code(&code, "verifier", None).await.is_err());
+    assert!(session(&cookie).to(&with_url).await.is_ok(), "only the URL differs, and cookies are not bound to it");
     let session_key_file = Some(other.site.write("key", "the-key-of-another-installation"));
     let with_key = Authenticator::load(AuthSettings { session_key_file, ..other.site.settings() }).unwrap();
     assert_eq!(brief(bearer(&token).to(&with_key).await), Err(SessionEnded));

@@ -37,7 +37,14 @@ impl Site {
     pub(crate) fn settings(&self) -> AuthSettings {
         let file = self.dir.path().join(FILE);
         let call: CallIssuer = Arc::new(|_| Box::pin(async { Err("no network".into()) }));
-        AuthSettings { file, session_key_file: None, multitenancy: true, clock: self.clock.clone(), call }
+        AuthSettings {
+            file,
+            session_key_file: None,
+            external_url: String::new(),
+            multitenancy: true,
+            clock: self.clock.clone(),
+            call,
+        }
     }
 
     #[track_caller]
