@@ -141,11 +141,16 @@ fn gitlab(request: &Request) -> Response {
     let target = request.target.strip_prefix("/api/v4/projects/acme%2Fteam%2F").unwrap_or_default();
     let target =
         target.replace("repository/", "").replace("?ref=COMMIT&recursive=true&per_page=100&pagination=keyset", "");
+    if let Some(number @ ..12) = target.strip_prefix("modules/tree&page=").and_then(|text| text.parse::<u8>().ok()) {
+        return page(&format!("docs/{number}.md"), &format!("page={}", number + 1));
+    }
     match target.as_str() {
-        "shop/tags/release%2F1" | "endless/tags/release%2F1" => {
+        "shop/tags/release%2F1" | "endless/tags/release%2F1" | "modules/tags/release%2F1" => {
             json!({"commit": {"id": COMMIT}}).to_string().into_response()
         }
-        "shop" | "endless" => json!({"path_with_namespace": format!("acme/team/{target}")}).to_string().into_response(),
+        "shop" | "endless" | "modules" => {
+            json!({"path_with_namespace": format!("acme/team/{target}")}).to_string().into_response()
+        }
         "shop/commits/0123456?stats=false" => json!({"id": COMMIT}).to_string().into_response(),
         "shop/tree" => page("README.md", "page_token=a%3D"),
         "shop/tree&page_token=a%3D" => page("LICENSE", "page=3"),
@@ -154,6 +159,10 @@ fn gitlab(request: &Request) -> Response {
         "shop/files/cart%2Fmain.go/raw?ref=COMMIT" | "endless/files/cart%2Fmain.go/raw?ref=COMMIT" => {
             "cart\n".into_response()
         }
+        "modules/tree" => page("cart/pom.xml", "page=2"),
+        "modules/tree&path=cart" => axum::Json([entry("blob", "cart/pom.xml")]).into_response(),
+        "modules/tree&page=12" => axum::Json([entry("blob", "money/src/acme/Price.java")]).into_response(),
+        "modules/files/money%2Fsrc%2Facme%2FPrice.java/raw?ref=COMMIT" => "price\n".into_response(),
         "expired/tags/release%2F1" => (StatusCode::UNAUTHORIZED, format!("{TOKEN} has expired")).into_response(),
         "busy/tags/release%2F1" => (StatusCode::TOO_MANY_REQUESTS, [("retry-after", "60")]).into_response(),
         _ => StatusCode::NOT_FOUND.into_response(),
@@ -182,6 +191,8 @@ fn gitlab_has_groups_paged_trees_and_a_rate_limit() {
     let before = host.count();
     assert_eq!(ask("endless", &[("rootPath", "cart")])["source"]["text"], "cart\n");
     assert!(host.count() - before < 20, "the listing ends with the folder of the service");
+    let shared = ask("modules", &[("rootPath", "cart"), ("file", "acme/Price.java")]);
+    assert_eq!(shared["source"]["text"], "price\n", "{shared}");
     let expired = ask("expired", &[]);
     absent(&expired, "denied", "401");
     assert!(!expired.to_string().contains(TOKEN) && !server.log().contains(TOKEN));

@@ -22,7 +22,7 @@ const COMMIT_LIFETIME: Duration = Duration::from_secs(60);
 /// While its host cannot be asked, a revision keeps its commit for this long. It covers the longest pause of a rate limit.
 const LAST_COMMIT_LIFETIME: Duration = Duration::from_secs(3600);
 const MAX_LISTING_REQUESTS: usize = 200;
-/// If the whole repository takes more requests than this, only the folder of the service is listed.
+/// If the whole repository takes more requests than this, the folder of the service is searched first.
 const SMALL_LISTING_REQUESTS: usize = 10;
 /// The most ends of a profiled path that are tried outside the folder of the service.
 const MAX_PATH_ENDS: usize = 10;
@@ -213,21 +213,35 @@ impl<'a> Revision<'a> {
     }
 
     async fn find(&self, search: Search) -> Result<Match, Absence> {
-        let service = search.service.clone();
+        let service = &search.service;
         let max_requests = if service.is_empty() { MAX_LISTING_REQUESTS } else { SMALL_LISTING_REQUESTS };
         let whole = self.tree("", max_requests).await?;
         if whole.excess.is_none() || service.is_empty() {
             return search_among(search, whole).await;
         }
-        let part = self.service_tree(&service, &search.file).await?;
-        search_among(search, part).await.map_err(|absence| match absence.reason {
-            AbsenceReason::NotFound => absence.reason.because(format!(
-                "{}; only {service} of this large repository is listed, so map shared code in {}",
-                absence.message,
-                mappings::FILE
-            )),
-            _ => absence,
-        })
+        match self.find_near_service(search.clone()).await {
+            Err(absence) if absence.reason == AbsenceReason::NotFound => self.find_anywhere(search, absence).await,
+            found => found,
+        }
+    }
+
+    async fn find_near_service(&self, search: Search) -> Result<Match, Absence> {
+        let tree = self.service_tree(&search.service, &search.file).await?;
+        search_among(search, tree).await
+    }
+
+    /// Finds shared code, such as a Java class of another module. `absence` is the result near the service.
+    async fn find_anywhere(&self, search: Search, absence: Absence) -> Result<Match, Absence> {
+        let whole = self.tree("", MAX_LISTING_REQUESTS).await?;
+        if whole.excess.is_none() {
+            return search_among(search, whole).await;
+        }
+        Err(absence.reason.because(format!(
+            "{}; only {} of this large repository is listed, so map shared code in {}",
+            absence.message,
+            search.service,
+            mappings::FILE
+        )))
     }
 
     /// Returns the files of the service, and those elsewhere whose whole path is an end of the profiled one.

@@ -277,7 +277,7 @@ async fn a_moved_repository_is_read_only_by_tenants_that_list_its_new_name() {
 }
 
 #[tokio::test]
-async fn a_large_repository_is_listed_only_in_the_folder_of_the_service() {
+async fn a_repository_too_large_to_list_is_searched_near_the_service() {
     let site = Site::with("tax/src/rates/find.go libs/money/round.go");
     site.host.state.lock().is_truncated = true;
     site.check(&[
