@@ -97,6 +97,10 @@ impl Context {
             if config.target.runs(Role::QueryFrontend) { Arc::new(()) } else { metrics.get::<QueueMetrics>() };
         let decoding = memory.budget.part("decoding", memory.parts.decoding);
         let outbound = Outbound::new(&config.outbound)?;
+        // Other roles share the configuration, but can lack the tokens for repositories.
+        if config.target.runs(Role::QueryFrontend) {
+            outbound.check_credentials_files()?;
+        }
         Ok(Arc::new(Context {
             peers: Peers::new(LocalRoles::new(&membership.me().id, answers), timeouts, network, clock.clone()),
             queue: QueryQueue::new(querier.max_concurrent, querier.max_queued, clock.clone(), observer),

@@ -43,6 +43,14 @@ impl Outbound {
         Ok(Outbound { client, rules: Arc::new(Rules::new(section)?), follows_redirects: true })
     }
 
+    /// Errors: `Invalid` for a configured file that cannot be used.
+    pub(crate) fn check_credentials_files(&self) -> Result<(), Fault> {
+        for path in self.rules.credentials_files() {
+            read_credentials(path).map_err(|fault| fault.at("outbound.credentials_files"))?;
+        }
+        Ok(())
+    }
+
     /// Creates a client that talks only to the host of a URL: it has no proxy, redirects, configured credentials or headers.
     /// It keeps no connections, because the next pod may get the same address.
     pub(crate) fn direct(trust: ServerTrust) -> Result<Self, Fault> {

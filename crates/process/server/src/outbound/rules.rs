@@ -30,6 +30,10 @@ impl Rules {
         Ok(Rules { credentials_files, headers })
     }
 
+    pub(super) fn credentials_files(&self) -> impl Iterator<Item = &Path> {
+        self.credentials_files.iter().map(|(_, path)| path.as_path())
+    }
+
     pub(super) fn credentials_file(&self, url: &Url) -> Option<&Path> {
         matching(&self.credentials_files, url).last().map(PathBuf::as_path)
     }

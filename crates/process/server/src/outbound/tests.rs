@@ -94,12 +94,14 @@ async fn configured_credentials_and_headers_go_only_below_their_url() {
 }
 
 #[tokio::test]
-async fn a_missing_file_of_credentials_fails_only_its_own_requests() {
+async fn a_missing_file_of_credentials_fails_the_check_and_only_its_own_requests() {
     let at = echo().await;
     let outbound = outbound(&[format!("-outbound.credentials-files=http://{at}/a /no/such/file")]).unwrap();
     assert_eq!(fetched(&outbound, &format!("http://{at}/b")).await, "");
     let fault = outbound.fetch(&format!("http://{at}/a"), TIMEOUT, 100).await.unwrap_err();
     assert!(fault.message.contains("cannot use /no/such/file"), "{fault}");
+    let refused = outbound.check_credentials_files().unwrap_err().to_string();
+    assert!(refused.contains("outbound.credentials_files: cannot use /no/such/file"), "{refused}");
 }
 
 #[test]
