@@ -45,7 +45,7 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
         (StatusCode::UNAUTHORIZED, None) => {
             "run `flamectl login`, set FLAMESTORE_TOKEN or FLAMESTORE_BASIC_AUTH, or use --tls-cert".to_owned()
         }
-(StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED => "run `flamectl login`".to_owned(),
+        (StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED => "run `flamectl login`".to_owned(),
         (StatusCode::UNAUTHORIZED, Some(login)) => format!("check {}", login.source),
         (StatusCode::FORBIDDEN, _) => "use another credential or --tenant, or ask the operator for access".to_owned(),
         (StatusCode::NOT_FOUND, _) if words == "404 page not found" => {
