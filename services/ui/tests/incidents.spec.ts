@@ -36,16 +36,19 @@ test('two clicks lead to the function that waits for a slow downstream call, and
   await expect(own.first()).toHaveText('main.quoteShipping');
   await openPage(page, 'Compare');
   await expect(firstChange(page)).toHaveText('main.quoteShipping');
+  await expect(page.getByRole('checkbox', { name: 'Hide stacks without own code' })).toBeChecked();
+  // With the idle goroutines, the total would not even double.
+  await expect(page.locator('.verdict h2')).toHaveText(/×$/);
 });
 
 test('the demo has its four regressions, advice, a comparison and endpoints, and keeps the range open', async ({
   page,
 }) => {
   await expect(page.locator('.advice-item', { hasText: 'demo-search' })).toContainText('main.slugOf');
-  await openPage(page, 'Compare');
-  await expect(firstChange(page)).toBeVisible();
   await openPage(page, 'Endpoints');
   await expect(page.getByRole('link', { name: 'GET /api/products', exact: true })).toHaveCount(6);
+  await openPage(page, 'Compare');
+  await expect(firstChange(page)).toHaveText('main.slugOf');
   await openPage(page, 'Services');
   await expect(page).not.toHaveURL(/until=/i);
   await expect(page.getByRole('region', { name: 'Regressions' }).getByRole('heading')).toHaveText(

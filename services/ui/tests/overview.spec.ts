@@ -21,7 +21,7 @@ test('a gap, more pods and more load are grey, and a slower function is named', 
   await page.goto(address('', now, HOUR));
   for (const name of [
     'gap: 0 % baseline incomplete',
-    'pods: 0 % 1 → 2 instances',
+    'pods: +100 % 1 → 2 instances',
     'load: +100 % everything grew alike',
     'slow: +20 % audit grew',
   ]) {

@@ -31,7 +31,7 @@ test('the overview leads to the own function that waits, and a drag selects the 
     every(MINUTE, T0, 4 * MINUTE, 'waiter.inuse_space{pod=a}', 'main;cache 2048'),
   );
   await page.goto(address('explore', T0, 4 * MINUTE, { query: query('waiter') }));
-  const others = ['Memory in use 2 KiB', 'Wall-clock time 25 threads'];
+  const others = ['Memory in use 2 KiB', 'Wall-clock time 1 thread in own code'];
   await expect(charts(page)).toHaveText(['CPU time 1.5 cores', ...others, 'Instances 1 to 2']);
 
   await charts(page).nth(2).locator('svg').click();
@@ -39,7 +39,9 @@ test('the overview leads to the own function that waits, and a drag selects the 
   await expect(hide).toBeChecked();
   const names = page.locator('.functions .function-name');
   await expect(names).toHaveText(['main.fetchPrice']);
+  await expect(page.locator('.mean h2')).toHaveText('1 thread');
   await hide.uncheck();
+  await expect(page.locator('.mean h2')).toHaveText('25 threads');
   await expect(names).toHaveText(['runtime.gopark', 'main.fetchPrice']);
 
   const box = await charts(page).first().locator('svg').boundingBox();

@@ -114,9 +114,11 @@ function readCause(value: unknown, factors: Amounts): Breakdown['causes'][number
 
 function readRow(value: unknown, factors: Amounts): FunctionChange {
   const row = fields(value);
+  const cause = readCause(value, factors);
   return {
-    ...readCause(value, factors),
-    ...readPlace(value),
+    ...cause,
+    // A function that only moved keeps its name, or its row would repeat that of the cause.
+    ...readPlace(cause.kind === 'moved' ? {} : value),
     // Version 0.3 has only the totals.
     ...(row.before === undefined && readCosts(row.total, factors)),
     related: string(row.related),

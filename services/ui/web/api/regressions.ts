@@ -92,6 +92,8 @@ export interface ServiceCheck {
 export interface Report {
   regressions: Regression[];
   checks: ServiceCheck[];
+  /** The checks of locks, if other types were examined too. */
+  lockChecks: ServiceCheck[];
 }
 
 export interface Deploy {
@@ -198,7 +200,7 @@ export class Regressions {
   async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
     const answer = await this.ask('regressions', query, period, signal);
     const regressions = [...list(answer.regressions, readRegression), ...list(answer.lockRegressions, readRegression)];
-    return { regressions, checks: list(answer.services, readCheck) };
+    return { regressions, checks: list(answer.services, readCheck), lockChecks: list(answer.lockServices, readCheck) };
   }
 
   /** The oldest is first. */

@@ -1,4 +1,4 @@
-import { unitOfSides } from '../api/comparison';
+import { type Comparison, unitOfSides } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { weighted } from '../flame/graph';
@@ -45,6 +45,12 @@ export function useDifference(before: Selection | undefined, after: Selection | 
   );
 }
 
+/** A rate needs some time on both sides. A run is complete, and so is one snapshot of a gauge. */
+function lacksSamples(comparison: Comparison, left: Selection, right: Selection): boolean {
+  if (comparison.areRuns || !comparison.type.cumulative) return false;
+  return isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range);
+}
+
 /** Explore lists the functions that keep growing. */
 function growthAddress({ type, selector, range }: Selection): string {
   return href('explore', {
@@ -81,8 +87,7 @@ export function DifferenceCard({ answer, service, overTime }: Props) {
             </div>
           ) : (
             <>
-              {!comparison.areRuns &&
-              (isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range)) ? (
+              {lacksSamples(comparison, left, right) ? (
                 <header class="card-head verdict">
                   <h2>No verdict</h2>
                   <span>One side has less than a minute of profiles, so the differences may be noise.</span>

@@ -145,10 +145,10 @@ export function GraphCard({
                 unit={unitOfValues(graph.meaning, type)}
                 label={`Flame graph of ${name}: ${type.title}`}
                 actions={{ sandwich: (fn) => set({ fn }), keep: add('keep'), hide: add('hide') }}
-                table={(text, stacks) =>
-                  kinds && (look().arrangement.own || stacks !== graph) ? (
+                table={(text) =>
+                  kinds && look().arrangement.own ? (
                     <GraphFunctions
-                      graph={stacks}
+                      graph={graph}
                       unit={unitOfValues(graph.meaning, type)}
                       search={text}
                       kinds={kinds}
@@ -160,14 +160,14 @@ export function GraphCard({
                 onDetail={(path) =>
                   set({ at: formatPath(path), nodes: String(Math.min(NODES.at(-1) ?? nodes, nodes * 8)) })
                 }
-                summary={(stacks) => (
+                summary={
                   <>
                     {findings}
                     {kinds && !look().arrangement.own && (
-                      <OwnCode graph={stacks} kinds={kinds} unit={unitOfValues(graph.meaning, type)} />
+                      <OwnCode graph={graph} kinds={kinds} unit={unitOfValues(graph.meaning, type)} />
                     )}
                   </>
-                )}
+                }
                 display={
                   <>
                     {hasSums(selection, type) && <span class="quiet">Values</span>}

@@ -21,7 +21,6 @@ import { Flame } from './flame';
 import { ActionButtons, type FrameActions, FrameMenu } from './frame-actions';
 import { KindLegend, OwnCodeOnly } from './kinds';
 import { Swatch } from './legend';
-import { OwnStacksOnly, useOwnStacks } from './own-stacks';
 import { Toolbar } from './toolbar';
 
 /** A graph as it is arranged and coloured. */
@@ -42,10 +41,10 @@ interface Props {
   unit: Unit;
   label: string;
   actions: Omit<FrameActions, 'search'>;
-  /** The table of functions; made only when it is shown. `stacks` is the graph without its hidden stacks. */
-  table?(text: string, stacks: FlameGraph): ComponentChildren;
+  /** The table of functions; made only when it is shown. */
+  table?(text: string): ComponentChildren;
   /** Stands above the table. */
-  summary?(stacks: FlameGraph): ComponentChildren;
+  summary?: ComponentChildren;
   /** More rows of the menu Display. */
   display?: ComponentChildren;
   /** More controls at the end of the toolbar. */
@@ -96,10 +95,20 @@ function Truncated({ share, path, onDetail }: TruncatedProps) {
 
 /** A flame graph with its table, search and the actions on frames. Everything chosen is in the address. */
 export function GraphPanel(props: Props) {
-  const { unit, label, actions, kinds, table, summary, display, tools, toolbar = true, onDetail } = props;
+  const {
+    graph: source,
+    unit,
+    label,
+    actions,
+    kinds,
+    table,
+    summary,
+    display,
+    tools,
+    toolbar = true,
+    onDetail,
+  } = props;
   const { view, arrangement, opened, upwards, colorBy: chosen, search: text } = look();
-  const own = useOwnStacks(props.graph, kinds, props.selection);
-  const source = own && look().ownStacks ? own : props.graph;
   const whole = arranged(source, arrangement, kinds);
   const difference = whole.difference !== undefined;
   const colorBy = difference ? 'difference' : chosen === 'kind' ? (kinds ?? 'package') : chosen;
@@ -155,7 +164,6 @@ export function GraphPanel(props: Props) {
     <>
       {difference && view !== 'table' && <ChangeLegend loadFactor={source.loadFactor} />}
       {kinds && !difference && (colorBy === kinds || view !== 'graph') && <KindLegend kinds={kinds} graph={source} />}
-      {own && <OwnStacksOnly all={props.graph} own={own} />}
       {kinds ? (
         <OwnCodeOnly />
       ) : (
@@ -180,8 +188,8 @@ export function GraphPanel(props: Props) {
       <div class={`graph-and-table ${table ? view : 'graph'} ${difference ? 'of-sides' : ''}`}>
         {table && view !== 'graph' && (
           <div class="table-column">
-            {view === 'both' && !text && summary?.(source)}
-            {table(text, source)}
+            {view === 'both' && !text && summary}
+            {table(text)}
           </div>
         )}
         {!(table && view === 'table') && (

@@ -44,7 +44,7 @@ function filterFor(page: Page): string | null {
 function carried(page: Page): URLSearchParams {
   const { params } = location.value;
   const ofFleet = page === '' || page === 'costs';
-  const kept = ['from', 'until', 'tenant', 'utc', ...(ofFleet ? [] : ['keep', 'hide'])];
+  const kept = ['from', 'until', 'tenant', 'utc', ...(ofFleet ? [] : ['keep', 'hide', 'stacks'])];
   return changed(new URLSearchParams(), {
     ...(ofFleet ? { filter: filterFor(page) } : { query: currentQuery() }),
     ...Object.fromEntries(kept.map((name) => [name, params.getAll(name)])),

@@ -49,7 +49,11 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
         ]}
       />
-      {!everywhere && !waiting && <p class="quiet">The share includes callees. ± is the 95 % interval.</p>}
+      {!everywhere && !waiting && (
+        <p class="quiet">
+          The share {caller ? 'is that of the library code' : 'includes callees'}. ± is the 95 % interval.
+        </p>
+      )}
     </section>
   );
 }

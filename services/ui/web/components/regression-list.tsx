@@ -67,7 +67,7 @@ function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {
 
 const servicesOf = (checks: readonly ServiceCheck[]) => new Set(checks.map(({ service }) => service)).size;
 
-/** The services that the analysis could not judge, each with the reason. */
+/** The services that the analysis could not judge in full, each with the reason. */
 function Unjudged({ checks, title }: { checks: readonly ServiceCheck[]; title: string }) {
   if (checks.length === 0) return null;
   return (
@@ -98,6 +98,7 @@ type Filter = (all: readonly Regression[]) => Regression[];
 function AnalysisResult({ of: { service, period, report, error }, fitting }: { of: Analysis; fitting: Filter }) {
   const running = !report && !error;
   const checks = report?.checks ?? [];
+  const limited = [...checks.filter(({ status }) => status === 'examined'), ...(report?.lockChecks ?? [])];
   return (
     <section class="analysis" aria-label="Analysis" aria-busy={running}>
       <header class="regression-head">
@@ -119,6 +120,7 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
         title="The analysis is incomplete for"
         checks={checks.filter(({ status }) => status !== 'insufficient' && status !== 'examined')}
       />
+      <Unjudged title="The check of locks has limits for" checks={limited.filter(({ reason }) => reason)} />
     </section>
   );
 }

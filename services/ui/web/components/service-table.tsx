@@ -1,7 +1,6 @@
 import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
-import type { Regression } from '../api/regressions';
-import { ownFunction } from '../api/regressions';
+import { ownFunction, type Regression } from '../api/regressions';
 import { isDemo } from '../demo/fleet';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
@@ -43,7 +42,7 @@ export function serviceAddress({ service, type, today }: Row, overview: Overview
   return address('explore', service, type.id, overview, today ? {} : { from: String(start), until: String(end) });
 }
 
-/** The change of the cost for each instance, which leads to the functions behind it. Only a `finding` colours it. */
+/** The change of the total cost, which leads to the functions behind it. Only a `finding` colours it. */
 function Change({ row, overview, finding }: { row: Row; overview: Overview; finding: Finding | undefined }) {
   const { service, type, today, yesterday, trend } = row;
   if (!today || trend === 'silent') {
@@ -57,11 +56,13 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
     );
   }
   if (!yesterday) return null;
-  const { perInstance, instances } = today.summary;
-  const text = formatChange(yesterday.perInstance, perInstance);
+  const { mean, instances } = today.summary;
+  const text = formatChange(yesterday.mean, mean);
   const scaled = Math.abs(instances / yesterday.instances - 1) > NOTABLE_INSTANCES;
   const notes = [
-    ...(finding ? [finding.cause ? `${shortName(finding.cause)} ${finding.tone}` : finding.text] : []),
+    ...(finding?.cause ? [`${shortName(finding.cause)} ${finding.tone}`] : []),
+    // The text is about one instance, so it does not explain the total of more or fewer.
+    ...(finding && !finding.cause && !scaled ? [finding.text] : []),
     ...(scaled ? [formatScaling(yesterday.instances, instances)] : []),
     ...(isIncomplete(yesterday) ? ['baseline incomplete'] : []),
   ];
@@ -71,7 +72,7 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
       class="service-change"
       href={address('diff', service, type.id, overview, { against: '1d' })}
       data-page
-      title={['The change of the cost for each instance', ...notes].join(', ')}
+      title={['The change of the total cost', ...notes].join(', ')}
     >
       <span class="visually-hidden">{service}: </span>
       <b class={tone}>{text}</b> <span class="quiet clip">{notes.join(', ')}</span>
@@ -221,8 +222,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       id: 'change',
       title: 'Since yesterday',
       descending: true,
-      key: ({ today, yesterday }) =>
-        today && yesterday ? today.summary.perInstance / (yesterday.perInstance || 1) : 1,
+      key: ({ today, yesterday }) => (today && yesterday ? today.summary.mean / (yesterday.mean || 1) : 1),
       cell: (row) => <Change row={row} overview={overview} finding={findings.get(row.service)} />,
     },
     open.length > 0 && {

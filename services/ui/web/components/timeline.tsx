@@ -98,6 +98,16 @@ function formatAll({ shares, type }: Chart, values: readonly number[]): string[]
   return values.map((value) => formatValue(value, unit));
 }
 
+/** The axis has room for so many characters. */
+const LONGEST_TICK = 12;
+
+/** If the axis lacks room, only its zero has the unit. */
+function formatTicks(chart: Chart, ticks: readonly number[]): string[] {
+  const texts = formatAll(chart, ticks);
+  if (texts.every((text) => text.length <= LONGEST_TICK)) return texts;
+  return texts.map((text, i) => (ticks[i] === 0 ? text.replace(/^\S+/, '0') : text.replace(/\s.*/, '')));
+}
+
 /** The text beside the pointer: the time of a step, its highest values, its deploys and its annotations. */
 function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): string {
   const { lines, rest, range, group } = chart;
@@ -186,7 +196,7 @@ function options(props: Props, width: number): uPlot.Options {
         ...(type.unit.kind === 'bytes' && !chart.shares && { incrs: BINARY_STEPS }),
         size: LEFT,
         space: 20,
-        values: (_, ticks) => formatAll(chart, ticks),
+        values: (_, ticks) => formatTicks(chart, ticks),
       },
     ],
     series: [

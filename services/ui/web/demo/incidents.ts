@@ -11,6 +11,9 @@ import { DEMO, DEMO_LABEL, DEMO_LENGTH, INCIDENT_LENGTH, selectorOf } from './fl
 /** Each of these parameters chooses a side of a comparison. */
 const SIDE_PARAMETERS = ['from', 'rightFrom', 'leftFrom', 'leftQuery', 'against'];
 
+/** In the sum of all services, the incident of one is within the noise. */
+const FIRST_COMPARED = '{service_name="demo-catalog"}';
+
 /** Returns the end of the demo in Unix milliseconds, if the range shown has some of it. */
 async function findEnd(signal: AbortSignal): Promise<number | undefined> {
   const { range } = resolved.value;
@@ -32,6 +35,8 @@ export function useDemoSides(compared: readonly string[]) {
   const applies = !isChosen && compared.length > 0 && compared.every((name) => DEMO.services.includes(name));
   const end = useLoad(applies ? 'end of the demo' : undefined, findEnd, tenant.value).data;
   useEffect(() => {
-    if (applies && end) set({ rightFrom: String(end - INCIDENT_LENGTH), rightUntil: String(end) }, 'replace');
+    if (!applies || !end) return;
+    const query = location.value.params.get('query') || FIRST_COMPARED;
+    set({ query, rightFrom: String(end - INCIDENT_LENGTH), rightUntil: String(end) }, 'replace');
   }, [applies, end]);
 }

@@ -102,13 +102,3 @@ export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
   });
   return { names, count: parent.length, parent: Uint32Array.from(parent), name: Uint32Array.from(name), selves };
 }
-
-/** Removes the stacks that have no frame of own code, such as those of idle threads. The other stacks stay whole. */
-export function ownStacks(source: Tree, codeOf: CodeOf): Tree {
-  const isOwn = source.names.map((one) => one !== TRUNCATED && codeOf(one)?.kind === 'own');
-  const hasOwn = new Uint8Array(source.count);
-  for (let node = 1; node < source.count; node += 1) {
-    if (isOwn[source.name[node] ?? 0] || hasOwn[source.parent[node] ?? 0]) hasOwn[node] = 1;
-  }
-  return { ...source, selves: source.selves.map((self) => self.map((value, node) => (hasOwn[node] ? value : 0))) };
-}

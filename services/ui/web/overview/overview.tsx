@@ -1,14 +1,16 @@
 import { markedTitle } from '../api/marks';
 import type { Point } from '../api/quantities';
+import { type Selection, typeOf } from '../api/querier';
 import type { Deploy, Regression } from '../api/regressions';
-import { includesWaiting, measureOf, type ProfileType, shortTypeOf } from '../query/profile-type';
+import { countsIdleThreads, measureOf, type ProfileType, shortTypeOf } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
-import type { Range } from '../query/time';
+import { HOUR, type Range } from '../query/time';
 import { formatRate } from '../query/units';
 import { loadChart } from '../state/chart';
 import { instanceLabel } from '../state/glance';
 import { useLoad } from '../state/load';
 import { changed, href, location } from '../state/location';
+import { loadOwnStacks, withOwnStacks } from '../state/own-stacks';
 import { allMatchers, type Choice, selectionOf, writeQuery } from '../state/selection';
 import { tenant } from '../state/session';
 import { MEASURES, typesOfMeasure } from './measures';
@@ -28,12 +30,23 @@ export interface OverviewProps {
   open: readonly Regression[];
 }
 
+/** A chart without idle threads reads all stacks of its range, so a longer one counts all threads. */
+const LONGEST_FILTERED = 6 * HOUR;
+
+async function loadTotal(selection: Selection, signal: AbortSignal) {
+  const { start, end } = selection.range;
+  const hidesIdle = countsIdleThreads(typeOf(selection)) && end - start <= LONGEST_FILTERED;
+  const own = hidesIdle ? await loadOwnStacks([selection], signal) : null;
+  const { total } = await loadChart(withOwnStacks(selection, own), {}, signal);
+  return { ...total, isOwnCode: own !== null };
+}
+
 /** Asks nothing without a type. */
 function useTotal(choice: Choice, type: ProfileType | undefined, range: Range) {
   const selection = type && selectionOf(choice, type, range);
   return useLoad(
     selection && JSON.stringify(range),
-    async (signal) => selection && (await loadChart(selection, {}, signal)).total,
+    async (signal) => selection && loadTotal(selection, signal),
     // Points of another step would be drawn with a wrong width.
     `${tenant.value} ${selection?.type}${selection?.selector} ${range.step}`,
     { priority: 'side' },
@@ -62,7 +75,7 @@ function TypeTile({ choice, shown, open, type, total: given, axis }: TypeProps) 
   const format = (value: number) => formatRate(value, type, summary?.isEstimate);
   const params = changed(location.value.params, {
     query: writeQuery({ ...choice, type: type.id }),
-    stacks: includesWaiting(type) ? 'own' : null,
+    stacks: countsIdleThreads(type) ? 'own' : null,
     focus: null,
     profile: null,
     at: null,
@@ -70,6 +83,7 @@ function TypeTile({ choice, shown, open, type, total: given, axis }: TypeProps) 
   return (
     <Tile
       title={markedTitle([summary]) ?? measureOf(type)}
+      note={total.data?.isOwnCode ? 'in own code' : undefined}
       link={href('explore', params)}
       isCurrent={isOfType(shown)}
       isBusy={total.loading}

@@ -25,6 +25,8 @@ interface Props {
   points: readonly Point[];
   /** Stands below the title, unless the pointer is on a step. */
   summary: string;
+  /** Follows the summary. */
+  note?: string | undefined;
   format(value: number): string;
   findings?: readonly Regression[];
   axis: Axis;
@@ -56,7 +58,7 @@ function formatClock(time: number, { start, end }: Period): string {
   return formatMoment(time, utc.value, false).slice(end - start > DAY ? 5 : 11);
 }
 
-export function Tile({ title, link, isCurrent, isBusy, points, summary, format, findings = [], axis }: Props) {
+export function Tile({ title, link, isCurrent, isBusy, points, summary, note, format, findings = [], axis }: Props) {
   const { range, deploys, pointer } = axis;
   const { line, area } = pathsOf(points, range);
   const pointed = points.find(({ time }) => time === pointer.time);
@@ -79,7 +81,9 @@ export function Tile({ title, link, isCurrent, isBusy, points, summary, format, 
         )}
       </span>{' '}
       {pointer.time === undefined ? (
-        <b class="tile-line">{summary}</b>
+        <span class="tile-line">
+          <b>{summary}</b> {note && <span class="quiet clip">{note}</span>}
+        </span>
       ) : (
         <span class="tile-line">
           <b>{pointed ? format(pointed.value) : '–'}</b>{' '}

@@ -5,6 +5,7 @@ import { Estimate } from '../components/estimate';
 import { GraphPanel } from '../components/graph-panel';
 import { Marks } from '../components/marks';
 import { Answer } from '../components/notices';
+import { OwnStacksOnly } from '../components/own-stacks';
 import { unitOfValues } from '../components/sums';
 import { Toolbar } from '../components/toolbar';
 import { UnnamedFrames } from '../components/unnamed-frames';
@@ -17,14 +18,14 @@ import { useKinds } from '../state/kinds';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, go, href, location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
+import { useOwnStacks } from '../state/own-stacks';
 import { useServices } from '../state/services';
 import { querier, tenant } from '../state/session';
-import { readSides, type Side, selectionOfSide } from '../state/sides';
+import { readSides, selectionOfSide } from '../state/sides';
 import { useType } from '../state/type';
 
 /** The graph of a side holds its cost for each instance, so that sides of unequal size can be compared. */
-function useGraph(side: Side, type: ProfileType) {
-  const selection = selectionOfSide(side, type);
+function useGraph(selection: Selection | undefined, type: ProfileType) {
   const nodes = defaultNodes();
   const graph = useLoad(
     selection && `${tenant.value} ${nodes} ${JSON.stringify(selection)}`,
@@ -88,8 +89,10 @@ export function Compare() {
   const { left, right } = sides;
   const services = useServices(right.resolved.range);
   const meant = useType(right.choice, services.data, right.resolved.range, left);
-  const before = useGraph(left, meant.type);
-  const after = useGraph(right, meant.type);
+  const asked = [selectionOfSide(left, meant.type), selectionOfSide(right, meant.type)];
+  const ownStacks = useOwnStacks(asked);
+  const before = useGraph(ownStacks.apply(asked[0]), meant.type);
+  const after = useGraph(ownStacks.apply(asked[1]), meant.type);
   const { search: text, arrangement } = look();
   const drawn = ({ graph, kinds }: typeof before) => graph.data && arranged(graph.data, arrangement, kinds);
   const drawnBefore = drawn(before);
@@ -108,6 +111,7 @@ export function Compare() {
         selections={{ left: before.selection, right: after.selection }}
         summaries={{ left: before.summary, right: after.summary }}
       />
+      <OwnStacksOnly of={ownStacks} />
       <Toolbar found={found} views={false} />
       <div class="two">
         <Half which="left" title="before" {...before} />

@@ -4,7 +4,9 @@ import { DifferenceCard, useDifference } from '../components/difference-card';
 import { useLabelNames } from '../components/filters';
 import { FunctionChangeCard } from '../components/function-change';
 import { LinesCard } from '../components/line-costs';
+import { OwnStacksOnly } from '../components/own-stacks';
 import { href, location } from '../state/location';
+import { useOwnStacks } from '../state/own-stacks';
 import { carriedParams, writeQuery } from '../state/selection';
 import { useServices } from '../state/services';
 import { overTimeAddress, readSides, selectionOfSide } from '../state/sides';
@@ -19,8 +21,9 @@ export function Difference() {
   const meant = useType(choice, services.data, sides.right.resolved.range, sides.left);
   const { type } = meant;
   const typeId = type.id;
-  const before = selectionOfSide(sides.left, type);
-  const after = selectionOfSide(sides.right, type);
+  const asked = [selectionOfSide(sides.left, type), selectionOfSide(sides.right, type)];
+  const ownStacks = useOwnStacks(asked);
+  const [before, after] = asked.map(ownStacks.apply);
   const answer = useDifference(before, after, typeId);
   const labels = useLabelNames({ selector: after?.selector ?? '', range: after?.range });
   const overTime = (name: string) => overTimeAddress(sides, typeId, name, labels.data ?? []);
@@ -35,6 +38,7 @@ export function Difference() {
         selections={{ left: before, right: after }}
         summaries={answer.stale ? {} : { left: answer.data?.comparison.left, right: answer.data?.comparison.right }}
       />
+      <OwnStacksOnly of={ownStacks} />
       {before && after && <CommitsLink left={before} right={after} />}
       {before && after && fn !== null && (
         <FunctionChangeCard left={before} right={after} name={fn}>

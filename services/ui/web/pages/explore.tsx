@@ -10,6 +10,7 @@ import { TypeNotes } from '../components/left-out';
 import { NoProfiles } from '../components/no-profiles';
 import { Problem } from '../components/notices';
 import { Origin, useOrigin } from '../components/origin';
+import { OwnStacksOnly } from '../components/own-stacks';
 import { RangePicker } from '../components/range-picker';
 import { SandwichView } from '../components/sandwich-view';
 import { Selectors } from '../components/selectors';
@@ -22,6 +23,7 @@ import { formatSelector } from '../query/selector';
 import { rangeOfTimeline } from '../query/summary-ranges';
 import { location, set } from '../state/location';
 import { look, valuesOf } from '../state/look';
+import { useOwnStacks } from '../state/own-stacks';
 import { parsePath } from '../state/path';
 import { useCurrent } from '../state/regressions';
 import { allMatchers, readQuery, selectionOf, writeQuery } from '../state/selection';
@@ -42,11 +44,9 @@ export function Explore() {
   const typeId = type.id;
   const asked = range && typeId ? selectionOf(choice, type, range, params) : undefined;
   const single = asked && (isRequest(asked) || Boolean(asked.profiles?.length));
-  const { widened, isPending } = useWholeProfiles(
-    asked && type.cumulative && !single ? selectionOf(choice, type, asked.range) : undefined,
-  );
-  const isExact = params.get('widen') === '0';
-  const chosen = asked && !isPending ? { ...asked, range: widened && !isExact ? widened : asked.range } : undefined;
+  const { selection: widened, widening } = useWholeProfiles(asked);
+  const ownStacks = useOwnStacks([widened]);
+  const chosen = ownStacks.apply(widened);
   const selection = chosen && { ...chosen, callSite: parsePath(params.get('at')), values: valuesOf(chosen, type) };
   const question = `${tenant.value} ${JSON.stringify(selection)}`;
   const labels = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
@@ -61,8 +61,8 @@ export function Explore() {
   const current = useCurrent(choice.service && fn === null ? [choice.service] : undefined);
   const open = current.data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service) ?? [];
   const hasOverview = choice.service !== '' && fn === null && !kiosk.value;
-  const overviewRange = range && rangeOfTimeline(selection?.range ?? range);
-  const deploys = useDeploys(hasOverview ? selection : undefined, overviewRange ?? { start: 0, end: 0 });
+  const overviewRange = range && rangeOfTimeline(widened?.range ?? range);
+  const deploys = useDeploys(hasOverview ? widened : undefined, overviewRange ?? { start: 0, end: 0 });
   const name = choice.service || 'all services';
   return (
     <>
@@ -85,7 +85,7 @@ export function Explore() {
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       <TypeNotes of={meant} />
-      {range && widened && <WidenedNote asked={range} widened={widened} isExact={isExact} />}
+      {widening && <WidenedNote {...widening} />}
       {hasOverview && overviewRange && (
         <LazyOverview
           choice={choice}
@@ -97,6 +97,7 @@ export function Explore() {
           open={open}
         />
       )}
+      <OwnStacksOnly of={ownStacks} />
       {selection && (
         <TimelineCard
           selection={fn === null ? selection : withFunction(selection, fn)}

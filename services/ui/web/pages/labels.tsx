@@ -10,6 +10,7 @@ import { Selectors } from '../components/selectors';
 import { SmallCharts } from '../components/small-charts';
 import { StackFilters } from '../components/stack-filters';
 import { Timeline } from '../components/timeline';
+import { WidenedNote } from '../components/widened-note';
 import { formatSelector } from '../query/selector';
 import { countOf, loadChart, type SelectionChart } from '../state/chart';
 import { useOutliers } from '../state/glance';
@@ -20,6 +21,7 @@ import { typesOf, useServices } from '../state/services';
 import { tenant } from '../state/session';
 import { resolved, setSpan } from '../state/time';
 import { useType } from '../state/type';
+import { useWholeProfiles } from '../state/whole-profiles';
 
 const LINES = 10;
 const MOST_VALUES = 300;
@@ -67,7 +69,8 @@ export function Labels() {
   const names = useLabelNames({ selector: formatSelector(allMatchers(choice)), range });
   const offered = [...(choice.service ? [] : ['service_name']), ...(names.data ?? [])];
   const group = params.get('group') ?? '';
-  const selection = range && type.id ? selectionOf(choice, type, range, params) : undefined;
+  const asked = range && type.id ? selectionOf(choice, type, range, params) : undefined;
+  const { selection, widening } = useWholeProfiles(asked);
   const chart = useLoad(
     selection && group ? `${tenant.value} labels ${group} ${JSON.stringify(selection)}` : undefined,
     (signal) => {
@@ -101,6 +104,7 @@ export function Labels() {
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
       <TypeNotes of={meant} />
+      {widening && <WidenedNote {...widening} />}
       {names.error && <Problem error={names.error} retry={names.retry} />}
       {services.data && meant.isNone && !services.loading && <NoProfiles choice={read} services={services.data} />}
       {selection && group && <Answer of={chart}>{(data) => <Values chart={data} choice={choice} />}</Answer>}

@@ -43,7 +43,7 @@ const isNotable = ({ trend }: Row) => trend === 'grew' || trend === 'shrank';
 
 /** The factor between both days, whichever is the larger. */
 function factor(row: Row): number {
-  const costs = [row.today?.summary.perInstance ?? 0, row.yesterday?.perInstance ?? 0];
+  const costs = [row.today?.summary.mean ?? 0, row.yesterday?.mean ?? 0];
   return isNotable(row) ? Math.max(...costs) / Math.min(...costs) : 1;
 }
 

@@ -72,10 +72,13 @@ export const measureOf = ({ title }: ProfileType) => title.replace(/ \(.*\)$/, '
 /** The short type that includes a type, such as `wall`. */
 export const shortTypeOf = (type: ProfileType) => wordOf(measureOf(profileType(type.storedId)));
 
-/** Values include the time in which threads wait, also for work. */
+/** Values include the time in which threads wait. */
 export function includesWaiting(type: ProfileType): boolean {
   return type.unit.kind === 'time' && !type.onCpu && type.group !== 'Other';
 }
+
+/** Values include threads that only wait for work. */
+export const countsIdleThreads = (type: ProfileType) => includesWaiting(type) && shortTypeOf(type) !== 'mutex';
 
 /** The types that the server adds up for a word. `storedId` gives their unit. */
 export function sumOf(word: string, storedId: string): ProfileType {

@@ -8,7 +8,12 @@ function hour(costs: readonly number[], instances = 1): Series {
   const perInstance = costs.reduce((sum, cost) => sum + cost, 0) / costs.length;
   return {
     labels: {},
-    summary: readSummary({ perInstance, instances, profiles: costs.length * instances, lastTime: HOUR }),
+    summary: readSummary({
+      mean: perInstance * instances,
+      instances,
+      profiles: costs.length * instances,
+      lastTime: HOUR,
+    }),
     points: costs.map((cost, i) => ({
       time: (i * HOUR) / costs.length,
       value: cost * instances,
@@ -23,7 +28,8 @@ const repeat = (costs: number[], times: number) => Array.from({ length: times },
 const BASELINE = hour(repeat([100], 40)).summary;
 
 test.each([
-  ['more instances with the same cost', hour(repeat([100], 40), 9), 'usual'],
+  ['more instances with the same cost', hour(repeat([100], 40), 9), 'grew'],
+  ['the same work on more instances', hour(repeat([25], 40), 4), 'usual'],
   ['4 % more', hour(repeat([104], 40)), 'usual'],
   ['6 % more', hour(repeat([106], 40)), 'grew'],
   ['6 % less', hour(repeat([94], 40)), 'shrank'],

@@ -13,11 +13,11 @@ const ERRORS = 3;
 const [LEAST_SILENCE, MISSED_PROFILES] = [5 * MINUTE, 3];
 
 /**
- * The standard error of the cost for each instance. It is estimated from the differences between neighbouring steps,
+ * The standard error of the total cost. It is estimated from the differences between neighbouring steps,
  * so that a deploy or a daily curve within the range hardly counts as variation.
  */
 function standardError(points: readonly Point[]): number {
-  const costs = points.map(({ value, instances }) => value / (instances || 1));
+  const costs = points.map(({ value }) => value);
   if (costs.length < 2) return 0;
   const squares = costs.slice(1).reduce((sum, cost, i) => sum + (cost - (costs[i] ?? 0)) ** 2, 0);
   return Math.sqrt(squares / (2 * (costs.length - 1)) / costs.length);
@@ -28,13 +28,13 @@ function isSilent({ firstTime, lastTime, profiles, instances }: SeriesSummary, u
   return until - lastTime > Math.max(LEAST_SILENCE, MISSED_PROFILES * interval);
 }
 
-/** Compares the cost for each instance with that of a baseline. `until` is the latest time that can have data. */
+/** Compares the total cost with that of a baseline. `until` is the latest time that can have data. */
 export function trendOf(today: Series | undefined, baseline: SeriesSummary | undefined, until: number): Trend {
   if (!today || isSilent(today.summary, until)) return 'silent';
   if (!baseline) return 'unknown';
-  const change = today.summary.perInstance - baseline.perInstance;
+  const change = today.summary.mean - baseline.mean;
   // The baseline is taken to vary as much as today, which saves loading its points.
-  const noise = Math.max(LEAST_CHANGE * baseline.perInstance, ERRORS * Math.SQRT2 * standardError(today.points));
+  const noise = Math.max(LEAST_CHANGE * baseline.mean, ERRORS * Math.SQRT2 * standardError(today.points));
   if (Math.abs(change) <= noise) return 'usual';
   return change > 0 ? 'grew' : 'shrank';
 }

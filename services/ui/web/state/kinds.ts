@@ -32,6 +32,11 @@ async function functionsIn({ type, selector }: Selection, { start, end }: Period
   return (await loadCosts(client, question, signal)).rows;
 }
 
+export async function loadKinds(selections: readonly Selection[], signal: AbortSignal): Promise<CodeOf> {
+  const kinds = codeByName((await Promise.all(selections.map((one) => loadFunctions(one, signal)))).flat());
+  return (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
+}
+
 /**
  * The kinds, libraries and files of the frames of a graph that is already shown. None is known until they arrive, and the result is
  * `undefined` if they fail.
@@ -47,8 +52,7 @@ export function useKinds(selections: readonly Selection[], graph: FlameGraph | u
       const known = latest.current?.subject === subject ? latest.current : undefined;
       if (known && graph?.names.every((name) => name === TRUNCATED || known.asked.has(name) || known.codeOf(name)))
         return known.codeOf;
-      const kinds = codeByName((await Promise.all(selections.map((one) => loadFunctions(one, signal)))).flat());
-      const codeOf: CodeOf = (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
+      const codeOf = await loadKinds(selections, signal);
       if (!missing.has(signal)) latest.current = { subject, codeOf, asked: new Set(graph?.names) };
       return codeOf;
     },

@@ -13,8 +13,6 @@ export type View = 'graph' | 'both' | 'table';
 export interface Look {
   view: View;
   arrangement: Arrangement;
-  /** Graphs of waiting time leave out the stacks that have no own code. */
-  ownStacks: boolean;
   /** Runs of other code that lead to own code are one frame. */
   fold: boolean;
   /** The first frames of the runs that the user has opened. */
@@ -42,7 +40,6 @@ export function look(): Look {
       order: one('order', ['name', 'heaviest'], defaultOrder(inverted)),
       own: params.get('own') === '1',
     },
-    ownStacks: params.get('stacks') === 'own',
     fold: params.get('fold') !== '0',
     opened: params.getAll('open'),
     upwards: params.get('shape') === 'flame',
@@ -53,10 +50,9 @@ export function look(): Look {
 
 export const MOST_NODES = 262_144;
 
-/** The frames that a page asks for. Inverting, collapsing and hiding bring out small frames, so they need more of them. */
+/** The frames that a page asks for. Inverting and collapsing add up many small frames, so they need more of them. */
 export function defaultNodes(): number {
-  const { arrangement, ownStacks } = look();
-  return Number(location.value.params.get('nodes')) || (ownStacks || changesStacks(arrangement) ? 65_536 : 8192);
+  return Number(location.value.params.get('nodes')) || (changesStacks(look().arrangement) ? 65_536 : 8192);
 }
 
 export function loadMoreNodes() {
@@ -79,10 +75,6 @@ export function toggleFold() {
 
 export function toggleOwn() {
   set({ own: look().arrangement.own ? null : '1', focus: null });
-}
-
-export function toggleOwnStacks() {
-  set({ stacks: look().ownStacks ? null : 'own', focus: null });
 }
 
 export function setOrder(order: Order) {

@@ -1,9 +1,10 @@
 /** A profile does not say when its samples were taken. A part of its time shows only that part of a stall, wherever the stall was. */
 
-import type { Selection } from '../api/querier';
+import { isRequest, type Selection, typeOf } from '../api/querier';
 import { MINUTE, type Range } from '../query/time';
 import { INSTANCE_LABELS } from './glance';
 import { useLoad } from './load';
+import { location } from './location';
 import { querier, tenant } from './session';
 
 /** Agents send a profile at least this often, so a longer range needs no lookup. */
@@ -31,13 +32,33 @@ async function loadRange(selection: Selection, signal: AbortSignal): Promise<Ran
   return { start: Math.min(range.start, firstTime), end: Math.max(range.end, lastTime), step: SECOND };
 }
 
-/** `widened` is the time of the whole profiles, if the range is shorter than they are. After a failure, the range stays. */
-export function useWholeProfiles(selection: Selection | undefined): {
-  isPending: boolean;
-  widened?: Range | undefined;
+function mayCutProfiles(selection: Selection): boolean {
+  const { range, profiles } = selection;
+  if (isRequest(selection) || profiles?.length) return false;
+  return typeOf(selection).cumulative && range.end - range.start < LONGEST_INTERVAL;
+}
+
+export interface Widening {
+  asked: Range;
+  /** The time of the whole profiles. */
+  widened: Range;
+  /** The user keeps the asked range. */
+  isExact: boolean;
+}
+
+/** `selection` is absent until its range is known, and `widening` unless the asked one is too short. After a failure, the range stays. */
+export function useWholeProfiles(asked: Selection | undefined): {
+  selection?: Selection | undefined;
+  widening?: Widening;
 } {
-  const short = selection && selection.range.end - selection.range.start < LONGEST_INTERVAL ? selection : undefined;
+  const short = asked && mayCutProfiles(asked) ? { ...asked, filter: undefined } : undefined;
   const question = short && `${tenant.value} ${JSON.stringify(short)}`;
   const { data, error } = useLoad(question, async (signal) => (short ? loadRange(short, signal) : null), question);
-  return { isPending: short !== undefined && data === undefined && !error, widened: data ?? undefined };
+  if (short && data === undefined && !error) return {};
+  if (!asked || !data) return { selection: asked };
+  const isExact = location.value.params.get('widen') === '0';
+  return {
+    selection: isExact ? asked : { ...asked, range: data },
+    widening: { asked: asked.range, widened: data, isExact },
+  };
 }
