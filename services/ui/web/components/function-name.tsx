@@ -5,7 +5,7 @@ import { KindMark } from './kinds';
 
 /** A whole name on one line. If it lacks room, the arguments are cut first, and then the beginning of the path. */
 export function FunctionName({ name: stored }: { name: string }) {
-  const name = readableName(stored);
+  const name = readableName(stored) || '(unnamed)';
   const start = pathEnd(name);
   const end = functionEnd(name);
   return (

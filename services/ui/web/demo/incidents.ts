@@ -11,7 +11,7 @@ import { DEMO, DEMO_LABEL, DEMO_LENGTH, INCIDENT_LENGTH, selectorOf } from './fl
 /** Each of these parameters chooses a side of a comparison. */
 const SIDE_PARAMETERS = ['from', 'rightFrom', 'leftFrom', 'leftQuery', 'against'];
 
-/** In the sum of all services, the incident of one is within the noise. */
+/** One incident is easier to read than the sum of all services. */
 const FIRST_COMPARED = '{service_name="demo-catalog"}';
 
 /** Returns the end of the demo in Unix milliseconds, if the range shown has some of it. */

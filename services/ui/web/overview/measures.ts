@@ -29,12 +29,22 @@ export const MEASURES: readonly Measure[] = [
   {
     name: 'memory',
     words: ['inuse_space'],
-    settings: { Go: ['ProfileInuseSpace'], Java: ['PYROSCOPE_ALLOC_LIVE=true'], Python: ['mem_enabled=True'] },
+    settings: {
+      Go: ['ProfileInuseSpace'],
+      Java: ['PYROSCOPE_ALLOC_LIVE=true'],
+      Python: ['mem_enabled=True'],
+      'flamectl record': ['--type cpu,memory'],
+    },
   },
   {
     name: 'allocations',
     words: ['alloc_space'],
-    settings: { Go: ['ProfileAllocSpace'], Java: ['PYROSCOPE_PROFILER_ALLOC=512k'], Python: ['mem_enabled=True'] },
+    settings: {
+      Go: ['ProfileAllocSpace'],
+      Java: ['PYROSCOPE_PROFILER_ALLOC=512k'],
+      Python: ['mem_enabled=True'],
+      'flamectl record': ['--type cpu,memory'],
+    },
   },
   {
     name: 'waiting',

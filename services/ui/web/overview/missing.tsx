@@ -26,6 +26,11 @@ function SettingsOf({ profiler, missing }: { profiler: Profiler; missing: readon
           </div>
         ))}
       </dl>
+      {profiler === 'flamectl record' && (
+        <p class="quiet">
+          Waiting needs Python or a JVM, allocations a JVM or the URL of a Go service, and memory such a URL.
+        </p>
+      )}
     </>
   );
 }
