@@ -26,6 +26,8 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         ("GET", "/explore" | "/compare" | "/diff" | "/label-explorer" | "/request" | "/adhoc" | "/status") => "none",
         ("GET", "/regression" | "/comparison" | "/comparison-diff" | "/tag-explorer") => "none",
         ("GET", "/api/v1/login" | "/api/v1/login/callback") => "none",
+        ("POST", "/api/v1/login/code" | "/api/v1/login/token") => "none",
+        ("GET", "/.well-known/oauth-protected-resource/mcp") => "none",
         _ if is_below(&["/grpc.health."]) => "none",
         ("GET", "/version" | "/api/v1/status/buildinfo") => "any",
         _ if is_below(&["/version.v1.", "/capabilities.v1.", "/grpc.reflection."]) => "any",
@@ -49,7 +51,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         }
         ("POST", "/mcp" | "/mcp/") => "reader",
         ("GET" | "POST", "/api/v1/lines" | "/api/v1/debuginfo/missing") => "reader",
-        ("GET", "/api/v1/regressions/current") => "reader",
+        ("GET", "/api/v1/regressions/current" | "/api/v1/status/targets") => "reader",
         ("DELETE", "/api/v1/adhoc/{id}") | ("POST", "/api/v1/regressions/accept") => "editor",
         ("POST", "/api/v1/delete" | "/api/v1/delete/plan" | "/api/v1/blocks/{id}/release") => "manager",
         _ if is_below(&["/metrics", "/debug/pprof/"]) && port == "admin" => "none",
