@@ -86,7 +86,11 @@ fn checks(report: &RegressionReport) -> Vec<String> {
     ];
     let note = |(status, title): (CheckStatus, &str)| {
         let checks: Vec<_> = report.services.iter().filter(|check| check.status == status).collect();
-        let reason = checks.first()?.reason.as_ref().map(|reason| format!("; the first because {reason}"));
+        let first = checks.first()?;
+        let reason = match status {
+            CheckStatus::Examined => checks.iter().find_map(|it| it.reason.as_ref()).map(|limit| format!("; {limit}")),
+            _ => first.reason.as_ref().map(|reason| format!("; the first because {reason}")),
+        };
         let subjects: Vec<_> =
             checks.iter().map(|c| format!("{}:{}", c.service, sample_type(&c.profile_type))).collect();
         let subjects = names::list(subjects.iter().map(String::as_str), MAX_LISTED_SERVICES);

@@ -73,7 +73,8 @@ impl Session {
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);
         let mut sums = [0.0; 2];
-        for (_, side, part) in parts {
+        let border = sides[0].slice_before(&sides[1]);
+        for (turn, side, part) in parts {
             let tree = trees.next().await?.tree()?.value;
             let cost = part.cost;
             let is_slice = part.is_slice;
@@ -81,6 +82,10 @@ impl Session {
                 let sum = tree.total() as f64;
                 if is_slice {
                     sums[side as usize] += sum;
+                }
+                if side == Side::Left && Some(turn) == border {
+                    comparer.add_border_slice(&tree);
+                } else if is_slice {
                     comparer.add_slice(side, &tree, profiled(sum, cost));
                 } else {
                     comparer.add_instance(side, &tree, profiled(sum, cost));

@@ -71,13 +71,14 @@ impl Comparer {
     /// Adds the stacks of a slice of the time range. A side is the sum of its slices, and two or more show its
     /// variation over time. `profiled` is the part of [`Setting::profiled`] in the slice.
     pub fn add_slice(&mut self, side: Side, tree: &Tree, profiled: f64) {
-        let own = self.insert(tree);
-        for (sum, value) in self.stacks.own.iter_mut().zip(&own) {
-            sum[side] += value;
-        }
-        self.values[side].push(Values::of(tree.self_values()));
+        let own = self.add_to_side(side, tree);
         let sums = self.layout.sums(&self.keys, &self.stacks, &own);
         self.slices[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
+    }
+
+    /// Adds the slice of the baseline that the right side follows. The change may have begun in it, so it is no variation.
+    pub fn add_border_slice(&mut self, tree: &Tree) {
+        self.add_to_side(Side::Left, tree);
     }
 
     /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.
@@ -129,6 +130,16 @@ impl Comparer {
         let mut comparison = Comparison::new(stacks, names, &self.is_own, keys, sums, &noise, &setting);
         comparison.is_truncated = is_truncated;
         comparison
+    }
+
+    /// Returns the self values of the tree by joined node.
+    fn add_to_side(&mut self, side: Side, tree: &Tree) -> Vec<f64> {
+        let own = self.insert(tree);
+        for (sum, value) in self.stacks.own.iter_mut().zip(&own) {
+            sum[side] += value;
+        }
+        self.values[side].push(Values::of(tree.self_values()));
+        own
     }
 
     /// Adds the nodes of a tree. Returns its self values by joined node.

@@ -9,6 +9,7 @@ use crate::causes::{self, Cause, Causes, STEADIER, STEADY_COST, Test};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::load::Rest;
+use crate::locator::CauseSite;
 use crate::moves::{self, Moves};
 use crate::noise::Noise;
 use crate::setting::{Runs, Setting};
@@ -44,7 +45,7 @@ struct Ranked {
     is_folded: bool,
     /// The values of the stacks that a cause explains.
     explained: Option<Sides<f64>>,
-    /// See [`CauseSite`](crate::CauseSite).
+    /// See [`CauseSite`].
     caller: Option<u32>,
     call: Option<u32>,
 }
@@ -334,6 +335,7 @@ impl Comparison {
                 Some(other) => (RowKind::Moved, shown(other)),
                 None => (if change > 0.0 { RowKind::Slower } else { RowKind::Faster }, cause.function),
             };
+            let site = if kind.is_cause() { cause.site.clone().map(shown) } else { CauseSite::default() };
             ranked[function as usize] = Ranked {
                 kind,
                 related: if related == function { ROOT } else { related },
@@ -341,8 +343,8 @@ impl Comparison {
                 noise: noise_of(cause.values, cause.dispersion).min(change.abs()),
                 rank: change.abs(),
                 explained: kind.is_cause().then_some(cause.values),
-                caller: cause.site.caller.map(shown),
-                call: cause.site.call.map(shown),
+                caller: site.caller,
+                call: site.call,
                 ..Ranked::unchanged(function)
             };
         }

@@ -190,9 +190,9 @@ fn relation(row: &Row) -> String {
     }
 }
 
-/// Returns the lines below a cause: the callers and callees that have its change.
+/// Returns the lines below a cause: the callers and callees that have its change. A cause in a library has its path instead.
 fn calls(row: &Row) -> Vec<Entry> {
-    if !row.kind.is_cause() {
+    if !row.kind.is_cause() || row.caller.is_some() {
         return Vec::new();
     }
     let entries = [("called by", &row.callers), ("calls", &row.callees)].into_iter().flat_map(|(word, calls)| {

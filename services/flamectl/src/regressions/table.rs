@@ -41,7 +41,12 @@ pub(super) fn write(
             writeln!(out, "{}", paint.faint(&format!("  commits: {}", plain(url))))?;
         }
     }
-    let notes: Vec<_> = report.services.iter().filter_map(|check| Some((check, check.reason.as_ref()?))).collect();
+    let mut notes: Vec<_> = report.services.iter().filter_map(|check| Some((check, check.reason.as_ref()?))).collect();
+    // The limits of the search for locks are the same everywhere, and must not displace a service that was not judged.
+    notes.sort_by_key(|(check, _)| check.status == CheckStatus::Examined);
+    notes.dedup_by(|(a, _), (b, _)| {
+        b.status == CheckStatus::Examined && (&a.service, &a.reason) == (&b.service, &b.reason)
+    });
     for (check, reason) in notes.iter().take(MAX_NOTES) {
         let sample_type = check.profile_type.split(':').nth(1).unwrap_or_default();
         let has_finding =

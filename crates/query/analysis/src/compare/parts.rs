@@ -121,6 +121,13 @@ impl Parts {
         self.names.is_empty() || other.names.is_empty() || self.has_instances_of(other)
     }
 
+    /// Returns the last slice, if a later side starts where this one ends, and all other slices exist.
+    pub(super) fn slice_before(&self, later: &Parts) -> Option<usize> {
+        let last = SLICES as usize - 1;
+        let is_adjacent = limits_ms(self.range?)[1] == limits_ms(later.range?)[0];
+        (is_adjacent && self.parts.get(last)?.is_slice).then_some(last)
+    }
+
     /// Returns whether the data begins and ends within the range.
     pub(super) fn is_within_range(&self) -> bool {
         let limits = self.range.map(limits_ms);

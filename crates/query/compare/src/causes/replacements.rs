@@ -51,25 +51,23 @@ impl Search<'_> {
             others = others.without(alike.best.set.times(part));
             together += part * alike.change(scale);
         }
-        let scaled = Sides { before: others.before * scale, after: others.after };
-        // Work that has changed together with much more outside its place was not replaced there.
-        let has_changed_alike = |other: &Finding| {
-            let values = other.best.values();
-            let factors = scaled.ratio() / (values.after / (values.before * scale));
-            other.change(scale) * sign < 0.0
-                && other.part_within(place).is_some_and(|part| part <= MAX_REMAINING)
-                && others.before <= MAX_REMAINING * values.before
-                && factors.min(1.0 / factors) >= MAX_REMAINING
-        };
-        // Work that has kept its cost is still done, whatever the rest does.
-        let has_other_cost = excess(others.values(), self.expected_scale) * sign < 0.0;
         // A small change is more likely another choice of a compiler, so its share alone decides.
         let is_small = finding.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
-        let has_given_way = || has_other_cost && !findings.clone().any(has_changed_alike);
+        // Work that has also changed far outside the place was not replaced there.
+        let max_part = MAX_REMAINING * finding.part_within(place).unwrap_or(0.0);
+        for opposite in findings.filter(|other| !is_small && other.change(scale) * sign < 0.0) {
+            if let Some(part) = opposite.part_within(place).filter(|part| *part <= max_part) {
+                others = others.without(opposite.best.set.times(part));
+            }
+        }
+        let scaled = Sides { before: others.before * scale, after: others.after };
+        // Work that has kept its cost is still done, whatever the rest does.
+        let has_other_cost = excess(others.values(), self.expected_scale) * sign < 0.0;
         let is_replaced = self.is_specific(place)
-            && (is_small || has_given_way())
+            && (is_small || has_other_cost)
             && scaled.before.min(scaled.after) <= MAX_REMAINING * scaled.before.max(scaled.after)
-            && deviance(others, self.whole()) >= MIN_EVIDENCE * self.noise.weight;
+            && deviance(others, self.whole()) >= MIN_EVIDENCE * self.noise.weight
+            && !self.locator.are_all_requests(place, &self.locator.within(Sides::both(place)));
         if is_replaced && together != 0.0 { (-excess(others.values(), scale) / together).min(1.0) } else { 0.0 }
     }
 }

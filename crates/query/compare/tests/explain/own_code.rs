@@ -112,6 +112,26 @@ fn a_large_endpoint_that_grew_beside_steady_ones_is_no_load() {
 }
 
 #[test]
+fn a_saving_in_all_endpoints_does_not_hide_new_work_in_one() {
+    let stacks = |slug: u32, query: u32| {
+        let shared = ["list", "show"].map(|it| format!("t;my.{it};my.page 1000, t;my.{it};my.page;my.slug {slug}, "));
+        shared.concat() + &format!("t;my.list;my.stock 50, t;my.list;my.stock;query {query}, gc;mark 1950")
+    };
+    let comparison = compare(SETTING, &stacks(1000, 0), &stacks(0, 1200));
+    assert_eq!(findings(&comparison), ["my.slug Faster -33.3%", "query Slower +20.0%"]);
+}
+
+#[test]
+fn a_change_that_begins_at_the_end_of_the_baseline_does_not_hide_itself() {
+    let stacks = |slow: u32| tree(&format!("m;a 500, m;b 500, m;slow {slow}"));
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    (0..5).for_each(|_| comparer.add_slice(Side::Left, &stacks(0), 10.0));
+    comparer.add_border_slice(&stacks(1000));
+    (0..6).for_each(|_| comparer.add_slice(Side::Right, &stacks(1000), 10.0));
+    assert_eq!(findings(&comparer.finish(Setting { profiled: [60.0; 2], ..SETTING })), ["slow Slower +71.4%"]);
+}
+
+#[test]
 fn more_compilation_is_a_cause_only_if_it_lasts() {
     let warming = service(1000) + ", start;CompileBroker::compiler_thread_loop 900";
     let young = compare(Setting { may_warm_up: true, ..SETTING }, &service(1000), &warming);

@@ -1,6 +1,7 @@
 //! The words for a comparison, so that MCP and flamectl agree.
 
 use flamestore_model::meaning::is_waiting;
+use flamestore_model::meaning::table::WALL_TIME;
 use flamestore_model::measure::{Gauge, instances};
 use flamestore_model::{ProfileType, QuantityKind};
 
@@ -81,7 +82,9 @@ impl Report {
         let unlisted = breakdown.causes.iter().skip(listed).map(|cause| cause.costs).chain(breakdown.other_causes);
         let unlisted = unlisted.reduce(|a, b| CostChange::new(a.before + b.before, a.after + b.after));
         let mut lines = Vec::from_iter(unlisted.map(|costs| SumLine { kind: "", words: "(further causes)", costs }));
-        if breakdown.is_load {
+        // Threads that wait longer in one function are idle for less time, which is no change of the load.
+        let is_less_idle = self.is_wall_time() && self.common < 0.0 && !breakdown.causes.is_empty();
+        if breakdown.is_load && !is_less_idle {
             lines.push(SumLine {
                 kind: if self.is_of_runs() { "alike" } else { "load" },
                 words: self.load_words(),
@@ -102,12 +105,19 @@ impl Report {
                 "The runtime compiles more than before, as it does after a start. That is not counted as a cause.",
             );
         }
+        if self.is_wall_time() {
+            caveats.push("Wall time includes idle threads, so a change can be a small percentage of it.");
+        }
         if self.quantity == QuantityKind::Level {
             caveats.push("A comparison cannot tell a leak from more use, and can miss a small one. Findings measure steady growth.");
         } else if self.rows.first().is_some_and(|row| row.kind == RowKind::Slower) {
             caveats.push("Profiles do not count calls: a function may take longer, or be called more often.");
         }
         caveats
+    }
+
+    fn is_wall_time(&self) -> bool {
+        ProfileType::parse(&self.profile_type).is_ok_and(|it| WALL_TIME.includes(&it))
     }
 
     fn has_other_instances(&self) -> bool {
