@@ -232,6 +232,7 @@ test('the link of flamectl leads through the login and a confirmation to a code'
   const verifier = randomUUID();
   await page.goto(`?flamectl=${createHash('sha256').update(verifier).digest('hex')}`);
   await logIn(page, 'ann');
+  await expect(page.getByText(/all your tenants: (bank, shop|shop, bank)\./)).toBeVisible();
   await page.getByRole('button', { name: 'Confirm' }).click();
   const code = await page.getByRole('textbox', { name: 'Code' }).inputValue();
   const issued = await request.post('api/v1/login/token', { data: { code, verifier } });

@@ -41,6 +41,9 @@ fn advice(status: StatusCode, words: &str, login: Option<&Login>) -> Option<Stri
     let words = words.to_ascii_lowercase();
     let is_about_tenant = ["org id", "orgid", "tenant id"].iter().any(|word| words.contains(word));
     Some(match (status, login) {
+        (StatusCode::UNAUTHORIZED, Some(login)) if login.source == STORED && words == "no org id" => {
+            "your login has several tenants: choose with --tenant or FLAMESTORE_TENANT".to_owned()
+        }
         (StatusCode::UNAUTHORIZED, _) if is_about_tenant => "check --tenant or FLAMESTORE_TENANT".to_owned(),
         (StatusCode::UNAUTHORIZED, None) => {
             "run `flamectl login`, set FLAMESTORE_TOKEN or FLAMESTORE_BASIC_AUTH, or use --tls-cert".to_owned()

@@ -14,6 +14,18 @@ function Code({ code }: { code: string }) {
   );
 }
 
+/** The header shows one tenant, but the token has all tenants of the session. */
+function Tenants() {
+  const { multitenancy, allTenants, tenants } = identity.value;
+  if (!multitenancy || (!allTenants && tenants.length < 2)) return null;
+  return (
+    <p>
+      It gets all your tenants{!allTenants && `: ${tenants.join(', ')}`}. Choose among them with <code>--tenant</code>{' '}
+      or <code>FLAMESTORE_TENANT</code>.
+    </p>
+  );
+}
+
 function Confirmation() {
   const [code, setCode] = useState('');
   const [problem, setProblem] = useState('');
@@ -39,6 +51,7 @@ function Confirmation() {
         flamectl will act as <strong>{identity.value.name}</strong> until this session expires. Confirm only if you have
         just run <code>flamectl login</code> yourself.
       </p>
+      <Tenants />
       {problem && (
         <p class="notice error" role="alert">
           {problem}

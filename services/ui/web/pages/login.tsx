@@ -71,6 +71,7 @@ export function LoginPage({ optional }: { optional: boolean }) {
             Use another account{providers.length > 1 && ` of ${provider.name}`}
           </button>
         ))}
+      {loginProblem && <p class="quiet">If the provider offers no other account, log out there first.</p>}
       {providers.length > 0 && <p class="quiet alternative">or with a password or a token</p>}
       <label>
         Name
