@@ -2149,17 +2149,20 @@ components:
         rightId: { type: string }
         profileType: { type: string }
         maxNodes: { type: [string, integer], format: int64 }
+        maxFunctions: { type: [string, integer], format: int64 }
     adhocprofiles.v1.AdHocProfilesDiffResponse:
       type: object
       properties:
         profileTypes: { type: array, items: { type: string } }
         flamebearerProfile: { type: string }
+        functions: { $ref: "#/components/schemas/querier.v1.FunctionTableDiff" }
     adhocprofiles.v1.AdHocProfilesGetRequest:
       type: object
       properties:
         id: { type: string }
         profileType: { type: string }
         maxNodes: { type: [string, integer], format: int64 }
+        maxFunctions: { type: [string, integer], format: int64 }
     adhocprofiles.v1.AdHocProfilesGetResponse:
       type: object
       properties:
@@ -2169,6 +2172,7 @@ components:
         profileType: { type: string }
         profileTypes: { type: array, items: { type: string } }
         flamebearerProfile: { type: string }
+        functions: { $ref: "#/components/schemas/querier.v1.FunctionTable" }
     adhocprofiles.v1.AdHocProfilesListRequest:
       type: object
     adhocprofiles.v1.AdHocProfilesListResponse:

@@ -211,7 +211,7 @@ fn a_comparison_names_the_cause_for_versions_labels_and_ranges() {
         has(&follow(&client, &answer), &["With callees: 1.05 cores (28.0% of the total)", "Function: xml.Encode"]);
     }
     let same = call(&client, "compare", json!({"from": deployed + 5 * MINUTE, "until": deployed + 10 * MINUTE}));
-    has(&same, &["Verdict: no function changed beyond noise.", "No changed functions."]);
+    has(&same, &["Verdict: no function changed beyond noise; total 0.0%", "No changed functions."]);
 }
 
 #[test]
@@ -233,7 +233,7 @@ fn a_leak_of_any_speed_is_the_first_row_of_a_comparison() {
         let arguments = json!({"service": service, "profile_type": "inuse_space", "from": from, "until": until});
         has(
             &call(&client, "compare", arguments),
-            &["function\nslower", &format!("leak (+{shown} MiB an hour)\nLeft out: no")],
+            &["function\ngrew", &format!("leak (+{shown} MiB an hour)\nLeft out: no")],
         );
     }
 }
