@@ -33,6 +33,10 @@ impl<'a> Ownership<'a> {
 
     /// Returns `None` if neither the name nor the file of a function tells.
     pub fn is_own(&self, name: &str) -> Option<bool> {
+        // The compiler of Go makes these for deferred calls, such as that which releases a lock.
+        if name.contains(".deferwrap") {
+            return Some(false);
+        }
         self.by_file.get(name).copied().or_else(|| {
             let origin = Frame { name, ..Frame::default() }.origin(self.by_name);
             (!origin.library.is_empty()).then_some(origin.kind == CodeKind::Own)
@@ -134,4 +138,15 @@ pub(crate) fn compiling(tree: &Tree) -> f64 {
         }
     }
     sum / (tree.total() as f64).max(1.0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_wrapper_of_a_deferred_call_leaves_the_cause_to_its_function() {
+        let is_own = ["main.charge", "main.charge.deferwrap1"].map(|name| Ownership::default().is_own(name));
+        assert_eq!(is_own, [Some(true), Some(false)]);
+    }
 }
