@@ -28,7 +28,9 @@ impl Search<'_> {
             let net = Sums::of(Sides { before: before + replaced.max(0.0), after: after - replaced.min(0.0) * scale });
             // Both sides have this work now, so it has the noise of such stacks.
             let dispersion = finding.best.dispersion.max(self.noise.dispersion(finding.best.key, net, rest));
-            if deviance(net, rest) < self.noise.threshold * dispersion {
+            let remaining = (finding.change(scale) - replaced).abs();
+            let is_mostly_new = remaining > replaced.abs().max(LARGE_CHANGE * self.totals[ROOT as usize].before);
+            if !is_mostly_new && deviance(net, rest) < self.noise.threshold * dispersion {
                 moved.push((*i, finding.place));
             } else {
                 finding.best.set = net;
