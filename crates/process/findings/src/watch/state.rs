@@ -87,7 +87,11 @@ pub(super) struct Tracked {
 
 /// Version 0.2 stores no group.
 fn with_group<'de, D: Deserializer<'de>>(stored: D) -> Result<Regression, D::Error> {
-    Regression::deserialize(stored).map(|regression| Regression { group: group(&regression), ..regression })
+    let mut regression = Regression::deserialize(stored)?;
+    if regression.group.is_empty() {
+        regression.group = group(&regression);
+    }
+    Ok(regression)
 }
 
 /// A result of an evaluation. Partial data gives none.
@@ -169,7 +173,8 @@ impl Tracked {
             // The first baseline stays, so that the finding lasts until both steps are undone.
             _ if is_further_step => self.confirmed_at_ms = now_ms,
             _ => {
-                self.regression = Regression { state, ..seen.clone() };
+                // The group is a label of the alert, so it stays when a finding gains a workload.
+                self.regression = Regression { state, group: self.regression.group.clone(), ..seen.clone() };
                 self.detected = candidate.detected.clone();
                 self.confirmed_at_ms = now_ms;
             }

@@ -71,6 +71,22 @@ fn a_finding_opens_once_and_follows_later_analyses() {
 }
 
 #[test]
+fn a_finding_keeps_its_group_when_it_gains_a_workload() {
+    let mut findings = opened();
+    let mut seen = encode(|it| it.regression.workload = Some("cart".into()));
+    seen.regression.id = "of-cart".into();
+    seen.regression.group = group(&seen.regression);
+    let first_group = findings.tracked[0].regression.group.clone();
+    assert_ne!(seen.regression.group, first_group);
+    for minute in [75, 80] {
+        analyse(&mut findings, vec![seen.clone()], minute);
+        findings = serde_json::from_value(json!(findings)).unwrap();
+        assert_eq!(shown(&findings), ["of-cart Open 70"]);
+        assert_eq!(findings.tracked[0].regression.group, first_group);
+    }
+}
+
+#[test]
 fn a_finding_that_was_closed_by_a_clock_ahead_expires_a_day_after_the_correction() {
     let mut findings = opened();
     recheck(&mut findings, Recheck::Ended, 365 * DAY);
