@@ -1984,7 +1984,7 @@ components:
         service: { type: string }
         container: { type: string }
         workload: { type: string }
-        imageTag: { type: string, description: Only if the versions are digests of images. }
+        imageTag: { type: string, description: Only if the version is the digest of an image. The tag or version that the image has. }
         version: { type: string }
         previousVersion: { type: string }
         versionLabel: { type: string }

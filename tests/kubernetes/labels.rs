@@ -129,3 +129,29 @@ fn each_workload_is_judged_alone_and_a_new_digest_is_a_deploy_but_new_labels_are
         assert_eq!(output.status.code(), Some(code), "{version}: {output:?}");
     }
 }
+
+#[test]
+fn a_rebuild_after_a_new_tag_is_a_deploy_but_a_second_architecture_is_none() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for (service, labels, minutes, work) in [
+        ("cart", "pod=a-#,image_tag=v1,image_digest=a", 150..170, USUAL),
+        ("cart", "pod=b-#,image_tag=v2,image_digest=b", 170..210, USUAL),
+        ("cart", "pod=c-#,image_tag=v2,image_digest=c", 210..END, SLOWER),
+        ("search", "pod=d-#,image_tag=7,image_digest=d", 180..215, USUAL),
+        ("search", "pod=e-#,image_tag=8,image_digest=e", 215..END, USUAL),
+        ("search", "pod=f-#,image_tag=8,image_digest=f", 220..END, USUAL),
+    ] {
+        past.push(&client, service, labels, minutes, work);
+    }
+    let report = past.get(&client, "regressions", 160..END, "{}");
+    let deploys = fields(&report["deploys"], &["previousVersion", "version"]);
+    assert_eq!(deploys, json!([["v1", "v2"], ["b", "c"], ["7", "8"]]));
+    for (version, code) in [("v2", 1), ("c", 1), ("8", 0)] {
+        let mut gate = Command::new(built("flamectl"));
+        gate.args(["regressions", "--fail", "--url", client.url(), "--version", version]);
+        let output = gate.output().unwrap();
+        assert_eq!(output.status.code(), Some(code), "{version}: {output:?}");
+    }
+}

@@ -9,13 +9,14 @@ mod describe;
 mod digests;
 mod growth;
 mod history;
+mod rebuilds;
 mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, Detected, Sufficiency};
+use flamestore_detect::{BASELINE_MS, Sufficiency};
 use flamestore_model::{Fault, Selector};
-use flamestore_report::regressions::{CheckStatus, DeployMark, RegressionReport};
+use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
@@ -62,7 +63,8 @@ impl Session {
         DeploysRequest { request, subject }: DeploysRequest,
     ) -> Result<Vec<DeployMark>, Fault> {
         let history = self.history(&subject, &request, deploys::LOOKBACK_MS).await?;
-        history.deploys(request.from_ms, request.until_ms).await
+        let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
+        history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await
     }
 
     pub(crate) async fn examine(&self, examined: ExamineRequest) -> Result<RegressionReport, Fault> {
@@ -70,20 +72,20 @@ impl Session {
         let from_ms = request.from_ms;
         let until_ms = request.until_ms;
         let history = self.history(&subject, &request, BASELINE_MS).await?;
-        let detection = history.detect(from_ms, until_ms).await?;
-        let deploys = if lists_deploys { history.deploys(from_ms, until_ms).await? } else { Vec::new() };
-
-        let is_selected = |found: &&Detected| match (&history.version_label, &found.version) {
-            (Some(label), Some(version)) if !version.is_empty() => request.selector.admits(label, version),
+        let is_selected = |label: &Option<String>, version: &Option<String>| match (label, version) {
+            (Some(label), Some(version)) => request.selector.admits(label, version),
             _ => true,
         };
-        let mut regressions = Vec::new();
-        for found in detection.regressions.iter().filter(is_selected) {
-            regressions.push(history.describe(found, &detection.regressions).await?);
-        }
+        let rebuilds = history.rebuilds(from_ms, until_ms).await?;
+        let selected = rebuilds.as_ref().filter(|images| is_selected(&history.version_label, &images.digests.tag));
+        let (found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
+        let mut regressions: Vec<Regression> = found.into_iter().map(|(_, regression)| regression).collect();
+        regressions.retain(|one| is_selected(&one.version_label, &one.version));
+        let deploys =
+            if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
         let partial = !self.report.completeness().is_complete();
-        let (status, reason) = match detection.sufficiency {
+        let (status, reason) = match sufficiency {
             _ if self.lacks_data() => (CheckStatus::Partial, Some("some profiles could not be read")),
             _ if partial => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
             _ if history.misses_leaks && regressions.is_empty() => {

@@ -58,9 +58,12 @@ impl Gate<'_> {
         let versions = self.version.map(|version| versions_meant(version, &report.deploys));
         let is_deployed = |check: &ServiceCheck, min_duration: Duration| {
             versions.as_ref().is_none_or(|meant| {
-                let mut deploys =
-                    report.deploys.iter().filter(|one| concerns(one, check) && meant.contains(&one.version));
-                deploys.any(|one| Duration::from_millis(one.last_ms.abs_diff(one.time_ms)) >= min_duration)
+                let deploys = report.deploys.iter().filter(|one| concerns(one, check) && meant.contains(&one.version));
+                // The time of a tag does not count for its rebuild.
+                let newest = deploys.clone().max_by_key(|one| one.time_ms).map(|one| &one.version);
+                deploys
+                    .filter(|one| Some(&one.version) == newest)
+                    .any(|one| Duration::from_millis(one.last_ms.abs_diff(one.time_ms)) >= min_duration)
             })
         };
         let checks: Vec<_> = report.services.iter().filter(|one| is_deployed(one, Duration::ZERO)).collect();

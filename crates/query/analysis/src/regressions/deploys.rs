@@ -15,7 +15,20 @@ const MAX_STEPS: i64 = 2_000;
 const MAX_DEPLOYS: usize = 200;
 
 impl StoredHistory<'_> {
-    pub(super) async fn deploys(&self, from_ms: i64, until_ms: i64) -> Result<Vec<DeployMark>, Fault> {
+    pub(super) async fn deploys(
+        &self,
+        rebuilds: Option<&Self>,
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<Vec<DeployMark>, Fault> {
+        let mut marks = self.marks(from_ms, until_ms).await?;
+        if let Some(history) = rebuilds {
+            marks.extend(history.marks(from_ms, until_ms).await?);
+        }
+        Ok(marks)
+    }
+
+    async fn marks(&self, from_ms: i64, until_ms: i64) -> Result<Vec<DeployMark>, Fault> {
         let Some(label) = self.version_label.as_ref().filter(|_| self.versions > 1) else { return Ok(Vec::new()) };
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
         let start_ms = from_ms - LOOKBACK_MS;

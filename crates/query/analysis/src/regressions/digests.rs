@@ -19,6 +19,29 @@ pub(super) struct Digests {
     pub(super) initial: BTreeSet<String>,
 }
 
+/// The images of one version.
+#[derive(Clone)]
+pub(super) struct Images {
+    pub(super) digests: Digests,
+    pub(super) count: usize,
+}
+
+/// Returns the images of each value of a version label that has several.
+pub(super) fn images_by_version(series: &[LabelSet], label: &str) -> BTreeMap<String, Images> {
+    let mut by_version: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for (version, digest) in series.iter().filter_map(|set| value_of(set, label).zip(value_of(set, DIGEST_LABEL))) {
+        by_version.entry(version).or_default().insert(digest);
+    }
+    let mut found = BTreeMap::new();
+    for (version, all) in by_version.into_iter().filter(|(_, all)| all.len() > 1) {
+        let own: Vec<LabelSet> = series.iter().filter(|set| value_of(set, label) == Some(version)).cloned().collect();
+        let digests = Digests { tag: Some(version.to_owned()), ..Digests::of(&own) };
+        let count = all.len() - digests.initial.len().saturating_sub(1);
+        found.insert(version.to_owned(), Images { digests, count });
+    }
+    found
+}
+
 impl Digests {
     pub(super) fn of(series: &[LabelSet]) -> Self {
         let mut by_pod: BTreeMap<&str, BTreeSet<Option<&str>>> = BTreeMap::new();

@@ -24,7 +24,7 @@ use flamestore_model::{
 use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
 
-use super::digests::Digests;
+use super::digests::{Digests, Images, images_by_version};
 use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject, workloads};
 use crate::confined::has_endpoints;
@@ -62,6 +62,8 @@ pub(super) struct StoredHistory<'a> {
     /// The number of values of the version label. Its absence counts as one.
     pub(super) versions: usize,
     pub(super) digests: Digests,
+    /// The versions that have several images.
+    pub(super) images: BTreeMap<String, Images>,
     pub(super) instance_label: Option<String>,
     pub(super) has_endpoints: bool,
     /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
@@ -143,6 +145,7 @@ impl Session {
             version_label: None,
             versions: 0,
             digests: Digests::default(),
+            images: BTreeMap::new(),
             instance_label: None,
             has_endpoints: false,
             misses_leaks: false,
@@ -170,11 +173,27 @@ impl StoredHistory<'_> {
             self.version_label = Some(label.to_owned());
             if label == DIGEST_LABEL {
                 self.digests = Digests::of(series);
+            } else if candidates.iter().any(|name| name == DIGEST_LABEL) {
+                self.images = images_by_version(series, label);
             }
             self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, candidates);
         self.has_endpoints = has_endpoints(series);
+    }
+
+    /// Narrows the history to a version with several images, whose digests become the versions.
+    pub(super) fn of_images(&self, version: &str) -> Option<Self> {
+        let Images { digests, count } = self.images.get(version)?.clone();
+        Some(StoredHistory {
+            selector: self.selector.clone().and(Matcher::equal(self.version_label.as_deref()?, version)),
+            version_label: Some(DIGEST_LABEL.to_owned()),
+            versions: count,
+            digests,
+            images: BTreeMap::new(),
+            loaded: None,
+            ..self.clone()
+        })
     }
 
     fn max_bytes(&self) -> usize {

@@ -162,15 +162,17 @@ impl Session {
     pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
         let AnalyseRequest { subject, from_ms, until_ms } = request;
         let history = self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS).await?;
-        let mut found = history.detect(from_ms, until_ms).await?.regressions;
-        found.sort_by_key(|detected| Reverse(detected.since_ms));
+        let rebuilds = history.rebuilds(from_ms, until_ms).await?;
+        let (mut found, _) = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
+        found.sort_by_key(|(detected, _)| Reverse(detected.since_ms));
         let mut candidates: Vec<Candidate> = Vec::new();
-        for detected in found.clone() {
-            let regression = history.describe(&detected, &found).await?;
+        for (detected, regression) in found {
+            let source =
+                rebuilds.as_ref().filter(|it| it.version_label == regression.version_label).unwrap_or(&history);
             if candidates.iter().all(|later| later.regression.id != regression.id) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,
-                    None => recheck(&history, history.measure(), &detected, until_ms).await?,
+                    None => recheck(source, source.measure(), &detected, until_ms).await?,
                 };
                 candidates.push(Candidate { regression, detected, recheck });
             }

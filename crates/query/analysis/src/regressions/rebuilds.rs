@@ -1,0 +1,71 @@
+//! Compares the images of the current version with each other, while another label than the digest names the versions.
+
+use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope, Sufficiency};
+use flamestore_flamegraph::quantity::QuantitySeries;
+use flamestore_model::Fault;
+use flamestore_report::regressions::Regression;
+
+use super::history::{StoredHistory, group_name};
+
+/// Events within this time belong to one rollout, such as the starts of the images for two architectures.
+const ROLLOUT_MS: i64 = 600_000;
+const MAX_STEPS: i64 = 200;
+
+impl StoredHistory<'_> {
+    /// Returns the history of the images of the current version, if it got a new one after its rollout.
+    pub(super) async fn rebuilds(&self, from_ms: i64, until_ms: i64) -> Result<Option<Self>, Fault> {
+        if self.images.is_empty() {
+            return Ok(None);
+        }
+        let (from_ms, until_ms) = self.stored_part(from_ms.saturating_sub(BASELINE_MS), until_ms);
+        let step_ms = ((until_ms - from_ms) / MAX_STEPS / ROLLOUT_MS + 1) * ROLLOUT_MS;
+        let scope = HistoryScope { from_ms, until_ms, version: None, instance: None };
+        let versions = self.by_version(&scope, step_ms).await?;
+        let Some(history) = current(&versions).and_then(|version| self.of_images(version)) else { return Ok(None) };
+        let images = history.by_version(&scope, step_ms).await?;
+        let starts = images.iter().filter(|one| !group_name(one).is_empty()).map(|one| one.summary.first_ms);
+        let is_rebuilt = starts.clone().min().zip(starts.max()).is_some_and(|(first, last)| last - first > ROLLOUT_MS);
+        Ok(is_rebuilt.then_some(history))
+    }
+
+    /// Returns the regressions of the versions and of the rebuilds, and whether both had enough data.
+    pub(super) async fn regressions(
+        &self,
+        rebuilds: Option<&Self>,
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<(Vec<(Detected, Regression)>, Sufficiency), Fault> {
+        let mut detection = self.detect(from_ms, until_ms).await?;
+        let mut described = Vec::new();
+        if let Some(history) = rebuilds {
+            let of_images = history.detect(from_ms, until_ms).await?;
+            for found in &of_images.regressions {
+                if found.kind == DetectedKind::Deploy {
+                    detection.regressions.retain(|other| !is_step_of(other, found));
+                    described.push((found.clone(), history.describe(found, &of_images.regressions).await?));
+                }
+            }
+            if matches!(detection.sufficiency, Sufficiency::Enough) {
+                detection.sufficiency = of_images.sufficiency;
+            }
+        }
+        for found in &detection.regressions {
+            described.push((found.clone(), self.describe(found, &detection.regressions).await?));
+        }
+        Ok((described, detection.sufficiency))
+    }
+}
+
+/// Returns the newest of the versions that still run.
+fn current(versions: &[QuantitySeries]) -> Option<&str> {
+    let end_ms = versions.iter().map(|one| one.summary.last_ms).max()?;
+    let running = versions.iter().filter(|one| end_ms - one.summary.last_ms <= ROLLOUT_MS);
+    running.max_by_key(|one| one.summary.first_ms).map(group_name)
+}
+
+/// Within its version, a rebuild looks like a change without a deploy.
+fn is_step_of(found: &Detected, rebuild: &Detected) -> bool {
+    found.kind == DetectedKind::Step
+        && found.function == rebuild.function
+        && (found.since_ms - rebuild.since_ms).abs() <= ROLLOUT_MS
+}
