@@ -31,7 +31,7 @@ fn cargo_install_from_git_builds_the_ui_and_cargo_run_does_not() {
     let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let repository = dir.path().join("git");
     let package = repository.join("crates/network/ui");
-    let list = ["ls-files", "services/ui", "crates/network/ui/build.rs"];
+    let list = ["ls-files", "services/ui", "docs/using", "crates/network/ui/build.rs"];
     for file in run(Command::new("git").args(list).current_dir(&checkout), LIMIT).lines() {
         fs::create_dir_all(repository.join(file).parent().unwrap()).unwrap();
         fs::copy(checkout.join(file), repository.join(file)).unwrap();

@@ -10,7 +10,10 @@ use std::{env, fs, io};
 
 /// Cargo creates this file at the top of its own git checkouts.
 const CARGO_CHECKOUT_MARKER: &str = "../../../.cargo-ok";
-const SOURCES: &str = "../../../services/ui";
+const ROOT: &str = "../../..";
+const SOURCES: &str = "services/ui";
+/// The UI takes its snippets from a guide.
+const GUIDES: &str = "docs/using";
 
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let out = PathBuf::from(env::var("OUT_DIR")?);
@@ -19,9 +22,9 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         if let Err(error) = build_in(&copy) {
             println!("cargo::warning=building without the web UI, which needs Node.js 20.19 or later: {error}");
         }
-        copy.join("dist")
+        copy.join(SOURCES).join("dist")
     } else {
-        let dist = Path::new(SOURCES).join("dist");
+        let dist = Path::new(ROOT).join(SOURCES).join("dist");
         // A missing folder would count as changed at each build, and one with the current time at the next build.
         if !dist.exists() {
             fs::create_dir_all(&dist)?;
@@ -41,10 +44,12 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 
 /// Builds the UI in a copy of its sources, because Cargo shares its checkouts between builds.
 fn build_in(copy: &Path) -> io::Result<()> {
-    copy_folder(Path::new(SOURCES), copy)?;
+    for folder in [SOURCES, GUIDES] {
+        copy_folder(&Path::new(ROOT).join(folder), &copy.join(folder))?;
+    }
     for args in [&["ci", "--include=dev", "--ignore-scripts", "--no-audit", "--no-fund"][..], &["run", "build"]] {
         // Cargo interprets the standard output of a build script.
-        match Command::new("npm").args(args).current_dir(copy).stdout(io::stderr()).status() {
+        match Command::new("npm").args(args).current_dir(copy.join(SOURCES)).stdout(io::stderr()).status() {
             Ok(status) if status.success() => {}
             Ok(status) => return Err(io::Error::other(format!("npm {}: {status}", args.join(" ")))),
             Err(error) => return Err(io::Error::other(format!("npm: {error}"))),
