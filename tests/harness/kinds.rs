@@ -152,10 +152,20 @@ impl Kind {
 }
 
 /// Version 0.2 leaves the differences between new instances out of the noise of a comparison, 0.3 has no amounts, and
-/// 0.4 has no marks.
+/// 0.4 has no marks, totals and places of causes.
 fn remove_newer_fields(value: &mut Value) {
-    const NEWER: [&str; 8] =
-        ["noise", "amount", "measuredAmount", "rangeMean", "rangeSeconds", "isShortRun", "estimated", "marks"];
+    const NEWER: [&str; 10] = [
+        "noise",
+        "amount",
+        "measuredAmount",
+        "rangeMean",
+        "rangeSeconds",
+        "isShortRun",
+        "estimated",
+        "marks",
+        "totalChange",
+        "call",
+    ];
     match value {
         Value::Array(values) => values.iter_mut().for_each(remove_newer_fields),
         Value::Object(fields) => {
@@ -166,11 +176,13 @@ fn remove_newer_fields(value: &mut Value) {
     }
 }
 
-/// The comparisons of versions up to 0.3 have no amounts that add up.
+/// The comparisons of versions up to 0.3 have no amounts that add up, and those of 0.4 no own caller.
 fn remove_amounts(comparison: &mut Value) {
     comparison.as_object_mut().expect("a comparison").remove("breakdown");
     for row in comparison["rows"].as_array_mut().expect("rows") {
-        row.as_object_mut().expect("a row").retain(|key, _| !["before", "after", "difference"].contains(&&**key));
+        row.as_object_mut()
+            .expect("a row")
+            .retain(|key, _| !["before", "after", "difference", "caller"].contains(&&**key));
     }
 }
 

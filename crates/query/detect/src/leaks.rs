@@ -7,7 +7,7 @@ use crate::holders::{Neighbour, Owners};
 use crate::levels::{Level, Levels};
 use crate::lives::{Demands, Life, MIN_FAST_LIFE, MIN_LIFE, Ranker, ends, fast_growth};
 use crate::ramp::{Ramp, gives_back};
-use crate::spread::common_caller;
+use crate::spread::{MOST, common_caller};
 use crate::statistics::median;
 
 /// A leak has grown by this many samples. A few long-lived objects can arrive evenly by chance.
@@ -18,8 +18,6 @@ const SAMPLE_BYTES: f64 = (512 << 10) as f64;
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
 const MIN_FLAT_CELLS: usize = 3;
-/// A growth is spread if no leaking holder has this part of it.
-const MAIN_PART: f64 = 0.25;
 
 /// A life whose stacks were read.
 pub(crate) struct Process<'a> {
@@ -66,13 +64,15 @@ impl<'a> Process<'a> {
             return Ok(None);
         }
         let mut leaks = leaks_of_life(ranker, &owners, &life, &whole).await?;
-        let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MAIN_PART;
+        let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MOST;
         let lowest = whole.0.iter().map(|level| level.value).fold(f64::INFINITY, f64::min);
         let last = &whole.0[whole.0.len() - 1];
         if last.value - lowest > min_spread.max(ranker.demands.min_growth * lowest) {
             let scopes = [whole.0[0].scope.clone(), last.scope.clone()];
             let caller = common_caller(ranker.history, &owners, scopes, ranker.demands.min_growth / 2.0).await?;
-            owners.common_caller = caller;
+            // Leaks in several own functions say more than the framework above them.
+            let has_own_holder = leaks.iter().any(|leak| owners.is_own(&leak.function));
+            owners.common_caller = caller.filter(|it| it.is_own || !has_own_holder).map(|it| it.function);
         }
         if let Some(caller) = owners.common_caller.clone() {
             let joined = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;

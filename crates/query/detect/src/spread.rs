@@ -1,5 +1,6 @@
 //! Finds the common caller of a growth that is spread over many holders.
 
+use flamestore_compare::call_sites;
 use flamestore_flamegraph::Tree;
 
 use crate::cell::{Cell, Key};
@@ -7,8 +8,15 @@ use crate::history::{History, HistoryScope};
 use crate::holders::Owners;
 use crate::reader::by_function;
 
-/// A common caller has at least this part of the largest gain.
-const MOST: f64 = 0.75;
+/// A function has a growth if it has this part of it.
+pub(crate) const MOST: f64 = 0.75;
+
+#[derive(Debug, PartialEq)]
+pub(crate) struct CommonCaller {
+    pub(crate) function: String,
+    /// False also for a wrapper of all requests.
+    pub(crate) is_own: bool,
+}
 
 /// Returns the innermost own function that has most of the gain between two times, or else the innermost of any kind.
 /// The gain is one of shares, so neither load nor a wrapper of all stacks has any.
@@ -17,18 +25,24 @@ pub(crate) async fn common_caller<H: History>(
     owners: &Owners<'_>,
     scopes: [HistoryScope; 2],
     min_gain: f64,
-) -> Result<Option<String>, H::Error> {
+) -> Result<Option<CommonCaller>, H::Error> {
     let mut trees: Vec<Tree> = Vec::new();
     history.trees(&scopes, |tree: Tree| trees.push(by_function(tree))).await?;
     let [before, after] = &trees[..] else { return Ok(None) };
     Ok(innermost(before, after, min_gain, |name| owners.is_own(name)))
 }
 
-fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -> bool) -> Option<String> {
+fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -> bool) -> Option<CommonCaller> {
     let old = Cell::of(before, None);
     let new = Cell::of(after, None);
     let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
     let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
+    let sites = call_sites(after, &is_own);
+    // The stacks below a wrapper of all requests have no own function at first.
+    let mut wraps = vec![false; sites.len()];
+    for (node, parent) in after.parents().iter().enumerate().skip(1).rev() {
+        wraps[*parent as usize] |= wraps[node] || sites[node].own == 0;
+    }
     let mut depths = vec![0_u32];
     let mut best = None;
     for (node, parent) in after.parents().iter().enumerate().skip(1) {
@@ -36,10 +50,10 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -
         depths.push(depth);
         let name = after.name_of(node as u32);
         if gain(Key::total(name)) >= min_gain.max(MOST * largest) {
-            best = best.max(Some((is_own(name), depth, name)));
+            best = best.max(Some((is_own(name) && !wraps[node], depth, name)));
         }
     }
-    best.map(|(_, _, name)| name.to_owned())
+    best.map(|(is_own, _, name)| CommonCaller { function: name.to_owned(), is_own })
 }
 
 #[cfg(test)]
@@ -60,9 +74,27 @@ mod tests {
     }
 
     #[test]
+    fn a_middleware_above_two_leaks_is_no_own_caller() {
+        let heap = |leak: i64| {
+            let mut merger = TreeMerger::default();
+            merger.add_child(0, "table", 1000);
+            let middleware = merger.add_child(0, "my.trace", 0);
+            let router = merger.add_child(middleware, "route", 0);
+            merger.add_child(router, "my.cart", leak);
+            merger.add_child(router, "my.login", leak);
+            merger.finish()
+        };
+        let caller = innermost(&heap(10), &heap(500), 0.025, |name| name.starts_with("my."));
+        assert_eq!(caller, Some(CommonCaller { function: "route".into(), is_own: false }));
+    }
+
+    #[test]
     fn a_spread_growth_has_a_common_caller_and_load_has_none() {
         for is_own in [true, false] {
-            assert_eq!(innermost(&heap(1024, 1), &heap(1024, 39), 0.025, |_| is_own).as_deref(), Some("keep"));
+            assert_eq!(
+                innermost(&heap(1024, 1), &heap(1024, 39), 0.025, |_| is_own),
+                Some(CommonCaller { function: "keep".into(), is_own })
+            );
             assert_eq!(innermost(&heap(1024, 10), &heap(2048, 20), 0.025, |_| is_own), None);
         }
     }

@@ -59,7 +59,9 @@ fn history(seed: u64, size: f64, is_level: bool) -> (Service, Option<Truth>) {
         Truth { function, version: has_deploy.then(|| format!("1.{build}")), minute }
     });
     let [has_versions, has_pods] = has_labels;
-    (Service { is_level, has_versions, has_pods, ..plan.finish() }, truth)
+    // A leak in a library would be named by its own caller.
+    let own_function = if is_level { truth.as_ref().map(|truth| truth.function.clone()) } else { None };
+    (Service { is_level, own_function, has_versions, has_pods, ..plan.finish() }, truth)
 }
 
 #[derive(Debug, Default, Clone, Copy)]

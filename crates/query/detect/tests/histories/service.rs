@@ -77,6 +77,8 @@ pub(crate) struct Service {
     pub(crate) seed: u64,
     pub(crate) is_level: bool,
     pub(crate) is_lock_time: bool,
+    /// Own code, whatever its name says.
+    pub(crate) own_function: Option<String>,
     pub(crate) has_versions: bool,
     pub(crate) has_pods: bool,
     /// The samples that a pod takes in a minute at the load 1.
@@ -187,6 +189,10 @@ impl Service {
 
 impl History for Service {
     type Error = Infallible;
+
+    async fn owners(&self, _: &HistoryScope) -> Result<BTreeMap<String, bool>, Infallible> {
+        Ok(self.own_function.iter().flat_map(|name| [(name.clone(), true), (format!("moved/{name}"), true)]).collect())
+    }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Infallible> {
         assert!(scope.from_ms % step_ms == 0 && (scope.until_ms - scope.from_ms) / step_ms < 2_000);
