@@ -33,6 +33,10 @@ pub(crate) async fn regressions<H: History>(
             processes.push(process);
         }
     }
+    // One process can show the parts of a leak whose common caller another one shows.
+    let is_part = |function: &String| processes.iter().any(|process| process.parts.contains(function));
+    let is_caller = |function: &String| processes.iter().any(|it| it.owners.common_caller.as_ref() == Some(function));
+    functions.retain(|function| is_caller(function) || !is_part(function));
     let mut found: Vec<Detected> = Vec::new();
     for function in &functions {
         let mut leaks = leaking(&processes, function);

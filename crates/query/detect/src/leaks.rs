@@ -24,6 +24,8 @@ pub(crate) struct Process<'a> {
     pub(crate) life: Life,
     pub(crate) owners: Owners<'a>,
     pub(crate) leaks: Vec<Leak>,
+    /// The functions whose growth counts as that of their common caller.
+    pub(crate) parts: Vec<String>,
 }
 
 /// A holder that keeps growing in a life.
@@ -74,17 +76,20 @@ impl<'a> Process<'a> {
             let has_own_holder = leaks.iter().any(|leak| owners.is_own(&leak.function));
             owners.common_caller = caller.filter(|it| it.is_own || !has_own_holder).map(|it| it.function);
         }
+        let mut parts = Vec::new();
         if let Some(caller) = owners.common_caller.clone() {
             let joined = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
             let found = leaks_of_life(ranker, &owners, &life, &joined).await?;
             if found.iter().any(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
+                parts.extend(leaks.into_iter().map(|leak| leak.function));
+                parts.retain(|part| found.iter().all(|leak| leak.function != *part));
                 leaks = found;
                 whole = joined;
             } else {
                 owners.common_caller = None;
             }
         }
-        Ok(Some((Process { life, owners, leaks }, whole)))
+        Ok(Some((Process { life, owners, leaks, parts }, whole)))
     }
 }
 

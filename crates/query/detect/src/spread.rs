@@ -1,5 +1,7 @@
 //! Finds the common caller of a growth that is spread over many holders.
 
+use std::cmp::Reverse;
+
 use flamestore_compare::call_sites;
 use flamestore_flamegraph::Tree;
 
@@ -50,10 +52,12 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -
         depths.push(depth);
         let name = after.name_of(node as u32);
         if gain(Key::total(name)) >= min_gain.max(MOST * largest) {
-            best = best.max(Some((is_own(name) && !wraps[node], depth, name)));
+            // Recursion makes a caller deep too, but it has more stacks than its callee.
+            let size = (new.share(&[Key::total(name)]).value * new.total) as i64;
+            best = best.max(Some((is_own(name) && !wraps[node], Reverse(size), depth, name)));
         }
     }
-    best.map(|(is_own, _, name)| CommonCaller { function: name.to_owned(), is_own })
+    best.map(|(is_own, .., name)| CommonCaller { function: name.to_owned(), is_own })
 }
 
 #[cfg(test)]
