@@ -16,7 +16,7 @@ use self::handover::TOKEN_PREFIX;
 use crate::credentials::{Credential, Credentials};
 use crate::error::CredentialsError;
 use crate::jwt::{Jwt, invalid};
-use crate::login::{Account, FinishedLogin, Login, LoginReply, Provider, StartedLogin};
+use crate::login::{FinishedLogin, Login, LoginAccount, LoginReply, Provider, StartedLogin};
 use crate::passwords::{Attempt, Passwords};
 use crate::presented::{Authorization, Presented};
 use crate::principal::{AuthMethod, Principal};
@@ -188,7 +188,7 @@ impl Authenticator {
         provider: &str,
         redirect_uri: &str,
         next: &str,
-        account: Account,
+        account: LoginAccount,
     ) -> Result<StartedLogin, AuthRefusal> {
         let credentials = self.credentials.load_full();
         let login = Login::find(&credentials, provider, self.settings.clock.now_millis());

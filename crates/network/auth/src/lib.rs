@@ -30,7 +30,7 @@ pub use authenticator::{Authenticator, CODE_LIFETIME, REVOKE_AFTER};
 pub use edit::{NewCredential, NewSecret};
 pub use error::CredentialsError;
 pub use files::decode_text;
-pub use login::{ATTEMPT_LIFETIME, Account, FinishedLogin, LoginReply, NewSession, Provider, StartedLogin};
+pub use login::{ATTEMPT_LIFETIME, FinishedLogin, LoginAccount, LoginReply, NewSession, Provider, StartedLogin};
 pub use network::{CallIssuer, IssuerRequest, IssuerResponse};
 pub use presented::{ID_TOKEN_HEADER, Presented};
 pub use principal::{AuthMethod, Principal, TenantScope, User};

@@ -16,7 +16,7 @@ use tokio::sync::Semaphore;
 
 use self::discovery::Discovery;
 pub(crate) use self::flow::no_randomness;
-pub use self::flow::{ATTEMPT_LIFETIME, Account, FinishedLogin, LoginReply, NewSession, StartedLogin};
+pub use self::flow::{ATTEMPT_LIFETIME, FinishedLogin, LoginAccount, LoginReply, NewSession, StartedLogin};
 use crate::credentials::Credentials;
 use crate::document::LoginEntry;
 use crate::error::{CredentialsError, fail};

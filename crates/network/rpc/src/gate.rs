@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use flamestore_auth::{
-    AccessRole, Account, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginReply, Presented, Principal,
-    Provider, RefusalReason, StartedLogin,
+    AccessRole, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginAccount, LoginReply, Presented,
+    Principal, Provider, RefusalReason, StartedLogin,
 };
 use flamestore_model::{Fault, FaultId, Kind};
 use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, USER_AGENT, VARY, WWW_AUTHENTICATE};
@@ -184,7 +184,7 @@ impl Gate {
         provider: &str,
         redirect_uri: &str,
         next: &str,
-        account: Account,
+        account: LoginAccount,
     ) -> Result<StartedLogin, Fault> {
         let started = self.authenticator.start_login(provider, redirect_uri, next, account).await;
         started.map_err(|refusal| self.refuse(&Visit::of(parts, Access::Public, "login".into()), &refusal))

@@ -36,7 +36,7 @@ pub(super) struct Attempt {
 
 /// The account for a login.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Account {
+pub enum LoginAccount {
     /// The provider may use the one that is signed in.
     Current,
     Another,
@@ -90,7 +90,7 @@ impl<'a> Login<'a> {
         &self,
         redirect_uri: &str,
         next: &str,
-        account: Account,
+        account: LoginAccount,
     ) -> Result<StartedLogin, AuthRefusal> {
         let endpoints = self.client.discovery.endpoints().await?;
         let fresh = || random::<32>().map(|bytes| BASE64_URL_SAFE_NO_PAD.encode(bytes)).map_err(|_| no_randomness());
@@ -101,7 +101,7 @@ impl<'a> Login<'a> {
             redirect_uri: redirect_uri.to_owned(),
             next: next.to_owned(),
         };
-        let prompt = (account == Account::Another).then(|| ("prompt", endpoints.prompt_for_another_account()));
+        let prompt = (account == LoginAccount::Another).then(|| ("prompt", endpoints.prompt_for_another_account()));
         let query = Serializer::new(String::new())
             .append_pair("response_type", "code")
             .append_pair("client_id", &self.client.client_id)

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use flamestore_auth::RefusalReason::{InvalidJwt, ProviderUnavailable, SessionEnded};
 use flamestore_auth::{
-    ATTEMPT_LIFETIME, AccessRole, Account, AuthRefusal, AuthSettings, Authenticator, CODE_LIFETIME, CallIssuer,
-    IssuerRequest, IssuerResponse, LoginReply, NewSession, REVOKE_AFTER, token_sha256,
+    ATTEMPT_LIFETIME, AccessRole, AuthRefusal, AuthSettings, Authenticator, CODE_LIFETIME, CallIssuer, IssuerRequest,
+    IssuerResponse, LoginAccount, LoginReply, NewSession, REVOKE_AFTER, token_sha256,
 };
 use http::StatusCode;
 use parking_lot::Mutex;
@@ -68,8 +68,9 @@ impl Setup {
     /// Runs a login whose ID token has these changes of its claims. The user takes `delay` at the provider.
     async fn log_in(&self, signer: &Signer, claims: &Value, delay: Duration) -> Result<NewSession, AuthRefusal> {
         let first = self.process();
-        let started =
-            first.start_login(&first.providers()[0].id, "https://profiles.example/back", "", Account::Current).await?;
+        let started = first
+            .start_login(&first.providers()[0].id, "https://profiles.example/back", "", LoginAccount::Current)
+            .await?;
         let query = started.url.split_once('?').unwrap().1;
         let parameters: HashMap<_, _> = form_urlencoded::parse(query.as_bytes()).into_owned().collect();
         assert_eq!([&parameters["policy"], &parameters["code_challenge_method"]], ["a", "S256"]);

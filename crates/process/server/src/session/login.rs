@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use axum::extract::State;
 use axum::response::{AppendHeaders, IntoResponse, Response};
-use flamestore_auth::{ATTEMPT_LIFETIME, Account, LoginReply, Provider};
+use flamestore_auth::{ATTEMPT_LIFETIME, LoginAccount, LoginReply, Provider};
 use flamestore_rpc::{LOGIN_COOKIE, plain_response};
 use http::StatusCode;
 use http::header::{CACHE_CONTROL, LOCATION, REFERRER_POLICY, SET_COOKIE};
@@ -36,7 +36,7 @@ pub(super) async fn start(State(sessions): State<Arc<Sessions>>, parts: Parts) -
     let provider = parameters.remove("provider").or_else(first_provider).unwrap_or_default();
     let redirect_uri = format!("{}/api/v1/login/callback", own_url(&sessions.context.config, &parts));
     let wants_another = parameters.get("account").is_some_and(|account| account == "another");
-    let account = if wants_another { Account::Another } else { Account::Current };
+    let account = if wants_another { LoginAccount::Another } else { LoginAccount::Current };
     match gate.start_login(&parts, &provider, &redirect_uri, &next, account).await {
         Ok(started) => redirect(&started.url, [sessions.attempt_cookie(&parts, &started.attempt, ATTEMPT_LIFETIME)]),
         Err(fault) => redirect(
