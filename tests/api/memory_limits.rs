@@ -13,7 +13,7 @@ fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
     let mut server = Server::start(&FLAGS);
     kinds::push_older(&past, &server.client());
     kinds::push_newer(&past, &server.client());
-    past.push_each(&server.client(), "wide.cpu", "", END - 2..END, |minute| {
+    past.push_each(&server.client(), "wide.cpu", "", END - 5..END, |minute| {
         (0..300).map(|n| format!("main;f{};g{n} {}\n", (n + minute) % 7, n + 1)).collect()
     });
     let all = [kinds::all(&past), kinds::costs(&past)].concat();
