@@ -29,6 +29,7 @@ fn gossip_starts_again_after_a_panic() {
         let heard_at = metric(&first[0].server.client(), name)?;
         if heard_at > panicked_at + 3 { Ok(()) } else { Err(format!("the last one is of {heard_at}")) }
     });
+    first[0].server.wait_for_log("restarted the gossip protocol");
     second.server.stop();
     until("the departure", || is(0, members(&first[0], "compactor")));
 }

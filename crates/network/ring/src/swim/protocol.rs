@@ -79,7 +79,11 @@ impl Protocol {
                 if let Err(fault) = self.replace().await {
                     return fault;
                 }
-                tracing::debug!(has_panicked, "restarted the gossip protocol");
+                if has_panicked {
+                    tracing::warn!("restarted the gossip protocol, because a panic may have ended one of its tasks");
+                } else {
+                    tracing::debug!("restarted the gossip protocol to drop dead nodes");
+                }
                 all_alive_at = Instant::now();
             }
             sleep(CHECK_INTERVAL).await;
