@@ -310,7 +310,14 @@ impl<'a> Check<'a> {
     }
 
     async fn session(&self, cookie: &str, purpose: Purpose) -> Result<Principal, AuthRefusal> {
-        let ended = || RefusalReason::SessionEnded.because("the session has ended: log in again");
+        // A token of another installation cannot be told from one whose secret was replaced: neither decrypts.
+        let message = match purpose {
+            Purpose::Token { .. } => {
+                "the token is of another installation, or its session has ended: check the URL, or log in again"
+            }
+            Purpose::Cookie | Purpose::Code { .. } => "the session has ended: log in again",
+        };
+        let ended = || RefusalReason::SessionEnded.because(message);
         let cookie = SealedCookie::parse_as(cookie, purpose).ok_or_else(ended)?;
         if let Some(principal) = Login::resume(self.credentials, &cookie, self.now_ms) {
             return Ok(principal);
