@@ -247,7 +247,7 @@ impl Engine {
         if store.is_closing() {
             return Err(Fault::of(FaultId::Stopping, "the server is stopping: send it again in a moment"));
         }
-        store.wal.ready()
+        store.wal.ready().map_err(|fault| store.explain_log_failure(fault))
     }
 
     /// All zeros before the start.

@@ -77,6 +77,23 @@ impl Store {
         state.flushing.iter().chain([&state.current]).map(|epoch| estimated_block_bytes(epoch)).sum()
     }
 
+    /// Names the bucket in the error of a failed write to the log, if the log cannot be trimmed because of it.
+    pub(crate) fn explain_log_failure(&self, mut fault: Fault) -> Fault {
+        if fault.id != FaultId::LogFailing || self.config.shares_disk_with_bucket {
+            return fault;
+        }
+        let is_bucket_failing = self.has_flush_failed.load(Ordering::Acquire) || self.bucket.is_suspect();
+        if is_bucket_failing && !self.state.read().flushing.is_empty() {
+            let message = format!(
+                "{fault}. If the disk is full, check the bucket first: it is down or too slow, and the log keeps its \
+                 {} MiB until a flush succeeds",
+                self.wal.bytes().div_ceil(MIB)
+            );
+            fault.message = message.into();
+        }
+        fault
+    }
+
     /// Handles the failed upload of a block. If the disk is full, the next attempt of a small block gets the reserve.
     pub(crate) fn upload_failed(&self, fault: Fault, block_bytes: u64) -> Fault {
         if !self.config.shares_disk_with_bucket || !flamestore_objstore::is_disk_full(&fault) {

@@ -102,7 +102,8 @@ impl Store {
         let profiles: Vec<&PushedProfile> = decoded.iter().flatten().map(|(profile, _)| profile).collect();
         let settled = match (logged, live) {
             (Ok(()), Some(live)) if !profiles.is_empty() => live.settle(&profiles).await,
-            (logged, _) => logged.map(|()| Vec::new()),
+            (Ok(()), _) => Ok(Vec::new()),
+            (Err(fault), _) => Err(self.explain_log_failure(fault)),
         };
         let elsewhere = settled.unwrap_or_else(|fault| {
             decoded.iter_mut().filter(|d| d.is_ok()).for_each(|d| *d = Err(fault.again()));
@@ -252,7 +253,7 @@ impl Store {
                 ),
             ));
         }
-        self.wal.ready().inspect_err(|_| {
+        self.wal.ready().map_err(|fault| self.explain_log_failure(fault)).inspect_err(|_| {
             // If the disk is full, flushing the heads allows the log to be trimmed, which frees space.
             self.cut_current(CutReason::Size);
         })

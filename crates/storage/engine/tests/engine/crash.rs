@@ -266,3 +266,23 @@ fn pushes_fail_while_the_log_cannot_be_written_and_recover() {
     });
     scenario.teardown();
 }
+
+#[test]
+fn a_log_that_fails_during_an_outage_names_the_bucket() {
+    let _exclusive = exclusive_fail_points();
+    let scenario = FailScenario::setup();
+    runtime().block_on(async {
+        let disk = Disk::in_memory();
+        let engine = disk.start().await;
+        let mut model = Model::default();
+        model.push(&engine, spec(0, 100)).await.unwrap();
+        fail::cfg("wal-before-write", "return").unwrap();
+        let fault = model.push(&engine, spec(0, 200)).await.unwrap_err();
+        assert!(!fault.message.contains("bucket"), "{fault}");
+        disk.bucket_down.store(true, Ordering::SeqCst);
+        engine.flush().await.unwrap_err();
+        let fault = model.push(&engine, spec(0, 300)).await.unwrap_err();
+        assert!(fault.message.contains("check the bucket first"), "{fault}");
+    });
+    scenario.teardown();
+}
