@@ -20,6 +20,14 @@ const FILE: &str = "replay-parts";
 /// The part number of a whole epoch, or of the rest of a split one.
 pub(crate) const REST: u32 = 0;
 
+/// Returns the name of the ingester in the origin of a part's blocks.
+pub(crate) fn origin_name(ingester: &str, part: u32) -> String {
+    match part {
+        REST => ingester.to_owned(),
+        part => format!("{ingester}.{part}"),
+    }
+}
+
 /// The first and the last LSN of each part, by epoch.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Cuts(BTreeMap<u64, Vec<(u64, u64)>>);

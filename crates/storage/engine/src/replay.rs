@@ -21,7 +21,7 @@ use flamestore_wal::{Records, Recovered, Segment};
 use parking_lot::{Condvar, Mutex};
 
 use crate::active_series::SampleLabels;
-use crate::cuts::{Cuts, REST};
+use crate::cuts::{Cuts, REST, origin_name};
 use crate::deleted::Deleted;
 use crate::epoch::Epoch;
 use crate::observe::Replayed;
@@ -89,13 +89,14 @@ impl LogSummary {
 }
 
 impl Flushed {
-    fn has(&self, logged: &Logged, mut parts: impl Iterator<Item = u32>) -> bool {
-        let committed = |part| self.committed.contains(&(logged.epoch, part, logged.tenant.clone()));
-        if committed(REST) || parts.any(committed) {
+    fn has(&self, logged: &Logged, lsn: u64, cuts: &Cuts) -> bool {
+        let parts = || cuts.parts_with(logged.epoch, lsn).chain([REST]);
+        if parts().any(|part| self.committed.contains(&(logged.epoch, part, logged.tenant.clone()))) {
             return true;
         }
-        let is_absent = || self.absent.contains(&block_of(&self.ingester, logged.epoch, &logged.tenant));
-        logged.epoch < self.below && (self.absent.is_empty() || !is_absent())
+        let block = |part: u32| block_of(&origin_name(&self.ingester, part), logged.epoch, &logged.tenant);
+        let is_absent = !self.absent.is_empty() && parts().any(|part| self.absent.contains(&block(part)));
+        logged.epoch < self.below && !is_absent
     }
 }
 
@@ -131,7 +132,10 @@ impl Replay {
         max_bytes: usize,
         threads: usize,
     ) -> Self {
-        cuts.forget_below(flushed.below);
+        // A restored bucket can have only some parts of a flushed epoch.
+        if flushed.absent.is_empty() {
+            cuts.forget_below(flushed.below);
+        }
         Replay {
             segments: log.segments.into_iter(),
             records: None,
@@ -270,7 +274,7 @@ impl Replay {
             if only_epoch.is_some_and(|epoch| epoch != logged.epoch) {
                 continue;
             }
-            let is_committed = self.flushed.has(&logged, self.cuts.parts_with(logged.epoch, record.lsn));
+            let is_committed = self.flushed.has(&logged, record.lsn, &self.cuts);
             let is_copied = logged.epoch <= *copied_epoch && record.lsn <= *copied_lsn;
             let is_elsewhere = elsewhere.contains(&logged.profile_id);
             if is_committed || is_copied || is_elsewhere || !deleted.remove_from(&mut logged) {

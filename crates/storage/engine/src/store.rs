@@ -21,7 +21,7 @@ use parking_lot::{Mutex, RwLock};
 use tokio::sync::Notify;
 
 use crate::config::EngineConfig;
-use crate::cuts::REST;
+use crate::cuts::origin_name;
 use crate::demand::Demand;
 use crate::duplicates::ProfileIds;
 use crate::epoch::{Epoch, Guard};
@@ -304,11 +304,7 @@ impl Store {
     }
 
     pub(crate) fn origin_of(&self, epoch: &Epoch) -> Origin {
-        let ingester = match epoch.part() {
-            REST => self.ingester.clone(),
-            part => format!("{}.{part}", self.ingester),
-        };
-        Origin { ingester, epoch: epoch.number }
+        Origin { ingester: origin_name(&self.ingester, epoch.part()), epoch: epoch.number }
     }
 
     /// Removes an epoch whose profiles are all in blocks.
