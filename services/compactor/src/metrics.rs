@@ -81,6 +81,8 @@ metrics! {
         /// Unix time of the last successful cleanup.
         block_cleanup_last_successful_run_timestamp_seconds: Gauge =
             "pyroscope_compactor_block_cleanup_last_successful_run_timestamp_seconds";
+        /// Summaries of hours that the index had lost, and that a cleanup has listed again. Answers lacked them until then.
+        recovered_summaries_total: Counter = "flamestore_compactor_recovered_summaries_total";
         /// Compaction jobs found leased by another compactor.
         lease_conflicts_total: Counter[TENANT] = "flamestore_compactor_lease_conflicts_total";
         /// Failed lease reads and writes; the job ran without a lease.

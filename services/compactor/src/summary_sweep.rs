@@ -101,6 +101,7 @@ impl Compactor {
             self.admin.edit(index, view, edit).await?;
         }
         self.report_holes(tenant, &holes);
+        self.report_recovered(tenant, adopted.len());
         if has_new_marks {
             self.report_sudden_expiry(tenant, listed, ages);
         }
@@ -242,6 +243,17 @@ impl Compactor {
                 target: "compactor", %tenant, hours,
                 "compactor: summaries that are the only copy of their time have expired, and will be deleted after \
                  compactor.deletion_delay: to keep them, set a longer summary_retention_period"
+            );
+        }
+    }
+
+    fn report_recovered(&self, tenant: &TenantId, hours: usize) {
+        if hours > 0 {
+            self.metrics.recovered_summaries_total.inc_by(hours as u64);
+            tracing::warn!(
+                target: "compactor", %tenant, hours,
+                "compactor: listed summaries that the index had lost; answers lacked them until now. If all snapshots \
+                 of the index were lost, expired hours without a summary are no longer marked as holes"
             );
         }
     }

@@ -238,6 +238,8 @@ fn summaries_without_an_index_are_found_with_their_holes() {
         tenant.pass(600).await;
         let before = tenant.found("{}").await;
         assert_eq!(before.1, Missing::History.into());
+        let metrics = tenant.world.events.compactor();
+        let recovered = metrics.recovered_summaries_total.get();
         for key in tenant.keys("index").await {
             tenant.world.bucket.delete(&key).await.unwrap();
         }
@@ -245,6 +247,7 @@ fn summaries_without_an_index_are_found_with_their_holes() {
         tenant.pass(61).await;
         tenant.pass(61).await;
         assert_eq!(tenant.found("{}").await, before);
+        assert!(metrics.recovered_summaries_total.get() > recovered);
     });
 }
 
