@@ -66,6 +66,9 @@ fn recording_rules_write_the_sum_of_each_window_once() {
     push(&shop, "api", "a", end + 1, "main;idle 5\n");
     push(&shop, "db", "a", end, "main;parse 20\n");
     push(&server.client().tenant("other"), "api", "a", end, "main;parse 1000\n");
+    push(&shop, "api", "a", end - 600, "main;late 1\n");
+    let metrics = shop.get("/metrics").unwrap();
+    assert!(metrics.contains("flamestore_ingester_late_profiles_total{tenant=\"shop\"} 1\n"), "{metrics}");
     wait_until_recorded(&shop);
     assert!(receiver.samples(end).is_empty());
     assert!(!shop.get("/api/v1/status/config").unwrap().contains("s3cret"));

@@ -50,6 +50,9 @@ metrics! {
         /// limit of series. `surplus`: the labels of a pod exceeded `limits.max_label_names_per_series`. `samples`: samples
         /// lost labels to any limit, which includes `threads`.
         dropped_labels_total: Counter["reason", TENANT] = "flamestore_ingester_profiles_with_dropped_labels_total";
+        /// Profiles that were older than `recording_rules.evaluation_delay` when they were stored. Queries have them,
+        /// but recording rules may not.
+        late_profiles_total: Counter[TENANT] = "flamestore_ingester_late_profiles_total";
     }
 }
 
@@ -88,6 +91,7 @@ metrics! {
 pub(crate) struct Recorder {
     memory: Memory,
     max_head_bytes: usize,
+    recording_delay: Duration,
     head: Arc<HeadMetrics>,
     wal: Arc<WalMetrics>,
     traces: Traces,
@@ -106,6 +110,7 @@ impl Recorder {
         Arc::new(Recorder {
             memory: memory.clone(),
             max_head_bytes: config.ingester.max_head_bytes,
+            recording_delay: config.recording.delay,
             head,
             wal: metrics.get(),
             traces: traces.clone(),
@@ -140,6 +145,13 @@ impl Recorder {
 impl EngineObserver for Recorder {
     fn synced(&self, took: Duration) {
         self.traces.step("log.sync", &*self.clock, took, &[]);
+    }
+
+    fn stored(&self, tenant: &TenantId, time_nanos: i64) {
+        let age_nanos = u64::try_from(self.clock.now_nanos().saturating_sub(time_nanos)).unwrap_or(0);
+        if Duration::from_nanos(age_nanos) > self.recording_delay {
+            self.head.late_profiles_total.with([tenant.as_str()]).inc();
+        }
     }
 
     fn cut(&self, reason: CutReason) {

@@ -66,6 +66,8 @@ pub struct Replayed {
 
 /// Receives events of a store. Methods are called inline, so they must be fast and must not block.
 pub trait EngineObserver: Send + Sync {
+    /// A pushed profile with this time has become visible to queries.
+    fn stored(&self, _tenant: &TenantId, _time_nanos: i64) {}
     fn cut(&self, _reason: CutReason) {}
     /// Heads are cut much earlier than their maximum age, and would need this size. `None` if they are large enough.
     fn head_bytes_needed(&self, _bytes: Option<usize>) {}

@@ -190,6 +190,7 @@ impl Store {
                 full |= appended.as_ref().is_err_and(|f| f.kind == Kind::Unavailable);
                 appended?;
                 self.ids.lock().insert(profile.profile_id);
+                self.observer.stored(tenant, profile.time_nanos);
                 Ok(if dropped.is_empty() { Pushed::Stored } else { Pushed::StoredWithout(dropped) })
             })
             .collect();
