@@ -18,6 +18,7 @@ use futures::future::join_all;
 
 use crate::config;
 use crate::lookups::Lookups;
+use crate::metrics::WalMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(5);
 /// A request makes the compactor read the recent blocks of all tenants, so it is repeated less and less often.
@@ -122,7 +123,9 @@ impl<'a> Duplicates<'a> {
         let new: Vec<ProfileId> = copies.into_iter().take(MAX_DUPLICATES - self.found.len()).collect();
         if !new.is_empty() {
             tracing::info!(profiles = new.len(), ingester = other, "another ingester has stored retried profiles too");
+            let known = self.found.len();
             self.found.extend(new);
+            self.context.metrics.get::<WalMetrics>().stored_twice_total.inc_by((self.found.len() - known) as u64);
             self.found_nanos = self.context.clock.monotonic_nanos();
             self.unflushed.extend(other.cloned().into_iter().chain([self.context.me().id]));
         }

@@ -84,6 +84,9 @@ metrics! {
         takeovers_total: Counter = "flamestore_wal_takeovers_total";
         /// Reads that this ingester got for another one, which did not answer.
         stand_in_reads_total: Counter = "flamestore_wal_stand_in_reads_total";
+        /// Retried profiles that another ingester has stored too. Queries count them twice until a compactor has merged
+        /// the copies. Both ingesters can report the same profile.
+        stored_twice_total: Counter = "flamestore_wal_profiles_stored_twice_total";
     }
 }
 

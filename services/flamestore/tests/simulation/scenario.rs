@@ -132,7 +132,18 @@ impl Scenario {
         };
         self.load(Duration::from_secs(3), 8).await?;
         self.act(action).await?;
-        self.heal().await
+        self.heal().await?;
+        if matches!(plan, Plan::Only(Action::RetryBesidePause)) && !self.has_counted_duplicates() {
+            return Err("no ingester has counted a profile that was stored twice".into());
+        }
+        Ok(())
+    }
+
+    fn has_counted_duplicates(&self) -> bool {
+        let mut processes = self.pods.iter().flat_map(|(_, process)| process);
+        processes.any(|process| {
+            process.context.metrics.get::<flamestore_ingester::WalMetrics>().stored_twice_total.get() > 0
+        })
     }
 
     pub(crate) async fn survive_fault(&mut self) -> Result<(), String> {
