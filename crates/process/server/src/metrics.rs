@@ -31,6 +31,8 @@ metrics! {
         reserved_bytes: Gauge["part"] = "flamestore_memory_reserved_bytes";
         /// Peak reserved memory since the process started.
         peak_bytes: Gauge["part"] = "flamestore_memory_peak_bytes";
+        /// 1 if tenants whose names differ only in case would share data, because the storage directory ignores case.
+        bucket_ignores_case: Gauge = "flamestore_bucket_ignores_case";
         /// Build information in labels; the value is always 1.
         build_info: Gauge["version", "revision", "branch", "goversion", "goos", "goarch"] = "pyroscope_build_info";
     }

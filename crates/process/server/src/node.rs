@@ -53,6 +53,7 @@ impl Node {
             components.push(component);
         }
         test_bucket(&context).await?;
+        warn_if_tenants_can_collide(&context).await;
         warn_if_log_copy_is_billed(&context).await;
         same_bucket::identify(&context).await?;
         for component in &components {
@@ -189,6 +190,18 @@ async fn test_bucket(context: &Context) -> Result<(), Fault> {
             }
             tested => return tested,
         }
+    }
+}
+
+/// The start continues, because such a directory is safe for tenants whose names differ in more than case.
+async fn warn_if_tenants_can_collide(context: &Context) {
+    let Some(bucket) = context.opened_bucket.get() else { return };
+    if context.config.multitenancy_enabled && bucket.ignores_case().await {
+        context.metrics.get::<ProcessMetrics>().bucket_ignores_case.set(1);
+        tracing::warn!(
+            "the file system of storage.filesystem.dir ignores case, so tenants whose names differ only in case share \
+             their data: use a case-sensitive volume, or only names in lower case"
+        );
     }
 }
 

@@ -40,6 +40,17 @@ async fn a_directory_keeps_its_objects_for_the_next_process() {
 }
 
 #[tokio::test]
+async fn a_directory_that_ignores_case_is_recognised() {
+    let dir = tempfile::tempdir().unwrap();
+    let bucket = Bucket::filesystem(dir.path()).unwrap();
+    assert!(!bucket.ignores_case().await);
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
+    // With this link, both spellings name one file.
+    std::os::unix::fs::symlink("case-test#0", dir.path().join("CASE-TEST#0")).unwrap();
+    assert!(bucket.ignores_case().await);
+}
+
+#[tokio::test]
 async fn a_put_with_a_lost_response_is_detected_by_the_next_one() {
     let rule = |op: BucketOperation, _: &object_store::path::Path| match op {
         BucketOperation::PutCreate => Verdict::FailAfter,

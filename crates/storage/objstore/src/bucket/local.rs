@@ -17,6 +17,8 @@ use crate::{durable, refusal};
 
 /// Minimum age of unfinished files before they are deleted while other processes use the directory.
 const LEFT_AFTER: Duration = Duration::from_secs(3600);
+/// This name is that of an unfinished file, so listings omit it, and a start deletes a leftover.
+const CASE_TEST_FILE: &str = "case-test#0";
 
 #[derive(Debug)]
 pub(super) struct Local {
@@ -66,6 +68,14 @@ impl Local {
         let is_alone = dir.try_lock().is_ok();
         // If the file system has no locks, the result is false, so the age of a file decides.
         dir.lock_shared().is_ok() && is_alone
+    }
+
+    fn ignores_case(&self) -> bool {
+        let file = self.root.join(CASE_TEST_FILE);
+        let is_found = File::create(&file).is_ok() && self.root.join(CASE_TEST_FILE.to_uppercase()).exists();
+        // Another process may have deleted it.
+        let _ = std::fs::remove_file(file);
+        is_found
     }
 
     /// Returns the number of deleted bytes.
@@ -123,6 +133,12 @@ fn is_unfinished(name: &str) -> bool {
 }
 
 impl Bucket {
+    /// Returns whether this is a directory in which keys that differ only in case name the same file.
+    pub async fn ignores_case(&self) -> bool {
+        let Some(local) = self.local.clone() else { return false };
+        blocking(move || local.ignores_case()).await.unwrap_or(false)
+    }
+
     /// Returns whether deleting the objects of a folder would free no space, because hard links (for example of a
     /// backup) keep the files.
     pub async fn is_held_by_links(&self, folder: &str) -> bool {
