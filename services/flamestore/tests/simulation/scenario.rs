@@ -133,13 +133,15 @@ impl Scenario {
         self.load(Duration::from_secs(3), 8).await?;
         self.act(action).await?;
         self.heal().await?;
-        if matches!(plan, Plan::Only(Action::RetryBesidePause)) && !self.has_counted_duplicates() {
+        if matches!(plan, Plan::Only(Action::RetryBesidePause)) && !self.has_counted_duplicates().await {
             return Err("no ingester has counted a profile that was stored twice".into());
         }
         Ok(())
     }
 
-    fn has_counted_duplicates(&self) -> bool {
+    async fn has_counted_duplicates(&self) -> bool {
+        // Ingesters compare their ids every five seconds.
+        sleep(Duration::from_secs(15)).await;
         let mut processes = self.pods.iter().flat_map(|(_, process)| process);
         processes.any(|process| {
             process.context.metrics.get::<flamestore_ingester::WalMetrics>().stored_twice_total.get() > 0
