@@ -76,6 +76,9 @@ metrics! {
         replayed_records_total: Counter = "flamestore_wal_replayed_records_total";
         /// Unacknowledged bytes truncated from the end of the write-ahead log at startup.
         torn_bytes_total: Counter = "flamestore_wal_torn_bytes_total";
+        /// Recently flushed blocks that the bucket lacked at the last replay, as after a restore from an older backup.
+        /// Their profiles are lost unless the log still had them.
+        absent_blocks: Gauge = "flamestore_wal_replay_absent_blocks";
         /// Duration of the last replay.
         replay_duration_seconds: GaugeF64 = "flamestore_wal_replay_duration_seconds";
         /// Age of the oldest record that is not in the copy of the write-ahead log in the bucket.
@@ -206,6 +209,7 @@ impl EngineObserver for Recorder {
     fn replayed(&self, replayed: &Replayed) {
         self.wal.replayed_records_total.inc_by(replayed.profiles + replayed.skipped);
         self.wal.torn_bytes_total.inc_by(replayed.torn_bytes);
+        self.wal.absent_blocks.set(gauge(replayed.absent_blocks));
         self.wal.replay_duration_seconds.set(replayed.took.as_secs_f64());
     }
 }

@@ -181,10 +181,10 @@ impl IngesterRole {
     }
 
     async fn start_engine(&self) -> Result<(), Fault> {
-        let Replayed { profiles, skipped, torn_bytes, damaged, took } = self.engine.start().await?;
+        let Replayed { profiles, skipped, torn_bytes, damaged, absent_blocks, took } = self.engine.start().await?;
         let blocks = self.engine.stats().blocks;
         let seconds = took.as_secs_f64();
-        tracing::info!(blocks, profiles, skipped, torn_bytes, damaged, seconds, "log replayed");
+        tracing::info!(blocks, profiles, skipped, torn_bytes, damaged, absent_blocks, seconds, "log replayed");
         Ok(())
     }
 

@@ -61,6 +61,8 @@ pub struct Replayed {
     pub damaged: u64,
     /// Size of an incomplete write at the end of the log, caused by a crash.
     pub torn_bytes: u64,
+    /// Number of recently flushed blocks that the bucket lacks. The log may no longer have had their profiles.
+    pub absent_blocks: usize,
     pub took: Duration,
 }
 

@@ -103,7 +103,7 @@ impl Engine {
         });
         store.load_ids().await?;
         let replayed = store.replay(replay, found.last_epoch.max(flushed_below), opened_ms).await?;
-        let replayed = Replayed { took: store.clock.since(started), ..replayed };
+        let replayed = Replayed { absent_blocks: flushed.absent.len(), took: store.clock.since(started), ..replayed };
         store.observer.replayed(&replayed);
         // Skipped records are no longer needed. If records are damaged, the log stays for inspection until the next
         // flush.

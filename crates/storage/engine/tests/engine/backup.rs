@@ -69,8 +69,10 @@ fn a_log_that_was_replayed_in_parts_restores_each_profile_once() {
                 fs::write(path, content).unwrap();
             }
             disk.bucket = if has_parts { with_parts } else { without_parts };
-            for when in ["restored", "started again"] {
-                let engine = disk.start().await;
+            let lacking = if has_parts { 1 } else { 3 };
+            for (when, absent_blocks) in [("restored", lacking), ("started again", 0)] {
+                let engine = disk.engine_with(|_| {});
+                assert_eq!(engine.start().await.unwrap().absent_blocks, absent_blocks, "{when}");
                 model.check(&engine, when).await;
                 engine.flush().await.unwrap();
             }
