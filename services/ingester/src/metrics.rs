@@ -50,6 +50,9 @@ metrics! {
         /// limit of series. `surplus`: the labels of a pod exceeded `limits.max_label_names_per_series`. `samples`: samples
         /// lost labels to any limit, which includes `threads`.
         dropped_labels_total: Counter["reason", TENANT] = "flamestore_ingester_profiles_with_dropped_labels_total";
+        /// Profiles that were older than `recording_rules.evaluation_delay` when they were stored. Queries have them,
+        /// but recording rules may not.
+        late_profiles_total: Counter[TENANT] = "flamestore_ingester_late_profiles_total";
     }
 }
 
@@ -73,6 +76,9 @@ metrics! {
         replayed_records_total: Counter = "flamestore_wal_replayed_records_total";
         /// Unacknowledged bytes truncated from the end of the write-ahead log at startup.
         torn_bytes_total: Counter = "flamestore_wal_torn_bytes_total";
+        /// Recently flushed blocks that the bucket lacked at the last replay, as after a restore from an older backup.
+        /// Their profiles are lost unless the log still had them.
+        absent_blocks: Gauge = "flamestore_wal_replay_absent_blocks";
         /// Duration of the last replay.
         replay_duration_seconds: GaugeF64 = "flamestore_wal_replay_duration_seconds";
         /// Age of the oldest record that is not in the copy of the write-ahead log in the bucket.
@@ -81,6 +87,9 @@ metrics! {
         takeovers_total: Counter = "flamestore_wal_takeovers_total";
         /// Reads that this ingester got for another one, which did not answer.
         stand_in_reads_total: Counter = "flamestore_wal_stand_in_reads_total";
+        /// Retried profiles that another ingester has stored too. Queries count them twice until a compactor has merged
+        /// the copies. Both ingesters can report the same profile.
+        stored_twice_total: Counter = "flamestore_wal_profiles_stored_twice_total";
     }
 }
 
@@ -88,6 +97,7 @@ metrics! {
 pub(crate) struct Recorder {
     memory: Memory,
     max_head_bytes: usize,
+    recording_delay: Duration,
     head: Arc<HeadMetrics>,
     wal: Arc<WalMetrics>,
     traces: Traces,
@@ -106,6 +116,7 @@ impl Recorder {
         Arc::new(Recorder {
             memory: memory.clone(),
             max_head_bytes: config.ingester.max_head_bytes,
+            recording_delay: config.recording.delay,
             head,
             wal: metrics.get(),
             traces: traces.clone(),
@@ -140,6 +151,13 @@ impl Recorder {
 impl EngineObserver for Recorder {
     fn synced(&self, took: Duration) {
         self.traces.step("log.sync", &*self.clock, took, &[]);
+    }
+
+    fn stored(&self, tenant: &TenantId, time_nanos: i64) {
+        let age_nanos = u64::try_from(self.clock.now_nanos().saturating_sub(time_nanos)).unwrap_or(0);
+        if Duration::from_nanos(age_nanos) > self.recording_delay {
+            self.head.late_profiles_total.with([tenant.as_str()]).inc();
+        }
     }
 
     fn cut(&self, reason: CutReason) {
@@ -191,6 +209,7 @@ impl EngineObserver for Recorder {
     fn replayed(&self, replayed: &Replayed) {
         self.wal.replayed_records_total.inc_by(replayed.profiles + replayed.skipped);
         self.wal.torn_bytes_total.inc_by(replayed.torn_bytes);
+        self.wal.absent_blocks.set(gauge(replayed.absent_blocks));
         self.wal.replay_duration_seconds.set(replayed.took.as_secs_f64());
     }
 }
