@@ -287,3 +287,17 @@ fn invalid_requests_are_refused_with_the_reason() {
         assert!(status == 400 && text.contains(reason), "{body}: {status} {text}");
     }
 }
+
+#[test]
+fn a_long_profile_counts_once_in_each_of_its_hours() {
+    let server = Server::start(&["-validation.reject-older-than=24h"]);
+    let scene = Scene::of(&server);
+    let path = format!("/ingest?name=shop.cpu&format=folded&from={}&until={}", scene.start - 10_800, scene.start);
+    for _attempt in 0..2 {
+        let sent = scene.writer.post(&path, "text/plain", &[("Idempotency-Key", "long")], b"work 1080001\n");
+        assert_eq!(sent.expect("a response").0, 200);
+    }
+    let whole = scene.ask(CPU, [-10_800, 0], json!({}));
+    assert_eq!(number(&whole["total"]["summary"]["sum"]), 10_800_010_000_000.0);
+    assert_eq!(scene.functions(CPU, [-1200, -600], CORE, json!({})), rows([("work", 1.0)]));
+}

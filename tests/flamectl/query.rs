@@ -190,9 +190,12 @@ fn text_for_a_terminal_has_no_control_characters_of_names() {
 }
 
 #[test]
-fn an_empty_range_within_a_long_profile_has_its_reason() {
+fn a_range_late_in_a_long_profile_has_its_rate() {
     let server = Server::start(&["-validation.reject-older-than=24h"]);
     let args = ["push", "-", "--service", "long", "--from", "now-4h", "--until", "now-1h"];
-    assert!(run_at(server.client().url(), &args, STACKS.as_bytes()).text().contains("stored"));
-    run(&server, &["query", "long", "--from", "now-2h"]).failed(7, "a long profile started");
+    assert!(run_at(server.client().url(), &args, b"main;work 1080000\n").text().contains("stored"));
+    for command in ["query", "top"] {
+        let ran = run(&server, &[command, "long", "--from", "now-90m", "--until", "now-80m"]);
+        assert!(ran.text().contains("1.00 cores"), "{ran:?}");
+    }
 }

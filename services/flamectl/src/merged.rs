@@ -197,7 +197,7 @@ impl Selection {
     /// Returns the failure for a selection without profiles.
     pub(crate) fn nothing(&self, client: &Client) -> Failure {
         let what = format!("{}{}{}", self.profile_type, self.labels, self.samples);
-        shown::nothing(client, &what, &self.labels, self.range)
+        shown::nothing(client, &what, self.range)
     }
 
     /// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.

@@ -1,7 +1,7 @@
 //! Resolves a word such as `cpu` to a stored profile type, by the rules that the server uses.
 
 use flamestore_model::labels::names;
-use flamestore_model::senders::USUAL_DURATION_MS;
+use flamestore_model::senders::{LONGEST_PROFILE_NANOS, USUAL_DURATION_MS};
 use flamestore_model::short_types::{ChosenType, StoredTypes, UncountedServices};
 use flamestore_model::{MillisRange, ProfileType, TypeWanted};
 use flamestore_proto::querier::v1::{SeriesRequest, SeriesResponse};
@@ -52,12 +52,12 @@ pub(crate) fn resolve(
     let mut stored = stored(client, labels, range)?;
     if stored.is_empty() {
         // A short range can lie within a profile.
-        let from_ms = range.from_ms.saturating_sub(USUAL_DURATION_MS).max(1);
+        let from_ms = range.from_ms.saturating_sub(LONGEST_PROFILE_NANOS / 1_000_000).max(1);
         let around = MillisRange { from_ms, until_ms: range.until_ms.saturating_add(USUAL_DURATION_MS) };
         stored = self::stored(client, labels, around).unwrap_or_default();
     }
     if stored.is_empty() {
-        return Err(shown::nothing(client, labels, labels, range));
+        return Err(shown::nothing(client, labels, range));
     }
     let ChosenType { profile_type, left_out, .. } = choose(&wanted, &stored)?;
     let mut resolved = ResolvedType { profile_type, short_type: None, left_out };

@@ -1,10 +1,8 @@
-//! Explains empty results: the range is older than the server returns, or lies within a long profile.
+//! Explains empty results: the range is older than the server returns.
 
 use serde_json::Value;
 
 use flamestore_model::MillisRange;
-use flamestore_model::senders::{ASSUMED_LABEL, ASSUMED_PLACEMENT, MAX_DURATION_NANOS};
-use flamestore_proto::types::v1::{LabelValuesRequest, LabelValuesResponse};
 
 use crate::client::Client;
 use crate::failure::Failure;
@@ -14,7 +12,7 @@ const LIMITS: &str = "/api/v1/tenant_limits";
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Returns the failure for a query without results. It names a possible reason.
-pub(crate) fn nothing(client: &Client, what: &str, labels: &str, range: MillisRange) -> Failure {
+pub(crate) fn nothing(client: &Client, what: &str, range: MillisRange) -> Failure {
     let found = format!("there are no profiles of {what} from {range}");
     if ["span_id=", "trace_id=", "profile_id="].iter().any(|id| what.contains(id)) {
         return Failure::nothing(format!("{found}; ids are not labels: use --id"));
@@ -22,22 +20,7 @@ pub(crate) fn nothing(client: &Client, what: &str, labels: &str, range: MillisRa
     // The limits are unknown if the server does not have this endpoint or if the query has several tenants.
     let limits = client.get(LIMITS).ok().and_then(|text| serde_json::from_str(&text).ok());
     let hidden = limits.and_then(|limits| hidden(&limits, range, times::now_nanos() / NANOS_PER_MILLI));
-    let reason = hidden.or_else(|| earlier_long_profile(client, labels, range));
-    Failure::nothing(reason.map_or(found.clone(), |why| format!("{found}; {why}")))
-}
-
-/// Returns advice if a profile may reach into a range, but started too early to count in it.
-fn earlier_long_profile(client: &Client, labels: &str, range: MillisRange) -> Option<String> {
-    let request = LabelValuesRequest {
-        name: ASSUMED_LABEL.to_owned(),
-        matchers: vec![labels.to_owned()],
-        start: range.from_ms.saturating_sub(MAX_DURATION_NANOS / NANOS_PER_MILLI).max(1),
-        end: range.from_ms,
-        ..Default::default()
-    };
-    let values = client.call::<_, LabelValuesResponse>("querier.v1.QuerierService/LabelValues", &request).ok()?.names;
-    let advice = "a long profile started in the day before, and counts near its start: use an earlier --from";
-    values.iter().any(|words| words.contains(ASSUMED_PLACEMENT)).then(|| advice.to_owned())
+    Failure::nothing(hidden.map_or(found.clone(), |why| format!("{found}; {why}")))
 }
 
 /// Returns the limit that hides the start of a range.

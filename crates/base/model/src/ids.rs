@@ -95,6 +95,13 @@ impl ProfileId {
         ProfileId(b)
     }
 
+    /// The id of a part of a divided profile. It keeps the start and the end, which have a meaning. Part 0 has the same id.
+    #[must_use]
+    pub fn of_part(mut self, part: u8) -> Self {
+        self.0[11] ^= part;
+        self
+    }
+
     /// The hash of tenant and labels. `None` for a random id.
     pub fn series(self) -> Option<u32> {
         let [a, b, c, d, _, _, version, ..] = self.0;

@@ -22,8 +22,6 @@ pub const ASSUMED_LABEL: &str = "__assumed__";
 pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
 pub const ASSUMED_BOTH: &str = "duration,rate";
-/// A further word of that label: the profile is longer than [`LONGEST_PROFILE_NANOS`], so its work is placed at its start.
-pub const ASSUMED_PLACEMENT: &str = "placement";
 
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
 pub const LONGEST_PROFILE_NANOS: i64 = 3_720_000_000_000;
@@ -295,7 +293,6 @@ fn mark_of_assumption(word: &str) -> Option<Mark> {
     match word {
         ASSUMED_DURATION => Some(Mark::GUESSED_DURATION),
         ASSUMED_RATE => Some(Mark::ASSUMED_RATE),
-        ASSUMED_PLACEMENT => Some(Mark::LONG_PROFILE),
         _ => None,
     }
 }

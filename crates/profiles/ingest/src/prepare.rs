@@ -17,12 +17,13 @@ use flamestore_pprof::{
 
 use crate::labels::SeriesLabels;
 use crate::left_out::LeftOut;
+use crate::long::Division;
 use crate::report::ProfileReport;
 use crate::sampling::{self, Verdict};
 use crate::size::{DECODED, max_inflated};
 use crate::split::{Rules, SplitOutcome};
 use crate::upload::{Upload, UploadLabels};
-use crate::{annotations, long, split, stripped};
+use crate::{annotations, split, stripped};
 
 /// Values of the label `pyroscope_spy` of profilers for other languages than Go.
 const OTHER_SPIES: [&str; 8] =
@@ -59,7 +60,7 @@ impl Preparer<'_> {
         if !keeps_stacks && !limits.keep_stripped_profiles {
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
             let left_out = LeftOut { by_rules: samples as u64, ..LeftOut::default() };
-            return Ok(PreparedProfile { profile: None, left_out });
+            return Ok(PreparedProfile { left_out, ..PreparedProfile::default() });
         }
         let (time_nanos, repair) = upload.arrival.time_nanos(profile.time_nanos, reception.nanos);
         report.time_repair = repair;
@@ -71,11 +72,12 @@ impl Preparer<'_> {
         check_window(if is_imported { time_nanos.max(reception.nanos) } else { time_nanos }, reception.nanos, limits)?;
         check(&profile, &caps(limits, upload.spy))?;
 
+        let labels = Arc::new(labels);
         let input = NormalizeInput {
             missing_duration_nanos: upload.arrival.missing_duration_nanos(profile.duration_nanos),
             limits: limits.clone(),
             profile,
-            labels,
+            labels: labels.clone(),
             raw: upload.pprof,
             spy: upload.spy,
             keeps_stacks,
@@ -86,10 +88,10 @@ impl Preparer<'_> {
         let dropped = output.dropped;
         let repairs = output.repairs;
         report.partly_discarded(Discard::MalformedProfile, dropped.broken());
-        let Some((stored, mut split)) = output.stored? else {
+        let Some((stored, split)) = output.stored? else {
             // If all values are zero, the program was idle. If all samples are invalid, the client is faulty.
             return match dropped.broken() {
-                0 => Ok(PreparedProfile::empty()),
+                0 => Ok(PreparedProfile::default()),
                 broken => Err(Fault::of(
                     FaultId::NoUsableSamples,
                     format!(
@@ -109,15 +111,11 @@ impl Preparer<'_> {
         };
         if split.series.is_empty() {
             report.discarded(Discard::DroppedByRelabelRules, split.dropped_samples, bytes);
-            return Ok(PreparedProfile { profile: None, left_out });
+            return Ok(PreparedProfile { left_out, ..PreparedProfile::default() });
         }
         report.partly_discarded(Discard::DroppedByRelabelRules, split.dropped_samples);
         if !keeps_stacks {
-            stripped::mark(&mut split.series);
             report.discarded(Discard::DroppedBySamplingRules, samples as u64, bytes);
-        }
-        if !is_imported {
-            long::mark(&mut split.series, stored.normalized.profile.duration_nanos);
         }
         report.has_lost_labels = split.has_lost_labels;
         report.accepted(&stored.normalized, &split.series, is_imported);
@@ -135,7 +133,34 @@ impl Preparer<'_> {
             is_imported,
             received_nanos: reception.nanos,
         };
-        Ok(PreparedProfile { profile: Some((profile, reservation)), left_out })
+        let division = Division::of(&profile, limits);
+        let divided_bytes = division.as_ref().map(|division| division.bytes);
+        let (mut parts, reservation) = match division {
+            Some(division) => self.divide(profile, division, labels).await?,
+            None => (vec![profile], reservation),
+        };
+        if !keeps_stacks {
+            parts.iter_mut().for_each(|part| stripped::mark(&mut part.series));
+        }
+        Ok(PreparedProfile { parts, reservation, divided_bytes, left_out })
+    }
+
+    /// Divides a long profile within the request's budget.
+    async fn divide(
+        &self,
+        whole: PushedProfile,
+        division: Division,
+        labels: Arc<SeriesLabels>,
+    ) -> Result<(Vec<PushedProfile>, DecodeReservation), Fault> {
+        let limits = self.limits.clone();
+        let bytes = division.bytes.saturating_mul(DECODED);
+        let work = move || {
+            let parts = division.parts(&whole, &labels, &limits);
+            let held = parts.iter().flatten().map(held_bytes).sum::<usize>();
+            (parts, held)
+        };
+        let (parts, reservation) = self.request_budget.work(bytes, work).await?;
+        Ok((parts?, reservation))
     }
 
     /// Decodes a pprof within the request's budget. Returns the profile, the decoding time and the reservation.
@@ -161,7 +186,7 @@ impl Preparer<'_> {
 struct NormalizeInput {
     limits: Arc<Limits>,
     profile: Profile,
-    labels: SeriesLabels,
+    labels: Arc<SeriesLabels>,
     raw: Bytes,
     spy: Spy,
     /// The duration of the request, if the file has none.
@@ -271,16 +296,18 @@ impl ProfileToStore {
 }
 
 /// The result of [`Preparer::prepare`].
+#[derive(Default)]
 pub(crate) struct PreparedProfile {
-    /// `None` if no samples are left after applying the tenant's rules and removing zeros.
-    pub(crate) profile: Option<(PushedProfile, DecodeReservation)>,
+    /// Only a long profile has several. Empty if no samples are left after applying the tenant's rules and removing zeros.
+    pub(crate) parts: Vec<PushedProfile>,
+    pub(crate) reservation: DecodeReservation,
+    /// The inflated size of all parts, if the profile was divided.
+    pub(crate) divided_bytes: Option<usize>,
     pub(crate) left_out: LeftOut,
 }
 
-impl PreparedProfile {
-    fn empty() -> Self {
-        PreparedProfile { profile: None, left_out: LeftOut::default() }
-    }
+fn held_bytes(part: &PushedProfile) -> usize {
+    part.raw.len() + part.decoded.as_deref().map_or(0, Normalized::held_bytes) + part.series.len() * SERIES_BYTES
 }
 
 /// Returns whether to apply the repairs for Go. They extend stacks that are as deep as a limit of the Go runtime, so

@@ -6,7 +6,7 @@ use flamestore_clock::{Clock, Rng};
 use flamestore_contract::{Ingester, Pushed};
 use flamestore_limits::Overrides;
 use flamestore_memory::RequestBudget;
-use flamestore_model::{Kind, TenantId};
+use flamestore_model::{Fault, FaultId, Kind, TenantId};
 
 use crate::prepare::{PreparedProfile, Preparer};
 use crate::size::check_total;
@@ -47,14 +47,13 @@ impl UploadStore {
                 Ok(()) => preparer.prepare(upload, &mut result.report).await,
                 Err(fault) => Err(fault),
             };
-            push_bytes += result.report.received.map_or(0, |received| received.inflated_bytes as usize);
+            let inflated_bytes = result.report.received.map_or(0, |received| received.inflated_bytes as usize);
+            push_bytes += prepared.as_ref().ok().and_then(|prepared| prepared.divided_bytes).unwrap_or(inflated_bytes);
             match prepared {
-                Ok(PreparedProfile { profile, left_out }) => {
+                Ok(PreparedProfile { parts, reservation, left_out, .. }) => {
                     result.left_out = left_out;
-                    if let Some((profile, reservation)) = profile {
-                        profiles.push(profile);
-                        accepted.push((at, reservation));
-                    }
+                    accepted.push((at, parts.len(), reservation));
+                    profiles.extend(parts);
                 }
                 // There is no memory. Nothing has been stored yet, so all uploads can be sent again.
                 Err(fault) if fault.kind == Kind::Unavailable => {
@@ -64,7 +63,9 @@ impl UploadStore {
             }
         }
         let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
-        for ((at, _reservation), stored) in accepted.into_iter().zip(stored) {
+        let mut of_parts = stored.into_iter();
+        for (at, parts, _reservation) in accepted {
+            let Some(stored) = of_parts.by_ref().take(parts).reduce(together) else { continue };
             match stored {
                 Ok(Pushed::Stored) => {}
                 Ok(Pushed::StoredWithout(labels)) => results[at].left_out.dropped_labels.insert_all(labels.names()),
@@ -73,5 +74,33 @@ impl UploadStore {
             }
         }
         results
+    }
+}
+
+/// Combines the results of two parts of one profile.
+fn together(first: Result<Pushed, Fault>, second: Result<Pushed, Fault>) -> Result<Pushed, Fault> {
+    match (first, second) {
+        (Err(fault), _) | (_, Err(fault)) if fault.id == FaultId::PushPending => Err(fault),
+        (Err(fault), Err(_)) => Err(fault),
+        // Any other fault promises that nothing is stored, so the distributor would try the next ingester.
+        (Err(fault), Ok(_)) | (Ok(_), Err(fault)) => {
+            Err(Fault::of(FaultId::PushPending, format!("only a part of a long profile is stored: {fault}")))
+        }
+        (Ok(Pushed::Duplicate), Ok(pushed)) | (Ok(_), Ok(pushed @ Pushed::StoredWithout(_))) => Ok(pushed),
+        (Ok(pushed), Ok(_)) => Ok(pushed),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_profile_of_which_a_part_is_stored_is_pending() {
+        let full = || Err(Fault::of(FaultId::MemoryFull, "no memory"));
+        let id = |result: Result<Pushed, Fault>| result.err().map(|fault| fault.id);
+        assert_eq!(id(together(Ok(Pushed::Stored), full())), Some(FaultId::PushPending));
+        assert_eq!(id(together(full(), full())), Some(FaultId::MemoryFull));
+        assert!(matches!(together(Ok(Pushed::Duplicate), Ok(Pushed::Stored)), Ok(Pushed::Stored)));
     }
 }
