@@ -15,6 +15,8 @@ const PAGE_BYTES: u64 = 4 << 10;
 const ARM_PAGE_BYTES: u64 = 64 << 10;
 /// lld and mold place a program at a multiple of this.
 const LLD_BASE_ALIGN: u64 = 2 << 20;
+/// A file with this much code has more than a page of headers and read-only data, which lld puts before the code.
+const LARGE_CODE_BYTES: u64 = 256 << 10;
 const MAX_COMMENT_BYTES: u64 = 4096;
 
 /// Maps the file offsets of a segment with code to virtual addresses.
@@ -49,15 +51,21 @@ impl Mapping {
         if self.address % LLD_BASE_ALIGN == ARM_PAGE_BYTES { ARM_PAGE_BYTES } else { self.address % BASE_ALIGN }
     }
 
-    /// Versions before 0.5 assumed a lead for each file of lld. Such a guess counts only if the names confirm it.
+    /// Versions before 0.5 assumed a lead for each file with the comment of lld, and none for its other files. Their
+    /// guess counts only if the names confirm it.
     fn confirmed_distance(&self, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
         if mapped.start > 0 {
             let filling = page_of(named.start).checked_sub(mapped.start)?;
             return self.distance(mapped, named).filter(|distance| *distance == filling);
         }
         let fits_without_lead = named.end.saturating_sub(self.address - self.lead()) <= mapped.end;
-        let starts_in_first_page = named.start.checked_sub(self.address)? < self.lead();
-        (starts_in_first_page && !fits_without_lead).then_some(self.address)
+        let first_name = named.start.checked_sub(self.address)?;
+        let is_confirmed = if self.lead() > 0 {
+            first_name < self.lead() && !fits_without_lead
+        } else {
+            first_name < PAGE_BYTES || (fits_without_lead && mapped.end >= LARGE_CODE_BYTES)
+        };
+        is_confirmed.then_some(self.address)
     }
 
     /// Like [`Mapping::distance`], if the process runs the file from its start. `shared` is the least that it would run if
@@ -94,12 +102,10 @@ fn page_of(offset: u64) -> u64 {
 pub(crate) fn address(mappings: &[Mapping], offset: u64, mapped: Range<u64>, named: Range<u64>) -> Option<u64> {
     if let Some(guess) = mappings.iter().find(|mapping| mapping.is_guess()) {
         let shared = mappings.iter().copied().find(|mapping| mapping.size > 0 && !mapping.is_guess());
-        let distance = if shared.is_none() && guess.lead() > 0 {
-            guess.confirmed_distance(mapped, named)
-        } else if mapped.start == 0 {
-            guess.distance_from_start(shared.unwrap_or(*guess), mapped.end, named.start)
-        } else {
-            guess.distance(mapped, named)
+        let distance = match shared {
+            None => guess.confirmed_distance(mapped, named),
+            Some(shared) if mapped.start == 0 => guess.distance_from_start(shared, mapped.end, named.start),
+            Some(_) => guess.distance(mapped, named),
         };
         return distance?.checked_add(offset);
     }
@@ -188,19 +194,21 @@ fn reconstruct(loads: &[Segment], mut free_offset: u64) -> Vec<Mapping> {
 
 /// Alloy's files without code have no loadable segments. This assumes the default layout of their linker.
 /// [`Mapping::distance`] corrects that where a profile allows it.
-/// If the code seems to be ahead of its offsets, a second mapping reaches from the header into the last section with code.
+/// A second mapping reaches from the header into the last section with code. Tables of versions before 0.5 lack it.
 fn guesses(elf: &Elf<'_>) -> Vec<Mapping> {
     let loaded = || elf.sections.iter().filter(|section| section.is_loaded());
     let Some(lowest) = loaded().map(|section| section.address).min() else { return Vec::new() };
     let code = loaded().filter(|section| section.is_code()).map(|section| section.address).min().unwrap_or(0);
     let before = loaded().map(|section| section.address).filter(|address| *address < code).max().unwrap_or(0);
     let plain = Mapping { offset: 0, size: UNKNOWN_BYTES, address: lowest - lowest % BASE_ALIGN };
+    let last_code = loaded().filter(|section| section.is_code()).map(|section| section.address).max().unwrap_or(0);
+    let shared = Mapping { size: last_code.saturating_sub(plain.address).saturating_add(1), ..plain };
     // lld and mold do not pad the file between segments, so the addresses of their code are one page ahead of the offsets.
     // Without its comment, such a file is known by the order of its sections.
     let is_mold = is_from(elf, b"mold");
     let has_their_order = loaded().any(|section| section.name == ".eh_frame" && section.address < code);
     if !is_mold && !has_their_order && !is_from(elf, b"LLD ") {
-        return vec![plain];
+        return vec![plain, shared];
     }
     if elf.section(".symtab").is_none() {
         // Other names do not fill the mapping of a process, so nothing tells the size of a page.
@@ -210,12 +218,10 @@ fn guesses(elf: &Elf<'_>) -> Vec<Mapping> {
     let may_be_padded = code.is_multiple_of(PAGE_BYTES);
     let is_ahead = if may_be_padded { !is_mold } else { code - before >= PAGE_BYTES };
     if !is_ahead {
-        return vec![plain];
+        return vec![plain, shared];
     }
     let has_large_pages = elf.machine == elf::EM_AARCH64.0 && (may_be_padded || code - before >= ARM_PAGE_BYTES);
     let lead = if has_large_pages { ARM_PAGE_BYTES } else { PAGE_BYTES };
-    let last_code = loaded().filter(|section| section.is_code()).map(|section| section.address).max().unwrap_or(0);
-    let shared = Mapping { size: last_code.saturating_sub(plain.address).saturating_add(1), ..plain };
     vec![Mapping { address: plain.address.saturating_add(lead), ..plain }, shared]
 }
 
@@ -263,6 +269,21 @@ mod tests {
         assert_eq!(at(PAGE_BYTES, 0x2000..0x9000, 0x5000..0x6000), None, "few names");
         assert_eq!(at(ARM_PAGE_BYTES, 0..0x3_0000, 0x1_0600..0x2_ff00), None, "--no-rosegment on arm64");
         assert_eq!(at(ARM_PAGE_BYTES, 0..0x3_0000, 0x1_1000..0x3_ff00), Some(0x1_2200), "Go on arm64");
+    }
+
+    #[test]
+    fn a_table_of_an_earlier_version_without_a_lead_may_be_of_lld() {
+        let plain = Mapping { offset: 0, size: UNKNOWN_BYTES, address: 0 };
+        let at = |mapped, named| address(&[plain], 0x2200, mapped, named);
+        assert_eq!(at(0x2000..0x9000, 0x2000..0x8f00), Some(0x2200), "GNU ld");
+        assert_eq!(at(0x2000..0x9000, 0x3100..0x9f00), Some(0x3200), "lld");
+        assert_eq!(at(0x2000..0x9000, 0x5000..0x6000), None, "few names fit both");
+        assert_eq!(at(0..0x3000, 0x600..0x2f00), Some(0x2200), "gold");
+        assert_eq!(at(0..0x3000, 0x1600..0x3f00), None, "a small file of lld");
+        assert_eq!(at(0..0x3000, 0x1600..0x2f00), None, "the same with few names");
+        assert_eq!(at(0..0x9_0000, 0x1000..0x8_ff00), Some(0x2200), "Go");
+        let current = [plain, Mapping { size: 0x8f00, ..plain }];
+        assert_eq!(address(&current, 0x2200, 0x2000..0x9000, 0x5000..0x6000), Some(0x2200));
     }
 
     #[test]
