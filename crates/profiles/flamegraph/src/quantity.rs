@@ -47,6 +47,8 @@ pub use weights::{TreePart, TreePlan, tolerated_error};
 
 /// Data of at most this length is a short run, if its range is more than twice as long.
 const SHORT_RUN_MS: i64 = 60_000;
+/// A step is a spike if it is so many times as high as all others.
+const SPIKE_FACTOR: f64 = 1.25;
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct QuantityOptions {
@@ -101,6 +103,26 @@ impl Quantities {
             let finished = points.iter().rposition(|point| point.instances >= 0.99 * usual).unwrap_or(0);
             points.truncate(finished + 1);
             summary.describe_steps(points);
+        }
+    }
+
+    /// The newest step of a rate lacks the idle time after its last profile, so a worker's burst looks like a spike. Removes
+    /// such a point, unless it stays a spike when the rest of its step is idle. `end_ms` is the end of the range.
+    pub fn drop_false_spikes(&mut self, step_ms: i64, end_ms: i64, now_ms: i64) {
+        if self.kind != QuantityKind::Rate {
+            return;
+        }
+        for QuantitySeries { points, summary, .. } in self.each_series() {
+            let Some((last, earlier)) = points.split_last() else { continue };
+            let idle_until_ms = summary.last_ms.saturating_add(presence::MAX_GAP / 1_000_000);
+            let whole_ms = step_ms.min(end_ms.min(idle_until_ms) - last.time_ms);
+            let known_share = (summary.last_ms - last.time_ms) as f64 / whole_ms.max(1) as f64;
+            let spike = SPIKE_FACTOR * earlier.iter().map(|point| point.value).fold(0.0, f64::max);
+            let is_false_spike = !earlier.is_empty() && last.value > spike && last.value * known_share <= spike;
+            if is_false_spike && now_ms <= idle_until_ms {
+                points.pop();
+                summary.describe_steps(points);
+            }
         }
     }
 

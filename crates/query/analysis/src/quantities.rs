@@ -93,13 +93,15 @@ pub(crate) async fn finished(answer: Answer<QueryResult>) -> Result<Quantities, 
 impl Session {
     /// Handles `SelectQuantities`.
     pub(crate) async fn quantities(&self, request: QuantitiesRequest) -> Result<Quantities, Fault> {
+        let end_ms = request.end_ms;
         let query = request.query(&self.limits)?;
         let window = query.steps.window;
-        let step_ms = query.steps.options.step_ms;
+        let step_ms = query.steps.options.step_ms.unwrap_or(0);
         let mut quantities = finished(self.read(Query::Quantities(query)).await?).await?;
         if let Some(data) = DataTimes::of(&quantities) {
             quantities.set_range_seconds(self.known_seconds(window, data).await?);
-            quantities.drop_unfinished_points(step_ms.unwrap_or(0), data.complete_until_ms(self.limits.now_ms));
+            quantities.drop_unfinished_points(step_ms, data.complete_until_ms(self.limits.now_ms));
+            quantities.drop_false_spikes(step_ms, end_ms, self.limits.now_ms);
         }
         Ok(quantities)
     }

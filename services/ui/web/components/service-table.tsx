@@ -4,7 +4,6 @@ import { ownFunction, type Regression } from '../api/regressions';
 import { isDemo } from '../demo/fleet';
 import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
-import { withoutFalseSpike } from '../query/last-step';
 import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
 import { formatChange, formatListed, haveOneUnit, listedUnit } from '../query/units';
@@ -149,12 +148,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       id: 'time',
       title: 'Over time',
       minor: true,
-      cell: ({ today, type }) => (
-        <Sparkline
-          series={today && type.cumulative ? withoutFalseSpike(today, overview.range, now.value) : today}
-          range={overview.range}
-        />
-      ),
+      cell: ({ today }) => <Sparkline series={today} range={overview.range} />,
     },
     // Each type has a column, because the values of two types have no common order.
     ...types.map((type, i): Column<Row> => {

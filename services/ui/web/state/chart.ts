@@ -1,10 +1,8 @@
 import type { Point, Series } from '../api/quantities';
 import { isRequest, narrowsStacks, type QuantityOptions, type Selection } from '../api/querier';
-import { withoutFalseSpike } from '../query/last-step';
 import type { ProfileType } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { querier } from './session';
-import { now } from './time';
 
 export interface Line extends Series {
   /** The name in the legend. */
@@ -48,14 +46,13 @@ export async function loadChart(
   // With a filter of stacks or requests, the server also lists values that have no samples.
   const used = (all: Series[]) => all.filter(({ summary }) => summary.mean !== 0);
   const { type } = answer;
-  const drawn = (series: Series) => (type.cumulative ? withoutFalseSpike(series, range, now.value) : series);
-  const groups = used(answer.groups).map(drawn);
-  const rest = answer.rest?.summary.mean ? drawn(answer.rest) : undefined;
+  const groups = used(answer.groups);
+  const rest = answer.rest?.summary.mean ? answer.rest : undefined;
   let totalGroups = rest ? answer.totalGroups : groups.length;
   if (rest && (narrowsStacks(selection) || isRequest(selection))) {
     totalGroups = used((await querier.quantities(selection, { group }, signal)).groups).length;
   }
-  const total = { ...drawn(answer.total), name: 'total' };
+  const total = { ...answer.total, name: 'total' };
   return {
     lines: group ? groups.map((one) => ({ ...one, name: one.labels[group] ?? `without ${group}` })) : [total],
     rest: rest && { ...rest, name: countOf(totalGroups - groups.length, 'other value') },

@@ -510,6 +510,22 @@ fn the_newest_points_wait_for_all_pods() {
 }
 
 #[test]
+fn a_usual_burst_in_the_unfinished_step_is_no_spike() {
+    let last_point = |work: i64, now: i64| {
+        let mut store = Store::default();
+        store.pod("worker", [0, 60], 6, 60);
+        store.pod("worker", [120], 6, work);
+        let mut found = store.ask(QuantityKind::Rate, [0, 180], 60, &[]);
+        found.drop_false_spikes(60_000, T0_MS + 180_000, T0_MS + now * 1000);
+        points(&found.total).pop()
+    };
+    assert_eq!(last_point(60, 180), Some((60, 1.0)));
+    assert_eq!(last_point(120, 180), Some((120, 20.0)), "more work than in a whole step");
+    assert_eq!(last_point(6, 180), Some((120, 1.0)), "the usual rate");
+    assert_eq!(last_point(60, 3600), Some((120, 10.0)), "the end of a stopped service");
+}
+
+#[test]
 fn a_file_that_was_just_uploaded_counts_whole() {
     let mut store = Store::default();
     store.split("a", 59_900, 0, &[("", 150)]);
