@@ -74,6 +74,7 @@ fn a_table_that_the_memory_limit_truncated_has_a_warning() {
             let args = Vec::from_iter(command.iter().map(|arg| if *arg == "SERVICE" { service } else { arg }));
             let ran = run(&server, &args);
             assert_eq!(ran.code, Some(0), "{ran:?}");
+            assert_eq!(ran.text().contains(r#""truncated": true"#), service == "large" && command.contains(&"json"));
             ran.err.contains("querier.max_query_bytes")
         };
         assert_eq!((warns("small"), warns("large")), (false, true), "{command:?}");

@@ -43,7 +43,7 @@ pub(crate) fn run(client: &Client, args: &Advice, color: ColorChoice) -> Result<
     let (response, report): (_, AdviceReport) = fetch(client, &format!("/api/v1/advice?{query}"))?;
     let mut out = Output::open(None)?;
     match args.output {
-        Form::Json => write_json(&mut out, &response)?,
+        Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.services == 0 => {}
         Form::Table => write(&mut out, &report, client.url(), Paint::for_stdout(color))?,
     }

@@ -173,6 +173,16 @@ impl Client {
         self.completeness.borrow().clone()
     }
 
+    /// Adds `"truncated": true` to a JSON object if a response had truncated stacks, because scripts read no warnings.
+    pub(crate) fn marked(&self, mut output: serde_json::Value) -> serde_json::Value {
+        if self.completeness.borrow().lacks(&Missing::Stacks)
+            && let Some(object) = output.as_object_mut()
+        {
+            object.insert("truncated".to_owned(), true.into());
+        }
+        output
+    }
+
     /// Warns if a response since the last warning had truncated stacks.
     pub(crate) fn note_truncation(&self) {
         let all = self.completeness.take();

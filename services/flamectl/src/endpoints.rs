@@ -52,7 +52,7 @@ pub(crate) fn run(client: &Client, args: &Endpoints) -> Result<Exit, Failure> {
     }
     let mut out = Output::open(None)?;
     match args.output {
-        Form::Json => write_json(&mut out, &response)?,
+        Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
             if let Some(note) = report.note() {

@@ -135,7 +135,7 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     }
     let mut out = Output::open_painted(None)?;
     match args.output {
-        Form::Json => write_json(&mut out, &response)?,
+        Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table => {
             let warnings = texts::add(client, &mut report, args.source.as_deref())?;
             let listing = Listing { report: &report, context: args.context.into(), paint: Paint::for_stdout(color) };

@@ -16,6 +16,7 @@ use crate::paint::Paint;
 use crate::progress;
 use crate::quantity::Quantity;
 use crate::sample_filter::SampleFilter;
+use crate::series::write_json;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, selector};
 
@@ -146,7 +147,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             let sums = functions(client, &selection, Weights::Equal)?;
             let means = (weights == Weights::Time).then(|| selection.functions(client, weights)).transpose()?;
             note_sums(weights, means.as_ref().and_then(|means| means.quantity));
-            json::write(&mut out, &sums, means.as_ref())?;
+            write_json(&mut out, &client.marked(json::object(&sums, means.as_ref())))?;
         }
         Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
         Form::Svg => svg::write(&mut out, &cut(args.max_nodes)?)?,

@@ -94,7 +94,7 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
     }
     let mut out = Output::open(None)?;
     match args.output {
-        Form::Json => write_json(&mut out, &response)?,
+        Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
             writeln!(out, "{} from {range}{}", report.show_total(), report.marks.clause())?;

@@ -1,16 +1,15 @@
-//! Writes functions as JSON.
+//! Converts functions to JSON.
 
 use std::collections::HashMap;
-use std::io::{self, Write};
 
 use flamestore_flamegraph::FunctionTableRow;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::answer::Functions;
 
-/// Writes an object with the selection, the total, and the self value and total of each function. The largest self
+/// Returns an object with the selection, the total, and the self value and total of each function. The largest self
 /// value is first. The values are sums in the unit in `unit`. If `means` has rates or levels, they are added.
-pub(crate) fn write(out: &mut dyn Write, answer: &Functions, means: Option<&Functions>) -> io::Result<()> {
+pub(crate) fn object(answer: &Functions, means: Option<&Functions>) -> Value {
     let means = means.and_then(|means| Some((means.quantity?, &means.table)));
     let weighted: HashMap<&str, _> =
         means.iter().flat_map(|(_, table)| &table.rows).map(|row| (&*row.name, row)).collect();
@@ -49,8 +48,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions, means: Option<&Func
             object["quantity"]["marks"] = json!(Vec::from_iter(quantity.marks.iter()));
         }
     }
-    serde_json::to_writer_pretty(&mut *out, &object)?;
-    writeln!(out)
+    object
 }
 
 #[cfg(test)]
@@ -61,8 +59,6 @@ mod tests {
 
     #[test]
     fn the_json_form_is_as_it_was() {
-        let mut out = Vec::new();
-        write(&mut out, &functions(), None).unwrap();
-        golden::check("query.json", &String::from_utf8(out).unwrap());
+        golden::check("query.json", &format!("{:#}\n", object(&functions(), None)));
     }
 }
