@@ -16,9 +16,10 @@ const SCALENE: &str = "a report of Scalene; record with `py-spy record -f speeds
 const CPROFILE: &str = "a file of Python's cProfile, which has no stacks; estimate them with \
                         `python -m flameprof --format=log`, and push its output with `--units microseconds`";
 const NETTRACE: &str = "a .nettrace file; record in the speedscope format instead, or with Pyroscope's SDK for .NET";
-const GPROF: &str =
-    "a file of gprof, which has no stacks; record with `perf record -g`, and send what `perf script` prints";
-const MASSIF: &str = "a massif file; record a heap profile with jemalloc instead";
+const GPROF: &str = "a file of gprof, which has no stacks; convert its flat profile with `gprof -bp` and awk \
+                     (docs/reference/formats.md#gprof-and-massif), or record with `perf record -g`";
+const MASSIF: &str = "a massif file; convert its peak with awk (docs/reference/formats.md#gprof-and-massif), or record \
+                      a heap profile with jemalloc";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile with `node --cpu-prof`";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
