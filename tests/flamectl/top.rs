@@ -97,6 +97,15 @@ fn short_paths_and_possible_bundles_have_inferred_kinds() {
 }
 
 #[test]
+fn a_library_has_a_row_for_each_of_its_kinds() {
+    let fleet = Fleet::start();
+    fleet.push("shop.cpu", 0..10, "os.ReadFile 6000\n");
+    fleet.push("report.cpu", 0..10, "load (/app/venv/lib/python3.11/site-packages/os/util.py:3) 3000\n");
+    let table = words(&fleet.run(0..10, &["top", "--by", "library"]));
+    assert!(table.contains("standard library os") && table.contains("dependency os"), "{table}");
+}
+
+#[test]
 fn the_table_has_the_change_and_names_what_cannot_be_added() {
     let fleet = fleet();
     fleet.push("report.cpu{team=data}", 30..40, "main (job.py:4);price (job.py:8) 6000\n");
