@@ -1419,8 +1419,8 @@ paths:
       summary: Get rates or gauges, as described in quantities.md
       description: |
         `step` allows at most 10,000 points. A point has the start of its step as `timestamp`, and the means `value` and `instances`. A step in which no
-        instance ran has no point, and neither have the newest steps for which some instances have yet to send. With `exemplars`, each point names the
-        profile that contributes most to it.
+        instance ran has no point, and neither have the newest steps for which some instances have yet to send, or that look like a spike only
+        because their idle time is not yet known. With `exemplars`, each point names the profile that contributes most to it.
 
         `QUANTITY_KIND_LEVEL` is a gauge. The field `summary` has the statistics of the whole range, in which `coveredSeconds` is the divisor of `mean`,
         and `profiledSeconds` that of `perInstance`.
