@@ -105,6 +105,20 @@ fn copies_of_logs_of_every_generation_return_the_recorded_results() {
 }
 
 #[test]
+fn a_damaged_log_counts_as_a_loss() {
+    let dir = tempfile::tempdir().expect("a directory");
+    golden::copy(&golden::folder(LOGS).join("1/data"), dir.path(), |_| true);
+    let segment = dir.path().join("wal/00000000000000000001.wal");
+    let mut bytes = std::fs::read(&segment).expect("a segment");
+    let middle = bytes.len() / 2;
+    bytes[middle] ^= 1;
+    std::fs::write(&segment, bytes).expect("a writable segment");
+
+    let server = start(&[&format!("-pyroscopedb.data-path={}", dir.path().display())]);
+    assert!(server.client().get("/metrics").expect("metrics").contains("\nflamestore_wal_lost_total 1\n"));
+}
+
+#[test]
 #[ignore = "writes a generation: run it only if the recovery format has changed"]
 fn write_a_copy() {
     let to = golden::next_generation(COPIES);

@@ -18,7 +18,7 @@ pub const TIMELESS: [&str; 4] = [
 ];
 const ANSWERS: &str = "answers.json";
 
-fn folder(kind: &str) -> PathBuf {
+pub fn folder(kind: &str) -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("golden").join(kind)
 }
 

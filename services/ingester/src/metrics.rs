@@ -6,7 +6,7 @@ use std::time::Duration;
 use flamestore_clock::Clock;
 use flamestore_engine::{CutReason, EngineObserver, EngineStats, FlushedBlock, Replayed};
 use flamestore_model::{Fault, TenantId};
-use flamestore_server::{Context, Memory};
+use flamestore_server::{Context, LossMetrics, Memory};
 use flamestore_telemetry::Traces;
 use flamestore_telemetry::metrics::{TENANT, gauge, metrics};
 use flamestore_wal::{Batch, WalObserver};
@@ -100,6 +100,7 @@ pub(crate) struct Recorder {
     recording_delay: Duration,
     head: Arc<HeadMetrics>,
     wal: Arc<WalMetrics>,
+    loss: Arc<LossMetrics>,
     traces: Traces,
     clock: Arc<dyn Clock>,
     /// Monotonic time at which the last slow sync ended.
@@ -119,6 +120,7 @@ impl Recorder {
             recording_delay: config.recording.delay,
             head,
             wal: metrics.get(),
+            loss: metrics.get(),
             traces: traces.clone(),
             clock: clock.clone(),
             slow_sync_nanos: Mutex::default(),
@@ -158,6 +160,10 @@ impl EngineObserver for Recorder {
         if Duration::from_nanos(age_nanos) > self.recording_delay {
             self.head.late_profiles_total.with([tenant.as_str()]).inc();
         }
+    }
+
+    fn log_damaged(&self) {
+        self.loss.lost_total.inc();
     }
 
     fn cut(&self, reason: CutReason) {

@@ -42,7 +42,7 @@ metrics! {
     /// Every process can retire an ingester.
     pub struct LossMetrics("write-ahead log") {
         /// Events that may have lost acknowledged profiles: retirements without a copy of the log, takeovers of an
-        /// async copy, and indexes that went back under an ingester.
+        /// async copy, damaged logs, and indexes that went back under an ingester.
         lost_total: Counter = "flamestore_wal_lost_total";
     }
 }

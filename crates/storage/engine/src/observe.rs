@@ -70,6 +70,8 @@ pub struct Replayed {
 pub trait EngineObserver: Send + Sync {
     /// A pushed profile with this time has become visible to queries.
     fn stored(&self, _tenant: &TenantId, _time_nanos: i64) {}
+    /// Acknowledged profiles in a log or in its copy cannot be read back.
+    fn log_damaged(&self) {}
     fn cut(&self, _reason: CutReason) {}
     /// Heads are cut much earlier than their maximum age, and would need this size. `None` if they are large enough.
     fn head_bytes_needed(&self, _bytes: Option<usize>) {}

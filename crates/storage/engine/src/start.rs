@@ -105,6 +105,9 @@ impl Engine {
         let replayed = store.replay(replay, found.last_epoch.max(flushed_below), opened_ms).await?;
         let replayed = Replayed { absent_blocks: flushed.absent.len(), took: store.clock.since(started), ..replayed };
         store.observer.replayed(&replayed);
+        if replayed.damaged > 0 {
+            store.observer.log_damaged();
+        }
         // Skipped records are no longer needed. If records are damaged, the log stays for inspection until the next
         // flush.
         if replayed.damaged == 0

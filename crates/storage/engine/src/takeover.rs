@@ -47,7 +47,11 @@ impl Engine {
         let mut is_complete = writer.is_sync;
         if !fence.is_flushed() {
             let dir = TemporaryFolder::create(self.parts.config.data_dir.join(FOLDER))?;
-            is_complete &= download(&folder, (number, fence), &dir.0, self.takeover_bytes()).await?;
+            let is_intact = download(&folder, (number, fence), &dir.0, self.takeover_bytes()).await?;
+            if !is_intact {
+                is_complete = false;
+                self.parts.observer.log_damaged();
+            }
             // Another successor deletes objects only after it has marked the fence.
             if !folder.last().await.map(|(last, header)| last != number || header.is_flushed())? {
                 profiles = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
@@ -98,6 +102,9 @@ impl Engine {
             let origin = Origin { ingester: writer.name.clone(), epoch: number };
             let replay = self.write_epoch(&origin, replay, dir).await?;
             profiles += replay.found().profiles;
+            if replay.found().damaged > 0 {
+                self.parts.observer.log_damaged();
+            }
             let ids = [replay.restored_ids, replay.committed_ids].concat();
             IdFiles { bucket: bucket.clone(), clock: clock.clone() }.save(&writer.name, &ids).await?;
             self.store().inspect(|store| store.ids.lock().note_taken_over(&ids));
