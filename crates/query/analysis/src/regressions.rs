@@ -62,7 +62,7 @@ impl Session {
         &self,
         DeploysRequest { request, subject }: DeploysRequest,
     ) -> Result<Vec<DeployMark>, Fault> {
-        let history = self.history(&subject, &request, deploys::LOOKBACK_MS).await?;
+        let history = self.history(&subject, &request, deploys::LOOKBACK_MS, None).await?;
         let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
         history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await
     }
@@ -71,7 +71,7 @@ impl Session {
         let ExamineRequest { request, subject, lists_deploys } = examined;
         let from_ms = request.from_ms;
         let until_ms = request.until_ms;
-        let history = self.history(&subject, &request, BASELINE_MS).await?;
+        let history = self.history(&subject, &request, BASELINE_MS, None).await?;
         let is_selected = |label: &Option<String>, version: &Option<String>| match (label, version) {
             (Some(label), Some(version)) => request.selector.admits(label, version),
             _ => true,

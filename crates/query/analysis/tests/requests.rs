@@ -8,7 +8,7 @@ use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::costs::CostsRequest;
 use flamestore_analysis::endpoints::EndpointsRequest;
-use flamestore_analysis::regressions::{ExamineRequest, RegressionRequest, Subject};
+use flamestore_analysis::regressions::{ExamineRequest, RecheckRequest, RegressionRequest, Subject};
 use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::MergeRequest;
@@ -17,6 +17,7 @@ use flamestore_analysis::{QuerierRequest, QueryLimits, Session};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, Rng, SeededRng};
 use flamestore_contract::{AnswerSender, Ingester, PushedProfile, Query, Reader};
+use flamestore_detect::{Detected, DetectedKind, Recheck};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_limits::Limits;
 use flamestore_memory::Budget;
@@ -24,6 +25,7 @@ use flamestore_model::{Fault, Labels, ProfileId, ProfileType, QueryText, Selecto
 use flamestore_objstore::Bucket;
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_report::RowKind;
+use flamestore_report::regressions::ALL_FUNCTIONS;
 use flamestore_request_codec::{decode_request, decode_response, encode_request, encode_response};
 use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_wal::SilentWalObserver;
@@ -37,7 +39,6 @@ const INTERVAL_MS: i64 = 5 * MINUTE_MS;
 /// The version 2 runs from this time on.
 const DEPLOY_MS: i64 = END_MS - 2 * HOUR_MS;
 
-/// Two days of three pods, whose function `encode` takes 1 of 10 cores before the deploy, and 2 of 11 after it.
 struct Store {
     engine: Engine,
     reads: AtomicUsize,
@@ -52,8 +53,15 @@ impl Reader for Store {
     }
 }
 
-fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
+fn profile_of_deploy(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
     let version = 1 + i64::from(time_ms >= DEPLOY_MS);
+    let pod = format!("{version}-{pod}");
+    let name = version.to_string();
+    profile(time_ms, version, &[("pod", pod.as_str()), ("version", name.as_str())], rng)
+}
+
+/// The functions beside `encode` take 9 cores.
+fn profile(time_ms: i64, encode_cores: i64, labels: &[(&str, &str)], rng: &SeededRng) -> PushedProfile {
     let time_nanos = time_ms * 1_000_000;
     let mut writer = PprofWriter::new();
     writer.sample_type("cpu", "nanoseconds");
@@ -61,13 +69,11 @@ fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
     writer.duration_nanos(INTERVAL_MS * 1_000_000);
     // Up to 20 samples of 10 ms move between two functions, so the total is exact.
     let noise = (rng.next_u64() % 41) as i64 - 20;
-    for (function, cores, noise) in [("encode", version, noise), ("parse", 4, -noise), ("wait", 5, 0)] {
+    for (function, cores, noise) in [("encode", encode_cores, noise), ("parse", 4, -noise), ("wait", 5, 0)] {
         let frames = [writer.frame(function), writer.frame("main")];
         writer.sample(&frames, &[cores * INTERVAL_MS * 1_000_000 + noise * 10_000_000], &[]);
     }
-    let pod = format!("{version}-{pod}");
-    let version = version.to_string();
-    let labels = [("__profile_type__", CPU), ("service_name", "shop"), ("pod", &pod), ("version", &version)];
+    let labels = labels.iter().copied().chain([("__profile_type__", CPU), ("service_name", "shop")]);
     PushedProfile {
         is_imported: false,
         received_nanos: 0,
@@ -82,11 +88,29 @@ fn profile(time_ms: i64, pod: u8, rng: &SeededRng) -> PushedProfile {
 }
 
 impl Store {
+    /// Stores two days of three pods, whose function `encode` takes 1 of 10 cores before the deploy, and 2 of 11 after it.
     /// The last hour is in a head, and the rest in a block.
     async fn start() -> Arc<Store> {
+        let rng = Arc::new(SeededRng::new(1));
+        let store = Store::empty(rng.clone()).await;
+        for range in [END_MS - 48 * HOUR_MS..END_MS - HOUR_MS, END_MS - HOUR_MS..END_MS] {
+            store.engine.flush().await.unwrap();
+            for time_ms in range.step_by(INTERVAL_MS as usize) {
+                store.push([0, 1, 2].map(|pod| profile_of_deploy(time_ms, pod, &rng)).into()).await;
+            }
+        }
+        store
+    }
+
+    async fn push(&self, profiles: Vec<PushedProfile>) {
+        for pushed in self.engine.push(&TenantId::anonymous(), profiles).await {
+            pushed.unwrap();
+        }
+    }
+
+    async fn empty(rng: Arc<SeededRng>) -> Arc<Store> {
         let dir = tempfile::tempdir().unwrap();
         let bucket = Bucket::in_memory();
-        let rng = Arc::new(SeededRng::new(1));
         let clock = ManualClock::at_nanos(END_MS * 1_000_000);
         let memory = Budget::unlimited();
         let cache = BlockCache::new(16 << 20);
@@ -103,20 +127,11 @@ impl Store {
             memory,
             bucket,
             clock,
-            rng: rng.clone(),
+            rng,
             observer: Arc::new(SilentEngineObserver),
             wal_observer: Arc::new(SilentWalObserver),
         });
         engine.start().await.unwrap();
-        for range in [END_MS - 48 * HOUR_MS..END_MS - HOUR_MS, END_MS - HOUR_MS..END_MS] {
-            engine.flush().await.unwrap();
-            for time_ms in range.step_by(INTERVAL_MS as usize) {
-                let profiles = [0, 1, 2].map(|pod| profile(time_ms, pod, &rng)).into();
-                for pushed in engine.push(&TenantId::anonymous(), profiles).await {
-                    pushed.unwrap();
-                }
-            }
-        }
         Arc::new(Store { engine, reads: AtomicUsize::new(0), _dir: dir })
     }
 
@@ -132,6 +147,10 @@ impl Store {
         let response = R::response(decode_response(&encode_response(&answer.value).unwrap()).unwrap()).unwrap();
         (response, self.reads.swap(0, Ordering::Relaxed))
     }
+}
+
+fn shop() -> Subject {
+    Subject { service: "shop".into(), container: None, workload: None, profile_type: everything().profile_type }
 }
 
 fn everything() -> CheckedSelect {
@@ -164,13 +183,37 @@ async fn advice_and_endpoints_pass_between_processes() {
 
 #[tokio::test]
 async fn an_analysis_of_a_day_makes_at_most_twelve_reads() {
-    let subject =
-        Subject { service: "shop".into(), container: None, workload: None, profile_type: everything().profile_type };
     let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
-    let (report, reads) = Store::start().await.run(ExamineRequest { request, subject, lists_deploys: true }).await;
+    let (report, reads) =
+        Store::start().await.run(ExamineRequest { request, subject: shop(), lists_deploys: true }).await;
     let [found] = &report.regressions[..] else { panic!("{report:?}") };
     assert_eq!((&*found.function, found.version.as_deref(), found.since_ms), ("encode", Some("2"), DEPLOY_MS));
     assert!(reads <= 12 && report.deploys.len() == 1, "{reads} reads for {report:?}");
+}
+
+#[tokio::test]
+async fn the_canary_of_a_rebuild_holds_beside_another_tag_until_its_rollback() {
+    let rng = Arc::new(SeededRng::new(1));
+    let store = Store::empty(rng.clone()).await;
+    let rollback_ms = END_MS - 30 * MINUTE_MS;
+    for (tag, digest, cores, end_ms) in [("1", "a", 1, END_MS), ("2", "b", 1, END_MS), ("2", "c", 6, rollback_ms)] {
+        let labels = [("image_tag", tag), ("image_digest", digest), ("pod", digest)];
+        for time_ms in (END_MS - HOUR_MS..end_ms).step_by(INTERVAL_MS as usize) {
+            store.push(vec![profile(time_ms, cores, &labels, &rng)]).await;
+        }
+    }
+    for (until_ms, expected) in [(rollback_ms, Recheck::Holds), (END_MS, Recheck::Ended)] {
+        let detected = Detected {
+            kind: DetectedKind::Deploy,
+            function: ALL_FUNCTIONS.to_owned(),
+            version: Some("c".into()),
+            previous_version: Some("b".into()),
+            ..Detected::default()
+        };
+        let version_label = Some("image_digest".to_owned());
+        let (result, _) = store.run(RecheckRequest { subject: shop(), detected, version_label, until_ms }).await;
+        assert_eq!(result, expected);
+    }
 }
 
 #[tokio::test]

@@ -382,7 +382,8 @@ impl<'a> Evaluation<'a> {
         let caller = self.caller();
         let subject = subject.clone();
         let detected = tracked.detected.clone();
-        let result = caller.run(RecheckRequest { subject, detected, until_ms: self.until_ms }).await?;
+        let version_label = tracked.regression.version_label.clone();
+        let result = caller.run(RecheckRequest { subject, detected, version_label, until_ms: self.until_ms }).await?;
         if_complete(&caller.report.completeness(), Observation::Rechecked { id: tracked.regression.id.clone(), result })
     }
 

@@ -82,6 +82,7 @@ impl Session {
         subject: &Subject,
         request: &RegressionRequest,
         lookback_ms: i64,
+        known_label: Option<&str>,
     ) -> Result<StoredHistory<'_>, Fault> {
         let candidates = &self.limits.version_labels;
         let applies = |matcher: &&Matcher| {
@@ -97,25 +98,23 @@ impl Session {
         let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
         select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
         let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
-        history.choose_labels(&series, candidates);
+        history.choose_labels(&series, known_label);
         history.misses_leaks = series.iter().any(misses_leaks);
         Ok(history)
     }
 
-    /// Opens the history of a subject for the screen. `known_label` stays the version label while no other one changes.
+    /// Opens the history of a subject for the screen.
     pub(super) fn history_with(
         &self,
         subject: &Subject,
         points: LoadedPoints,
-        known_label: Option<&String>,
+        known_label: Option<&str>,
     ) -> StoredHistory<'_> {
-        let mut candidates = self.limits.version_labels.clone();
-        candidates.sort_by_key(|name| Some(name) != known_label);
         let mut history = self.open_history(subject, Vec::new());
         let series: Vec<LabelSet> =
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
         let series = history.select_workload(series);
-        history.choose_labels(&series, &candidates);
+        history.choose_labels(&series, known_label);
         history.loaded = Some(points);
         history
     }
@@ -128,7 +127,7 @@ impl Session {
         series: &[LabelSet],
     ) -> StoredHistory<'_> {
         let mut history = StoredHistory { selector, ..self.open_history(subject, Vec::new()) };
-        history.choose_labels(series, &self.limits.version_labels);
+        history.choose_labels(series, None);
         history.misses_leaks = series.iter().any(misses_leaks);
         history
     }
@@ -168,8 +167,11 @@ impl StoredHistory<'_> {
         series
     }
 
-    fn choose_labels(&mut self, series: &[LabelSet], candidates: &[String]) {
-        if let Some((label, versions)) = version_label(series, candidates) {
+    /// `known_label` has named the versions of a screen or a finding so far. It stays, unless it is constant and another one changes.
+    fn choose_labels(&mut self, series: &[LabelSet], known_label: Option<&str>) {
+        let mut candidates = self.session.limits.version_labels.clone();
+        candidates.sort_by_key(|name| Some(name.as_str()) != known_label);
+        if let Some((label, versions)) = version_label(series, &candidates) {
             self.version_label = Some(label.to_owned());
             if label == DIGEST_LABEL {
                 self.digests = Digests::of(series);
@@ -178,7 +180,7 @@ impl StoredHistory<'_> {
             }
             self.versions = versions - self.digests.initial.len();
         }
-        self.instance_label = instance_label(series, candidates);
+        self.instance_label = instance_label(series, &candidates);
         self.has_endpoints = has_endpoints(series);
     }
 

@@ -82,6 +82,9 @@ pub struct Candidate {
 pub struct RecheckRequest {
     pub subject: Subject,
     pub detected: Detected,
+    /// The label that has the versions of `detected`. Version 0.4 does not send it.
+    #[serde(default)]
+    pub version_label: Option<String>,
     pub until_ms: i64,
 }
 
@@ -146,22 +149,29 @@ impl Session {
         points: Option<LoadedPoints>,
         until_ms: i64,
     ) -> Result<ScreenOutcome, Fault> {
+        let known_label = state.version_label.as_deref();
         let history = match points {
-            Some(points) => self.history_with(subject, points, state.version_label.as_ref()),
-            None => self.recent_history(subject, until_ms).await?,
+            Some(points) => self.history_with(subject, points, known_label),
+            None => self.recent_history(subject, known_label, until_ms).await?,
         };
         let is_suspect = state.screen.advance(&history, history.measure(), until_ms).await?;
         state.version_label = history.version_label;
         Ok(ScreenOutcome::Advanced { state, is_suspect })
     }
 
-    async fn recent_history(&self, subject: &Subject, until_ms: i64) -> Result<StoredHistory<'_>, Fault> {
-        self.history(subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0).await
+    async fn recent_history(
+        &self,
+        subject: &Subject,
+        known_label: Option<&str>,
+        until_ms: i64,
+    ) -> Result<StoredHistory<'_>, Fault> {
+        self.history(subject, &RegressionRequest::everything(until_ms - RECENT_MS, until_ms), 0, known_label).await
     }
 
     pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
         let AnalyseRequest { subject, from_ms, until_ms } = request;
-        let history = self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS).await?;
+        let history =
+            self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let (mut found, _) = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
         found.sort_by_key(|(detected, _)| Reverse(detected.since_ms));
@@ -181,7 +191,7 @@ impl Session {
     }
 
     pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {
-        let history = self.recent_history(&request.subject, request.until_ms).await?;
+        let history = self.recent_history(&request.subject, request.version_label.as_deref(), request.until_ms).await?;
         recheck(&history, history.measure(), &request.detected, request.until_ms).await
     }
 }
