@@ -1,6 +1,6 @@
 //! Finds the endpoint and the instances to which the growth of a function is confined.
 
-use flamestore_compare::Sides;
+use flamestore_compare::{Side, Sides};
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
 use flamestore_model::{Fault, FrameFilter, LabelSet, TimeRange, value_of};
@@ -28,11 +28,22 @@ pub(crate) struct Grown<'a> {
     pub(crate) old_part: f64,
 }
 
+impl Grown<'_> {
+    fn query(&self, side: Side, label: &str) -> Result<Query, Fault> {
+        let mut wanted = self.wanted[side].clone();
+        let mut patterns = wanted.stacks.frames.patterns().clone();
+        patterns.include.push(self.function.to_owned());
+        wanted.stacks.frames = FrameFilter::new(patterns)?;
+        let range = self.ranges[side];
+        let options = QuantityOptions { group_by: vec![label.to_owned()], ..QuantityOptions::default() };
+        Ok(Query::Quantities(quantity_query(&wanted, range, Some(range), options)))
+    }
+}
+
 impl Session {
     pub(crate) async fn endpoint_of(&self, grown: &Grown<'_>) -> Result<Option<String>, Fault> {
-        let before = self.function_by(SPAN_NAME, grown.function, grown.wanted.before, grown.ranges.before).await?;
-        let after = self.function_by(SPAN_NAME, grown.function, grown.wanted.after, grown.ranges.after).await?;
-        let (Some(before), Some(after)) = (before, after) else { return Ok(None) };
+        let sums = self.function_by(SPAN_NAME, grown, &[Side::Left, Side::Right]).await?;
+        let [before, after] = &sums[..] else { return Ok(None) };
         let has_growth = |group: &&QuantitySeries| {
             let old_share =
                 before.groups.iter().find(|old| old.labels == group.labels).map_or(0.0, |old| old.summary.share);
@@ -45,7 +56,7 @@ impl Session {
 
     /// Returns none unless the function has doubled in an instance, and most others lack its growth.
     pub(crate) async fn instances_of(&self, grown: &Grown<'_>, label: &str) -> Result<Vec<String>, Fault> {
-        let after = self.function_by(label, grown.function, grown.wanted.after, grown.ranges.after).await?;
+        let after = self.function_by(label, grown, &[Side::Right]).await?.pop();
         let Some(after) = after.filter(|after| !splits_processes(after)) else { return Ok(Vec::new()) };
         let old = grown.old_part * after.total.summary.per_instance;
         let rise = |group: &QuantitySeries| group.summary.per_instance - old;
@@ -58,23 +69,21 @@ impl Session {
         Ok(if is_confined { risen().filter_map(name).collect() } else { Vec::new() })
     }
 
-    /// Divides the stacks of a function by a label. Returns `None` if a limit forbids that.
-    async fn function_by(
-        &self,
-        label: &str,
-        function: &str,
-        wanted: &CheckedSelect,
-        range: TimeRange,
-    ) -> Result<Option<Quantities>, Fault> {
-        let mut patterns = wanted.stacks.frames.patterns().clone();
-        patterns.include.push(function.to_owned());
+    /// Divides the stacks of a function by a label, for each of some sides. Returns none if a limit forbids that.
+    async fn function_by(&self, label: &str, grown: &Grown<'_>, sides: &[Side]) -> Result<Vec<Quantities>, Fault> {
         let read = async {
-            let mut wanted = wanted.clone();
-            wanted.stacks.frames = FrameFilter::new(patterns)?;
-            let options = QuantityOptions { group_by: vec![label.to_owned()], ..QuantityOptions::default() };
-            finished(self.read(Query::Quantities(quantity_query(&wanted, range, Some(range), options))).await?).await
+            let mut queries = Vec::new();
+            for side in sides {
+                queries.push(grown.query(*side, label)?);
+            }
+            let mut answers = self.read_all(&queries);
+            let mut sums = Vec::new();
+            for _ in sides {
+                sums.push(finished(answers.next().await?).await?);
+            }
+            Ok::<_, Fault>(sums)
         };
-        unless_refused("labels of a function", read.await.map(Some))
+        unless_refused("labels of a function", read.await)
     }
 }
 
