@@ -89,6 +89,11 @@ pub fn is_closure(frame: &str) -> bool {
     marks.iter().any(|mark| frame.contains(mark))
 }
 
+/// Returns whether the compiler of Go has made a function for a deferred call, such as that which releases a lock.
+pub fn is_defer_wrapper(frame: &str) -> bool {
+    frame.contains(".deferwrap")
+}
+
 /// Removes `[…]` and `<…>` after a name. Those at its start, as in `<T as Trait>::f` and `f.<locals>.g`, are no arguments.
 fn without_generics(name: &str) -> Cow<'_, str> {
     if !name.contains(['<', '[']) {

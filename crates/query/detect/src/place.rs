@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_compare::{CauseSite, Sides};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, is_defer_wrapper};
 use foldhash::HashSet;
 
 use crate::history::{History, HistoryScope};
@@ -33,8 +33,7 @@ impl<'a> Ownership<'a> {
 
     /// Returns `None` if neither the name nor the file of a function tells.
     pub fn is_own(&self, name: &str) -> Option<bool> {
-        // The compiler of Go makes these for deferred calls, such as that which releases a lock.
-        if name.contains(".deferwrap") {
+        if is_defer_wrapper(name) {
             return Some(false);
         }
         self.by_file.get(name).copied().or_else(|| {
