@@ -4,7 +4,17 @@ use flamestore_tests::Server;
 use flamestore_tests::history::{FLAGS, Past};
 use serde_json::json;
 
+use crate::api::mcp::{call, has};
+use crate::flamectl::{Ran, run};
+
 const MIB: i64 = 1 << 20;
+
+/// Returns the answers of flamectl and of the tool for agents, for the first minutes.
+fn ask_clients(server: &Server, past: &Past, service: &str, minutes: i64) -> (Ran, String) {
+    let [from, until] = [0, minutes].map(|minute| past.time_ms(minute).to_string());
+    let ran = run(server, &["growth", service, "--from", &from, "--until", &until]);
+    (ran, call(&server.client(), "growth", json!({"service": service, "from": from, "until": until})))
+}
 
 #[test]
 fn a_restart_does_not_hide_a_leak() {
@@ -35,6 +45,12 @@ fn a_restart_does_not_hide_a_leak() {
         assert_eq!(Vec::from_iter(rows.iter().map(|row| row["isSteady"] == true)), [true, false, false], "{report}");
         assert_eq!(report["processes"], processes, "{report}");
     }
+    let (ran, answer) = ask_clients(&server, &past, "restarted", 120);
+    for text in [ran.text(), answer.as_str()] {
+        has(text, &["MiB/h steady", "bytes.Clone, called by main.remember\n"]);
+        has(text, &["may be leaks", "Sudden falls count as restarts"]);
+    }
+    has(&answer, &["Next: lines", r#""function":"main.remember""#, r#""profile_type":"inuse_space""#]);
     past.push_each(&client, "deployed.inuse_space", "version=1", 0..60, |_| stacks(0));
     past.push_each(&client, "deployed.inuse_space", "version=2", 60..120, stacks);
     let report = past.get(&client, "growth", 0..120, "deployed");
@@ -43,6 +59,8 @@ fn a_restart_does_not_hide_a_leak() {
     assert!((leak["perHour"].as_f64().unwrap() / MIB as f64 - 60.0).abs() < 3.0, "{report}");
 
     assert_eq!(past.get(&client, "growth", 0..10, "restarted")["processes"], 0);
+    has(&ask_clients(&server, &past, "restarted", 10).1, &["Not judged. No process"]);
+    has(ask_clients(&server, &past, "deployed", 60).0.text(), &["No function grows steadily."]);
     let range = format!("from={}&until={}", past.time_ms(0), past.time_ms(120));
     for (query, words) in [("%7B%7D", "several services"), ("cpu%7B%7D", "is a rate")] {
         let (status, text) = client.try_get(&format!("/api/v1/growth?query={query}&{range}")).expect("an answer");
@@ -63,6 +81,7 @@ fn the_one_pod_that_leaks_is_named_and_a_few_samples_are_no_leak() {
     let report = past.get(&client, "growth", 0..50, "wide");
     assert!(report["instances"] == 6 && report["unreadInstances"] == 3, "{report}");
     assert!(report["rows"][0]["processes"] == 1 && report["rows"][0]["instanceNames"] == json!(["p4"]), "{report}");
+    has(ask_clients(&server, &past, "wide", 50).0.text(), &["main.remember (only in p4)", "were not read: 3."]);
     let report = past.get(&client, "regressions", 0..50, "wide");
     assert_eq!(report["regressions"][0]["instanceNames"], json!(["p4"]), "{report}");
 }
@@ -76,7 +95,10 @@ fn a_profiler_that_cannot_see_a_leak_gives_no_all_clear() {
         format!("App.main {MIB}")
     });
     let report = past.get(&client, "growth", 0..10, "jvm");
-    assert!(report["notJudged"].is_string(), "{report}");
+    let reason = report["notJudged"].as_str().expect("a reason");
+    let (ran, answer) = ask_clients(&server, &past, "jvm", 10);
+    ran.failed(10, reason);
+    has(&answer, &["Not judged.", reason]);
     let report = past.get(&client, "regressions", 0..10, "jvm");
     assert!(report["services"][0]["reason"].as_str().unwrap().contains("cannot see a leak"), "{report}");
 }

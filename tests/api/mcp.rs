@@ -110,7 +110,8 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
             "costs",
             "spans",
             "advice",
-            "endpoints"
+            "endpoints",
+            "growth"
         ]
     );
     let manual = include_str!("../../docs/using/agents.md");

@@ -132,6 +132,7 @@ fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
         let first =
             words(&ran).lines().skip_while(|line| !line.ends_with("FUNCTION")).nth(1).unwrap_or_default().to_owned();
         assert!(first.contains(" grew ") && first.ends_with(&format!(" leak (+{shown} MiB an hour)")), "{ran:?}");
+        assert!(ran.text().contains("cannot tell a leak from more use"), "{ran:?}");
     }
     let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
     assert!(words(&ran).contains("0 MiB 0.0% 200 MiB - - app300\n"), "{ran:?}");

@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, import, labels, lines, login, man, pgo,
-    push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
+    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login, man,
+    pgo, push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
 };
 
 /// Push, query and compare profiles.
@@ -84,6 +84,7 @@ pub(crate) enum Command {
     Spans(spans::Spans),
     Lines(lines::Lines),
     Diff(diff::Diff),
+    Growth(growth::Growth),
     Regressions(regressions::Regressions),
     Pgo(pgo::Pgo),
     Series(series::Series),

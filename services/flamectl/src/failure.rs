@@ -36,7 +36,7 @@ pub(crate) const EXITS: &[(Exit, &str)] = &[
     (Exit::Nothing, "nothing matches; lines: no line numbers; record, push, debuginfo upload: no profiles or names"),
     (Exit::Damaged, "blocks, import: the bucket has damaged objects"),
     (Exit::Partial, "the server could not read all data, or --fail-if could not be judged: the result is incomplete"),
-    (Exit::TooLittleData, "regressions --fail: there is too little data to tell"),
+    (Exit::TooLittleData, "regressions --fail, growth: there is too little data to tell"),
 ];
 
 impl From<Exit> for ExitCode {

@@ -17,6 +17,7 @@ mod diff;
 mod endpoints;
 mod failure;
 mod function_args;
+mod growth;
 mod import;
 mod labels;
 mod lines;
@@ -90,6 +91,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Lines(args) => read(&client()?, |client| lines::run(client, args, color)),
         Command::Pgo(args) => read(&client()?, |client| pgo::run(client, args)),
         Command::Diff(args) => read(&client()?, |client| diff::run(client, args, color)),
+        Command::Growth(args) => read(&client()?, |client| growth::run(client, args)),
         Command::Regressions(args) => regressions::run(&client()?, args, color),
         Command::Series(args) => read(&client()?, |client| series::run(client, args)),
         Command::Labels(args) => read(&client()?, |client| labels::run(client, args)),
@@ -125,7 +127,7 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     let partial = format!("the answer is partial: the server cannot read {missing}{advice}");
     match ended {
         Ok(_) => Err(Failure::new(Exit::Partial, partial)),
-        Err(Failure { exit: Exit::Nothing, message, .. }) => {
+        Err(Failure { exit: Exit::Nothing | Exit::TooLittleData, message, .. }) => {
             Err(Failure::new(Exit::Partial, format!("{message}; {partial}")))
         }
         failed => failed,

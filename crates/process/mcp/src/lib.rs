@@ -10,6 +10,7 @@ mod compare;
 mod costs;
 mod endpoints;
 mod functions;
+mod growth;
 mod lines;
 mod links;
 mod names;
@@ -124,6 +125,7 @@ impl Toolbox {
             Tool::Costs => self.costs(&arguments).await,
             Tool::Spans => self.spans(&arguments).await,
             Tool::Advice => self.advice(&arguments).await,
+            Tool::Growth => self.growth(&arguments).await,
             Tool::Endpoints => self.endpoints(&arguments).await,
             Tool::Compare => self.compare(&arguments).await,
             Tool::CallersCallees => self.callers_callees(&arguments).await,

@@ -20,6 +20,7 @@ pub(crate) enum Tool {
     Spans,
     Advice,
     Endpoints,
+    Growth,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -95,6 +96,10 @@ const SERIES: &[Parameter] = &[
     text("function", "Only this function with its callees. A unique part of the name is enough."),
     text("group_by", "Name of a label, such as version or pod."),
 ];
+const GROWTH: &[Parameter] = &[
+    Parameter { name: "service", form: Form::RequiredText, description: "Exact name of a service." },
+    text("profile_type", "inuse_space (default), inuse_objects, goroutines, or the full id of another gauge."),
+];
 const COSTS: &[Parameter] = &[
     text("by", "library (default), function, service, or the name of a label such as team."),
     text("function", "Counts only the function with this whole name."),
@@ -108,7 +113,7 @@ const COSTS: &[Parameter] = &[
 ];
 
 impl Tool {
-    pub(crate) const ALL: [Tool; 11] = [
+    pub(crate) const ALL: [Tool; 12] = [
         Tool::Services,
         Tool::Regressions,
         Tool::TopFunctions,
@@ -120,6 +125,7 @@ impl Tool {
         Tool::Spans,
         Tool::Advice,
         Tool::Endpoints,
+        Tool::Growth,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -135,6 +141,7 @@ impl Tool {
             Tool::Spans => "spans",
             Tool::Advice => "advice",
             Tool::Endpoints => "endpoints",
+            Tool::Growth => "growth",
         }
     }
 
@@ -172,6 +179,10 @@ impl Tool {
             Tool::Endpoints => {
                 "Lists each span name of each service, with its cost, its change and its most expensive request."
             }
+            Tool::Growth => {
+                "Answers \"what leaks?\": the functions of one service whose memory grows steadily within its processes, \
+                 despite restarts. A slow leak needs a range of several hours."
+            }
             Tool::Spans => {
                 "Answers \"why was this request slow?\". With id, finds a trace, span or profile in all services and \
                  profile types. Without, lists the most expensive spans, beside the usual cost of their names."
@@ -189,6 +200,7 @@ impl Tool {
             Tool::Spans => [&[ID], SELECTION, SHARED].concat(),
             Tool::Advice => [&[SERVICE, LABELS], SHARED].concat(),
             Tool::Endpoints => [&[SERVICE, PROFILE_TYPE, LABELS, EARLIER], SHARED].concat(),
+            Tool::Growth => [GROWTH, &[VERSION, LABELS], SHARED].concat(),
             Tool::Lines => [&[FUNCTION], SELECTION, STACKS, SHARED].concat(),
             Tool::Costs => [COSTS, &[SERVICE, PROFILE_TYPE, LABELS, SORT_BY], SHARED].concat(),
             Tool::Series => [SELECTION, SERIES, STACKS, SHARED].concat(),

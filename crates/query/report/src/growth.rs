@@ -1,5 +1,6 @@
-//! The response of `/api/v1/growth`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/growth`, and its wording. `docs/reference/openapi.yaml` describes its fields.
 
+use flamestore_model::measure::Measure;
 use serde::{Deserialize, Serialize};
 
 /// Values are those of one instance, in the unit of the profile.
@@ -45,4 +46,74 @@ pub struct GrowthRow {
     /// Empty unless a steady growth is confined to a few instances.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
+}
+
+impl GrowthRow {
+    /// Says which code holds the growth, such as `bytes.Clone, called by main.remember (only in shop-1)`.
+    fn place(&self) -> String {
+        let mut place = self.name.clone();
+        if let Some(caller) = &self.caller {
+            place += &format!(", called by {caller}");
+        }
+        if !self.instance_names.is_empty() {
+            place += &format!(" (only in {})", self.instance_names.join(", "));
+        }
+        place
+    }
+}
+
+impl GrowthReport {
+    pub const COLUMNS: [&str; 5] = ["growth", "trend", "level", "processes", "function"];
+
+    pub fn cells(&self) -> Vec<[String; 5]> {
+        self.rows.iter().map(|row| self.cells_of(row)).collect()
+    }
+
+    fn cells_of(&self, row: &GrowthRow) -> [String; 5] {
+        [
+            self.hourly(row.per_hour),
+            if row.is_steady { "steady" } else { "-" }.to_owned(),
+            Measure::of(&self.unit).show_mean(row.level),
+            format!("{}/{}", row.processes, self.processes),
+            row.place(),
+        ]
+    }
+
+    fn hourly(&self, growth: f64) -> String {
+        let sign = if growth < 0.0 { '-' } else { '+' };
+        format!("{sign}{}/h", Measure::of(&self.unit).show_mean(growth.abs()))
+    }
+
+    /// Returns the largest steady growth.
+    pub fn leak(&self) -> Option<&GrowthRow> {
+        self.rows.iter().find(|row| row.is_steady)
+    }
+
+    /// Returns the reason if the absence of steady rows is no all-clear.
+    pub fn why_not_judged(&self) -> Option<&str> {
+        match &self.not_judged {
+            _ if self.leak().is_some() => None,
+            Some(reason) => Some(reason.as_str()),
+            None if self.processes == 0 => Some("No process sent such profiles for long enough in this range."),
+            None => None,
+        }
+    }
+
+    /// Returns the verdict, and then its limits.
+    pub fn notes(&self) -> Vec<String> {
+        if let Some(reason) = self.why_not_judged() {
+            return vec![format!("Not judged. {reason}")];
+        }
+        let has_leak = self.leak().is_some();
+        let verdict = if has_leak { "The steady rows may be leaks." } else { "No function grows steadily." };
+        let whole = self.hourly(self.per_hour);
+        let mut notes = vec![format!("{verdict} Values are those of one process; the mean one changes by {whole}.")];
+        if has_leak && self.assumed_restarts > 0 {
+            notes.push("Sudden falls count as restarts. If the program empties a cache, this is no leak.".to_owned());
+        }
+        if self.unread_instances > 0 {
+            notes.push(format!("Instances that grow less, and were not read: {}.", self.unread_instances));
+        }
+        notes
+    }
 }

@@ -109,7 +109,9 @@ impl Report {
             caveats.push("Wall time includes idle threads, so a change can be a small percentage of it.");
         }
         if self.quantity == QuantityKind::Level {
-            caveats.push("A comparison cannot tell a leak from more use, and can miss a small one. Findings measure steady growth.");
+            caveats.push(
+                "A comparison cannot tell a leak from more use, and can miss a small one. Use `growth` for that.",
+            );
         } else if self.rows.first().is_some_and(|row| row.kind == RowKind::Slower) {
             caveats.push("Profiles do not count calls: a function may take longer, or be called more often.");
         }
