@@ -114,6 +114,7 @@ fn advice_has_its_measured_cost_its_callers_and_a_link_in_the_api_flamectl_and_m
     has(run(&server, &["advice", "--from", &from, "--until", &until]).text(), &rows);
     let answer = call(&client, "advice", json!({"from": from, "until": until}));
     has(&answer, &rows);
+    has(&answer, &["an item can be their start-up work"]);
     has(&follow(&client, &answer), &["runtime.gcBgMarkWorker"]);
     let (status, text) = client.try_get("/api/v1/advice?query=alloc_space%7B%7D").expect("an answer");
     assert!(status == 400 && text.contains("CPU time"), "{text}");

@@ -30,7 +30,9 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     regressions(&["--fail"]).failed(1, &format!("app 3: {CAUSE}, called by {CALLER}, takes 15 % of CPU"));
     regressions(&["--fail", "--service", "app", "--version", "3", "--min-share", "8%"]).failed(1, CAUSE);
     for passing in [["--version", "2"], ["--min-share", "9%"]] {
-        assert!(regressions(&[&["--fail"], &passing[..]].concat()).text().starts_with("No regressions from "));
+        let passed = regressions(&[&["--fail"], &passing[..]].concat());
+        assert!(passed.text().starts_with("No regressions from "), "{passed:?}");
+        assert!(passed.text().contains("in all functions alike"), "{passed:?}");
     }
     regressions(&["--fail", "--version", "2", "--min-duration", "1h"]).failed(10, "less than --min-duration");
     regressions(&["--fail", "--version", "4", "--wait", "300ms"]).failed(10, "no service changed to version 4");

@@ -6,7 +6,8 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time_text::rfc3339;
 use flamestore_model::{Fault, MillisRange, Missing, ProfileType, QueryText};
 use flamestore_report::regressions::{
-    ALL_FUNCTIONS, CORES, CheckStatus, QueryWindow, Regression, RegressionReport, RegressionState, ShareEstimate,
+    ALL_FUNCTIONS, CORES, CheckStatus, LIMITS_OF_SEARCH, QueryWindow, Regression, RegressionReport, RegressionState,
+    ShareEstimate,
 };
 
 use crate::arguments::Arguments;
@@ -58,6 +59,7 @@ impl Toolbox {
         )];
         notes.extend(checks(&report));
         let Some(first) = report.regressions.first() else {
+            notes.push(LIMITS_OF_SEARCH.to_owned());
             let next = arguments.only(&["service", "labels"]).with_period(period);
             let tool = if next.get("service").is_some() { Tool::Compare } else { Tool::Services };
             let link = self.links.to("", period_parameters(period));

@@ -113,6 +113,10 @@ impl AdviceReport {
             (!services.is_empty())
                 .then(|| format!("{title}: {}{more}.", services[..services.len().min(MAX_NAMED)].join(", ")))
         };
-        kinds.into_iter().filter_map(note).collect()
+        let mut notes: Vec<String> = kinds.into_iter().filter_map(note).collect();
+        if !self.advice.is_empty() {
+            notes.push("If processes live for only minutes, an item can be their start-up work.".to_owned());
+        }
+        notes
     }
 }

@@ -76,6 +76,10 @@ fn is_id_of_lock_time(id: &str) -> bool {
 
 /// The function of a finding about a version that is slower everywhere than the one beside it.
 pub const ALL_FUNCTIONS: &str = "(all functions)";
+
+/// Qualifies an empty list of regressions.
+pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. A version that \
+    costs more in all functions alike is found only while it runs beside the previous one; a comparison shows its total.";
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.

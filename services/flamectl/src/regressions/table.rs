@@ -5,7 +5,7 @@ use std::io::{self, Write};
 
 use flamestore_model::MillisRange;
 use flamestore_model::measure::Column;
-use flamestore_report::regressions::{CheckStatus, Regression, RegressionReport, RegressionState};
+use flamestore_report::regressions::{CheckStatus, LIMITS_OF_SEARCH, Regression, RegressionReport, RegressionState};
 use flamestore_report::wording::gauge_of;
 
 use crate::columns::{Lines, plain};
@@ -30,6 +30,9 @@ pub(super) fn write(
         let range = MillisRange { from_ms: report.from_ms, until_ms: report.until_ms };
         let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
         writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
+        if is_examined {
+            writeln!(out, "{}", paint.faint(LIMITS_OF_SEARCH))?;
+        }
     } else {
         writeln!(out, "{}", paint.head(&head))?;
     }
