@@ -358,6 +358,16 @@ mod tests {
     }
 
     #[test]
+    fn a_sampled_object_of_a_function_counts_once_in_any_number_of_profiles() {
+        for profiles in [1.0, 100.0] {
+            let heap = HeapSampling::new(1.0, &Setting { profiled: [profiles; 2], ..Setting::default() });
+            let evidence = heap.evidence(Sides { before: 10.0 * profiles, after: 15.0 * profiles }, 1.0);
+            // 5² / (10 + 15)
+            assert!((evidence - 1.0).abs() < 1e-9, "{evidence}");
+        }
+    }
+
+    #[test]
     fn deviance_ignores_load() {
         let sums = |before, after| Sums::of(Sides { before, after });
         assert!(deviance(sums(10.0, 30.0), sums(70.0, 210.0)) < 1e-9);

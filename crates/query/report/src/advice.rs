@@ -94,7 +94,7 @@ impl AdviceReport {
         self.advice.iter().map(cells).collect()
     }
 
-    /// Returns sentences about the services for which the absence of advice means nothing.
+    /// Returns sentences about the services for which the absence of advice means nothing, and about the limit of the items.
     pub fn notes(&self) -> Vec<String> {
         let kinds = [
             ("Not judged, for too few CPU profiles", &self.not_judged),
