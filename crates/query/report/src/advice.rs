@@ -94,7 +94,7 @@ impl AdviceReport {
         self.advice.iter().map(cells).collect()
     }
 
-    /// Returns sentences about the services for which the absence of advice means nothing.
+    /// Returns sentences about the services for which the absence of advice means nothing, and about the limit of the items.
     pub fn notes(&self) -> Vec<String> {
         let kinds = [
             ("Not judged, for too few CPU profiles", &self.not_judged),
@@ -113,6 +113,10 @@ impl AdviceReport {
             (!services.is_empty())
                 .then(|| format!("{title}: {}{more}.", services[..services.len().min(MAX_NAMED)].join(", ")))
         };
-        kinds.into_iter().filter_map(note).collect()
+        let mut notes: Vec<String> = kinds.into_iter().filter_map(note).collect();
+        if !self.advice.is_empty() {
+            notes.push("If processes live for only minutes, an item can be their start-up work.".to_owned());
+        }
+        notes
     }
 }
