@@ -7,6 +7,9 @@ use flamestore_tests::Server;
 use flamestore_tests::history::{END, FLAGS, Past};
 use flamestore_tests::kinds;
 
+/// The trees of both versions fit into this limit, but their comparison does not.
+const ONLY_TREES_FIT_BYTES: u64 = 100_000;
+
 #[test]
 fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
     let past = Past::start();
@@ -23,8 +26,8 @@ fn an_answer_under_a_memory_limit_is_exact_or_says_that_it_is_not() {
     let mut exact = 0;
     let mut marked = 0;
     let rounds = std::env::var("MEMORY_LIMIT_ROUNDS").map_or(1, |text| text.parse().unwrap());
-    for bits in [11, 13, 15, 17].repeat(rounds) {
-        let max_bytes = (1 << bits) + rng.next_u64() % (3 << bits);
+    let random = [11, 13, 15, 17].repeat(rounds).into_iter().map(|bits| (1 << bits) + rng.next_u64() % (3 << bits));
+    for max_bytes in random.chain([ONLY_TREES_FIT_BYTES]) {
         let limit = format!("-querier.max-query-bytes={max_bytes}");
         server.stop();
         server.set_flags(FLAGS.iter().map(|flag| (*flag).to_owned()).chain([limit]).collect());

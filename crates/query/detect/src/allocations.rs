@@ -36,7 +36,7 @@ pub async fn allocator<H: History>(
         *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
     }
     let trees = Sides { before: &left, after: &right };
-    let explanation = explain(trees, profiled.into(), measure, reader.max_bytes);
+    let explanation = explain(&reader, trees, profiled.into());
     let changes = explanation
         .causes
         .iter()

@@ -115,13 +115,8 @@ pub(crate) struct Contrast {
 }
 
 /// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
-pub(crate) fn explain(
-    trees: Sides<&Tree>,
-    profiled: Sides<f64>,
-    measure: ValueMeaning,
-    max_bytes: usize,
-) -> Explanation {
-    let ValueMeaning { unit_seconds, unit_bytes, .. } = measure;
+pub(crate) fn explain<H: History>(reader: &Reader<'_, H>, trees: Sides<&Tree>, profiled: Sides<f64>) -> Explanation {
+    let ValueMeaning { unit_seconds, unit_bytes, .. } = reader.measure;
     let setting = Setting {
         profiled: [profiled.before, profiled.after],
         instances: [1.0; 2],
@@ -129,7 +124,11 @@ pub(crate) fn explain(
         unit_bytes,
         ..Setting::default()
     };
-    joined(trees, max_bytes).finish(setting).explanation
+    let comparison = joined(trees, reader.max_bytes).finish(setting);
+    if comparison.is_truncated {
+        reader.history.note_truncation();
+    }
+    comparison.explanation
 }
 
 /// Leads from each of some functions to the own code that has its change.
@@ -238,7 +237,7 @@ impl Contrast {
         }
         // Profiles may cover only a part of the time, so the costs come from the timeline.
         let profiled = Sides::from_fn(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
-        let explanation = explain(trees, profiled, reader.measure, reader.max_bytes);
+        let explanation = explain(reader, trees, profiled);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells.before.share(&[*old]).value > 0.0).collect();
         let mut trials = this.trials(trees, &explanation, grid);

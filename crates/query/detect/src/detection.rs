@@ -144,7 +144,7 @@ impl Detected {
 }
 
 /// Returns the regressions that were in effect at some time of a range. They may have begun up to [`BASELINE_MS`] before
-/// it. The analysis needs about `max_bytes`, besides two trees.
+/// it. `max_bytes` limits the comparison of two trees.
 pub async fn detect<H: History>(
     history: &H,
     measure: ValueMeaning,

@@ -15,6 +15,9 @@ pub trait History: Sync {
         OwnCode::default()
     }
 
+    /// Two trees did not fit into the memory of a comparison, so a regression may be missed.
+    fn note_truncation(&self) {}
+
     /// Returns for the functions with a source file whether they are own code. Trees have only names, which often do not tell.
     fn owners(&self, _: &HistoryScope) -> impl Future<Output = Result<BTreeMap<String, bool>, Self::Error>> + Send {
         async { Ok(BTreeMap::new()) }

@@ -8,10 +8,13 @@ use foldhash::HashMap;
 use crate::cell::Cell;
 use crate::history::{History, HistoryScope, InstanceSpan, ValueMeaning};
 
+/// Maximum memory of the remembered cells.
+const MAX_CELL_BYTES: usize = 16 << 20;
+
 pub(crate) struct Reader<'a, H> {
     pub(crate) history: &'a H,
     pub(crate) measure: ValueMeaning,
-    /// The memory for one comparison. The remembered cells get as much.
+    /// The memory for one comparison.
     pub(crate) max_bytes: usize,
     cells: HashMap<HistoryScope, Arc<Cell>>,
     bytes: usize,
@@ -19,7 +22,7 @@ pub(crate) struct Reader<'a, H> {
 
 impl<'a, H: History> Reader<'a, H> {
     pub(crate) fn new(history: &'a H, measure: ValueMeaning, max_bytes: usize) -> Self {
-        Reader { history, measure, max_bytes: max_bytes / 2, cells: HashMap::default(), bytes: 0 }
+        Reader { history, measure, max_bytes, cells: HashMap::default(), bytes: 0 }
     }
 
     /// Returns the trees of two sides with their cells.
@@ -36,7 +39,7 @@ impl<'a, H: History> Reader<'a, H> {
 
     fn remember(&mut self, scope: &HistoryScope, cell: Cell) -> Arc<Cell> {
         let cell = Arc::new(cell);
-        if self.bytes + cell.bytes() <= self.max_bytes {
+        if self.bytes + cell.bytes() <= MAX_CELL_BYTES.min(self.max_bytes / 4) {
             self.bytes += cell.bytes();
             self.cells.insert(scope.clone(), cell.clone());
         }

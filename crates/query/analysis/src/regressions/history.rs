@@ -38,8 +38,6 @@ use crate::session::Session;
 /// Maximum numbers of versions and of instances that are read. The largest ones are kept.
 const MAX_VERSIONS: usize = 200;
 const MAX_INSTANCES: usize = 1_000;
-/// Maximum memory of a detection, beside that of its reads.
-const MAX_DETECTION_BYTES: usize = 32 << 20;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
@@ -198,13 +196,9 @@ impl StoredHistory<'_> {
         })
     }
 
-    fn max_bytes(&self) -> usize {
-        MAX_DETECTION_BYTES.min(self.session.max_bytes / 2)
-    }
-
     pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
-        flamestore_detect::detect(self, self.measure(), from_ms, until_ms, self.max_bytes()).await
+        flamestore_detect::detect(self, self.measure(), from_ms, until_ms, self.session.max_bytes).await
     }
 
     /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
@@ -224,7 +218,7 @@ impl StoredHistory<'_> {
         }
         let allocations =
             StoredHistory { subject: Subject { profile_type, ..self.subject.clone() }, loaded: None, ..self.clone() };
-        flamestore_detect::allocator(&allocations, allocations.measure(), collections, self.max_bytes()).await
+        flamestore_detect::allocator(&allocations, allocations.measure(), collections, self.session.max_bytes).await
     }
 
     pub(super) fn measure(&self) -> ValueMeaning {
@@ -297,6 +291,10 @@ impl History for StoredHistory<'_> {
 
     fn own_code(&self) -> OwnCode<'_> {
         OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service }
+    }
+
+    fn note_truncation(&self) {
+        self.session.note_truncation(true);
     }
 
     async fn owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
