@@ -95,7 +95,7 @@ impl ProfileId {
         ProfileId(b)
     }
 
-    /// The id of a part of a divided profile. It keeps the start and the end, which have a meaning. Part 0 has the same id.
+    /// The id of a part of a divided profile. It keeps the hash of the series and the mark of an import. Part 0 has the same id.
     #[must_use]
     pub fn of_part(mut self, part: u8) -> Self {
         self.0[11] ^= part;

@@ -81,7 +81,7 @@ fn pairs(texts: Vec<String>) -> impl Iterator<Item = (String, String)> {
 pub(crate) fn result_to_wire(
     UploadResult { report, left_out, fault, is_degraded }: UploadResult,
 ) -> wire::UploadResult {
-    let LeftOut { dropped, repairs, by_rules, cut_labels, dropped_labels, .. } = &left_out;
+    let LeftOut { dropped, repairs, by_rules, cut_labels, dropped_labels, undivided, .. } = &left_out;
     let received = |sizes: ReceivedSizes| wire::ReceivedSizes {
         compressed_bytes: sizes.compressed_bytes,
         inflated_bytes: sizes.inflated_bytes,
@@ -124,6 +124,7 @@ pub(crate) fn result_to_wire(
             by_rules: *by_rules,
             cut_labels: *cut_labels,
             dropped_labels: dropped_labels.names().to_vec(),
+            undivided: *undivided,
         }),
     }
 }
@@ -157,6 +158,7 @@ pub(crate) fn result_from_wire(result: wire::UploadResult) -> UploadResult {
         by_rules: one.by_rules,
         cut_labels: one.cut_labels,
         dropped_labels: DroppedLabels::of(&one.dropped_labels),
+        undivided: one.undivided,
         ..LeftOut::default()
     };
     let report = ProfileReport {
@@ -232,6 +234,7 @@ mod tests {
             by_rules: 8,
             cut_labels: 9,
             dropped_labels: DroppedLabels::of(&["id".to_owned()]),
+            undivided: 10,
             ..LeftOut::default()
         };
         for result in [UploadResult { report, left_out, fault: None, is_degraded: true }, UploadResult::default()] {

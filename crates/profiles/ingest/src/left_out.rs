@@ -18,6 +18,8 @@ pub struct LeftOut {
     pub cut_labels: u64,
     /// Labels that stored samples have lost.
     pub dropped_labels: DroppedLabels,
+    /// Number of long profiles that are stored whole, so that ranges after their first hour lack them.
+    pub undivided: u64,
     /// Number of refused profiles, if others were stored.
     pub refused: u64,
     /// The reason for the first refused profile.
@@ -32,6 +34,7 @@ impl LeftOut {
         self.by_rules += other.by_rules;
         self.cut_labels += other.cut_labels;
         self.dropped_labels.insert_all(other.dropped_labels.names());
+        self.undivided += other.undivided;
         self.refuse(other.refused, &other.refusal);
     }
 
@@ -65,6 +68,10 @@ impl fmt::Display for LeftOut {
             [] => String::new(),
             names => format!("the labels {names:?} of some samples (limits of series and labels)"),
         };
+        let undivided = match self.undivided {
+            0 => String::new(),
+            profiles => format!("the length of {profiles} long profiles (all their work counts within 62 minutes)"),
+        };
         let parts = [
             self.notes.to_string(),
             dropped,
@@ -72,6 +79,7 @@ impl fmt::Display for LeftOut {
             count(self.by_rules, "samples by the tenant's rules"),
             cut_labels,
             dropped_labels,
+            undivided,
             refused,
         ];
         let parts: Vec<String> = parts.into_iter().filter(|part| !part.is_empty()).collect();

@@ -25,17 +25,18 @@ pub(crate) struct Division {
 impl Division {
     /// Returns `None` for a profile that is stored whole.
     pub(crate) fn of(whole: &PushedProfile, limits: &Limits) -> Option<Self> {
-        let profile = &whole.decoded.as_ref()?.profile;
-        let duration_nanos = profile.duration_nanos;
-        if duration_nanos <= LONGEST_PROFILE_NANOS || duration_nanos > MAX_DURATION_NANOS {
+        if !is_long(whole) {
             return None;
         }
+        let profile = &whole.decoded.as_ref()?.profile;
+        let duration_nanos = profile.duration_nanos;
         let count = duration_nanos.unsigned_abs().div_ceil(MAX_PART_NANOS.unsigned_abs()) as u8;
         let division = Division { count, duration_nanos, bytes: profile.text.len().saturating_mul(count.into()) };
         // A file can have the time of its upload as its start. A part lasts longer than retries are recognised, so the retry
         // of such a file, or of a finished recording, gets the same decision.
         let is_past = whole.time_nanos.saturating_add(division.start_nanos(count - 1)) <= whole.received_nanos;
-        let is_divisible = whole.series.iter().any(is_rate) && whole.series.iter().all(lasts_from_its_time);
+        let part_nanos = division.start_nanos(1);
+        let is_divisible = whole.series.iter().all(|series| lasts_from_its_time(series, part_nanos));
         (is_past && is_divisible && check_total(division.bytes, limits).is_ok()).then_some(division)
     }
 
@@ -109,15 +110,21 @@ impl Division {
     }
 }
 
+/// Returns whether a profile has a rate that lasts longer than a query looks before its range.
+pub(crate) fn is_long(pushed: &PushedProfile) -> bool {
+    let nanos = pushed.decoded.as_ref().map_or(0, |decoded| decoded.profile.duration_nanos);
+    nanos > LONGEST_PROFILE_NANOS && nanos <= MAX_DURATION_NANOS && pushed.series.iter().any(is_rate)
+}
+
 fn is_rate(series: &StoredSeries) -> bool {
     let id = series.labels.get(names::PROFILE_TYPE).unwrap_or_default();
     ProfileType::parse(id).is_ok_and(|parsed| QuantityKind::of(&parsed) == QuantityKind::Rate)
 }
 
-/// Returns whether each part would stand for its own duration, from its time on. A part has at least 31 minutes.
-fn lasts_from_its_time(series: &StoredSeries) -> bool {
+/// Returns whether each part would stand for its own duration, from its time on.
+fn lasts_from_its_time(series: &StoredSeries, part_nanos: i64) -> bool {
     let timing = Timing::of(&series.labels);
-    !timing.time_is_end(true) && timing.interval_nanos.is_none_or(|nanos| nanos <= MAX_PART_NANOS / 2)
+    !timing.time_is_end(true) && timing.interval_nanos.is_none_or(|nanos| nanos <= part_nanos)
 }
 
 #[cfg(test)]

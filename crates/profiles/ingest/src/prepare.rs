@@ -17,7 +17,7 @@ use flamestore_pprof::{
 
 use crate::labels::SeriesLabels;
 use crate::left_out::LeftOut;
-use crate::long::Division;
+use crate::long::{Division, is_long};
 use crate::report::ProfileReport;
 use crate::sampling::{self, Verdict};
 use crate::size::{DECODED, max_inflated};
@@ -101,7 +101,7 @@ impl Preparer<'_> {
                 )),
             };
         };
-        let left_out = LeftOut {
+        let mut left_out = LeftOut {
             dropped,
             repairs,
             by_rules: split.dropped_samples,
@@ -134,6 +134,7 @@ impl Preparer<'_> {
             received_nanos: reception.nanos,
         };
         let division = Division::of(&profile, limits);
+        left_out.undivided = u64::from(division.is_none() && is_long(&profile));
         let divided_bytes = division.as_ref().map(|division| division.bytes);
         let (mut parts, reservation) = match division {
             Some(division) => self.divide(profile, division, labels).await?,
