@@ -9,8 +9,11 @@ use crate::statistics::Share;
 
 /// Smaller shares count as 0.
 const MIN_SHARE: f64 = 0.000_2;
-/// Maximum number of keys of a cell. The largest ones are kept.
-const MAX_KEYS: usize = 3_000;
+/// A cell keeps this many of its largest keys.
+const USUAL_KEYS: usize = 3_000;
+/// Deep stacks have more large keys than that. Those with this share can be regressions, so they stay, up to a maximum.
+const KEPT_SHARE: f64 = 0.003;
+const MAX_KEYS: usize = 20_000;
 
 /// The hash of a [`StackSet`]. It is the same in every process, and its two lowest bits are its kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -90,7 +93,7 @@ impl Cell {
             (*own_sum, *example) = (*own_sum + own[node], node);
         }
         // No call is larger than its callee.
-        let mut calls: HashMap<[u32; 2], (Counted, usize)> = HashMap::with_capacity(walk.len().min(MAX_KEYS));
+        let mut calls: HashMap<[u32; 2], (Counted, usize)> = HashMap::with_capacity(walk.len().min(USUAL_KEYS));
         let is_large = |sum: f64| sum / total >= MIN_SHARE;
         for (position, (node, size)) in walk.iter().copied().enumerate() {
             if is_large(functions[names[node] as usize].0.sum) {
@@ -110,9 +113,10 @@ impl Cell {
         for (Counted { sum, .. }, node) in calls.into_values().filter(|(call, _)| is_large(call.sum)) {
             shares.push((key_of(parents[node] as usize).call(key_of(node)), sum / total));
         }
-        if shares.len() > MAX_KEYS {
-            shares.select_nth_unstable_by(MAX_KEYS, |a, b| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0)));
-            shares.truncate(MAX_KEYS);
+        let kept = shares.iter().filter(|(_, share)| *share >= KEPT_SHARE).count().clamp(USUAL_KEYS, MAX_KEYS);
+        if shares.len() > kept {
+            shares.select_nth_unstable_by(kept, |a, b| b.1.total_cmp(&a.1).then(a.0.cmp(&b.0)));
+            shares.truncate(kept);
         }
         shares.sort_unstable_by_key(|(key, _)| *key);
         let (keys, shares) = shares.into_iter().map(|(key, share)| (key, share as f32)).unzip();
@@ -182,6 +186,18 @@ mod tests {
     use flamestore_flamegraph::TreeMerger;
 
     use super::*;
+
+    #[test]
+    fn deep_stacks_do_not_displace_a_function_of_some_percent() {
+        let mut merger = TreeMerger::default();
+        for handler in 0..32 {
+            let caller = (0..60).fold(0, |node, depth| merger.add_child(node, &format!("h{handler}.f{depth}"), 0));
+            merger.add_child(caller, "work", 3);
+        }
+        merger.add_child(0, "audit", 2);
+        let cell = Cell::without(&merger.finish(), &[], 1.0);
+        assert!(cell.share(&[Key::total("audit")]).value > 0.02);
+    }
 
     #[test]
     fn recursion_counts_once_and_skipped_stacks_not_at_all() {
