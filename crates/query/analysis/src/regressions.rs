@@ -14,7 +14,7 @@ mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, Sufficiency};
+use flamestore_detect::{BASELINE_MS, MAX_DEPLOYS, Sufficiency};
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
 use serde::{Deserialize, Serialize};
@@ -90,6 +90,9 @@ impl Session {
             _ if partial => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
+            }
+            Sufficiency::Enough if history.versions > MAX_DEPLOYS => {
+                (CheckStatus::Examined, Some("only the latest of many versions are compared: use a shorter range"))
             }
             Sufficiency::Enough if history.measure().is_lock_time => (CheckStatus::Examined, Some(LIMITS_OF_LOCKS)),
             Sufficiency::Enough => (CheckStatus::Examined, None),

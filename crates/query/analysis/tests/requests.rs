@@ -8,7 +8,7 @@ use flamestore_analysis::advice::AdviceRequest;
 use flamestore_analysis::compare::CompareRequest;
 use flamestore_analysis::costs::CostsRequest;
 use flamestore_analysis::endpoints::EndpointsRequest;
-use flamestore_analysis::regressions::{ExamineRequest, RecheckRequest, RegressionRequest, Subject};
+use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RecheckRequest, RegressionRequest, Subject};
 use flamestore_analysis::search::Search;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::MergeRequest;
@@ -189,6 +189,21 @@ async fn an_analysis_of_a_day_makes_at_most_twelve_reads() {
     let [found] = &report.regressions[..] else { panic!("{report:?}") };
     assert_eq!((&*found.function, found.version.as_deref(), found.since_ms), ("encode", Some("2"), DEPLOY_MS));
     assert!(reads <= 12 && report.deploys.len() == 1, "{reads} reads for {report:?}");
+}
+
+#[tokio::test]
+async fn the_newest_of_hundreds_of_versions_is_read_although_it_is_the_smallest() {
+    let rng = Arc::new(SeededRng::new(1));
+    let store = Store::empty(rng.clone()).await;
+    let mut profiles = Vec::new();
+    for age in (1..=201_i64).rev() {
+        let version = age.to_string();
+        profiles.push(profile(END_MS - age * INTERVAL_MS, age.min(2), &[("version", version.as_str())], &rng));
+    }
+    store.push(profiles).await;
+    let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
+    let (deploys, _) = store.run(DeploysRequest { request, subject: shop() }).await;
+    assert!(deploys.iter().any(|deploy| deploy.version == "1"), "{deploys:?}");
 }
 
 #[tokio::test]

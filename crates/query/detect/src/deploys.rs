@@ -16,7 +16,7 @@ use crate::statistics::Share;
 use crate::window::Windows;
 
 /// Maximum number of deploys that are compared. The latest ones are.
-const MAX_DEPLOYS: usize = 150;
+pub const MAX_DEPLOYS: usize = 150;
 /// A version is judged when it has run this long, or as long as its predecessor.
 pub(crate) const MIN_AGE: i64 = 5 * MINUTE;
 /// A process is still warming up at this age, so only large changes count.

@@ -45,6 +45,7 @@ mod steps;
 mod window;
 
 pub use allocations::{Allocator, allocator};
+pub use deploys::MAX_DEPLOYS;
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, MAX_WARM_UP_MS, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;

@@ -1,5 +1,6 @@
 //! Reads the stored profiles of one subject for the detection.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -35,8 +36,9 @@ use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
-/// Maximum numbers of versions and of instances that are read. The largest ones are kept.
+/// Maximum number of versions of a timeline. Those that ran last are kept.
 const MAX_VERSIONS: usize = 200;
+/// Maximum number of instances that are read. The largest ones are kept.
 const MAX_INSTANCES: usize = 1_000;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
@@ -279,10 +281,15 @@ impl StoredHistory<'_> {
     /// Returns a series for each version.
     pub(super) async fn by_version(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<QuantitySeries>, Fault> {
         let group_by = self.version_label.iter().cloned().collect();
-        let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit: MAX_VERSIONS, ..Default::default() };
+        let options = QuantityOptions { step_ms: Some(step_ms), group_by, ..Default::default() };
         let Quantities { total, groups, .. } = self.quantities(scope, options).await?;
-        let series = if self.version_label.is_some() { groups } else { vec![total] };
-        Ok(self.digests.join(series.into_iter().filter(|series| !series.points.is_empty()).collect()))
+        let mut series = if self.version_label.is_some() { groups } else { vec![total] };
+        series.retain(|one| !one.points.is_empty());
+        if series.len() > MAX_VERSIONS {
+            series.sort_by_key(|one| Reverse(one.summary.last_ms));
+            series.truncate(MAX_VERSIONS);
+        }
+        Ok(self.digests.join(series))
     }
 }
 
