@@ -48,3 +48,11 @@ fn the_duration_of_the_file_or_else_of_the_request_gives_the_rate() {
         sender.restart();
     }
 }
+
+#[test]
+fn the_response_names_a_long_profile_that_is_stored_whole() {
+    // The later parts of this file would start in the future.
+    let answer = Sender::start().ingest("name=long", &pprof(3 * 3600));
+    assert_eq!(answer.status, 200, "{}", answer.text);
+    assert!(answer.left_out.starts_with("the length of 1 long profiles"), "{}", answer.left_out);
+}
