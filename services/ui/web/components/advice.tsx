@@ -111,7 +111,7 @@ export function FleetAdvice({ of: { data }, find }: { of: Loaded<Advice>; find: 
     <section class="card fleet-advice" aria-label="Advice">
       <header class="regression-head">
         <h2>Advice: {countOf(items.length, 'thing')} to fix</h2>
-        <span class="quiet fill">{describeGaps(data)}</span>
+        <span class="quiet fill">{describeGaps(data)} In short-lived processes, an item can be start-up work.</span>
       </header>
       <Items items={items} withService />
     </section>

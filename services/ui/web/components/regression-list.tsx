@@ -115,6 +115,12 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
       {running && <span class="progress-bar" />}
       {error && <Problem error={error} retry={() => analyse(service, period)} />}
       {report && <Rows of={fitting(report.regressions)} period={period} />}
+      {report?.regressions.length === 0 && checks.some(({ status }) => status === 'examined') && (
+        <p class="quiet">
+          The search can miss a small change, or one in a single instance. Use Compare for a version that costs more in
+          all functions alike.
+        </p>
+      )}
       <Unjudged title="Too little data for" checks={checks.filter(({ status }) => status === 'insufficient')} />
       <Unjudged
         title="The analysis is incomplete for"
