@@ -1,4 +1,4 @@
-//! JWTs, key sets and session cookies. No changed example may be accepted in place of a valid one.
+//! JWTs, key sets, session cookies and login codes. No changed example may be accepted in place of a valid one.
 
 use std::sync::{Arc, LazyLock};
 
@@ -91,4 +91,14 @@ pub(super) fn key_set(bytes: &[u8]) {
 
 pub(super) fn cookie(bytes: &[u8]) {
     assert!(!accepts(&GATE, "cookie", bytes) || contains(bytes, VALID_COOKIE));
+}
+
+/// The example has the content of a valid cookie, which must open neither as a code nor as a token of `flamectl login`.
+pub(super) fn login_code(bytes: &[u8]) {
+    let Ok(code) = str::from_utf8(bytes) else { return };
+    let (parts, ()) = http::Request::new(()).into_parts();
+    assert!(futures::executor::block_on(GATE.redeem_code(&parts, code, "verifier")).is_err());
+    let sealed = code.split_once('.').map_or(code, |(_, sealed)| sealed);
+    let bearer = format!("Bearer fsl_{}", sealed.replace('\n', ""));
+    assert!(!accepts(&GATE, "authorization", bearer.as_bytes()));
 }

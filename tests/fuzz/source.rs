@@ -1,4 +1,4 @@
-//! The search for source text, with a host that answers with the input.
+//! The search for source text, with a host that answers with the input, and the check of a line in that text.
 
 use std::collections::HashMap;
 use std::sync::{Arc, LazyLock};
@@ -7,7 +7,7 @@ use std::time::Duration;
 use flamestore_clock::ManualClock;
 use flamestore_limits::Limits;
 use flamestore_model::Fault;
-use flamestore_source::{Reply, SourceSettings, Sources, Wanted, Web};
+use flamestore_source::{Reply, SourceSettings, Sources, Wanted, Web, check_placement};
 use tokio::runtime::Runtime;
 
 static RUNTIME: LazyLock<Runtime> =
@@ -63,4 +63,16 @@ pub(crate) fn search(bytes: &[u8]) {
     let limits = Arc::new(Limits { source_repositories: listed, ..Limits::default() });
     let answer = serde_json::to_string(&RUNTIME.block_on(sources.find(&[limits], &wanted))).expect("JSON");
     assert!(!answer.contains("panic"), "{answer}");
+}
+
+/// The first line has a path, a function and the number of a line, separated by spaces. The rest is the text of the file.
+pub(crate) fn placement(bytes: &[u8]) {
+    let input = String::from_utf8_lossy(bytes);
+    let Some((first, text)) = input.split_once('\n') else { return };
+    let words: Vec<&str> = first.split(' ').collect();
+    let [path, function, line] = words[..] else { return };
+    let Ok(line) = line.parse::<usize>() else { return };
+    if check_placement(path, text, function, line).is_err() {
+        assert!((1..=text.lines().count()).contains(&line), "only a line of the file can be misplaced");
+    }
 }

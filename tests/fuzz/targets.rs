@@ -2,6 +2,10 @@
 
 #[path = "credentials.rs"]
 mod credentials;
+#[path = "files.rs"]
+mod files;
+#[path = "frames.rs"]
+mod frames;
 #[path = "import.rs"]
 mod import;
 #[path = "native.rs"]
@@ -38,6 +42,8 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("demangle", native::demangle),
     ("dwarf", native::dwarf),
     ("elf", native::elf),
+    ("file", files::any_format),
+    ("frames", frames::classify),
     ("go_table", native::go_table),
     ("ingest", ingest_request),
     ("jfr", |bytes| upload("jfr", "", bytes)),
@@ -45,8 +51,10 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("json", json),
     ("jwt", credentials::jwt),
     ("key_set", credentials::key_set),
+    ("login_code", credentials::login_code),
     ("otlp", otlp_export),
     ("perf", |bytes| assert!(flamestore_record::sampled_nanos(bytes) >= 0)),
+    ("perf_parts", files::perf_parts),
     ("pprof", pprof),
     ("pyroscope_v1", import::v1),
     ("pyroscope_v2", import::v2),
@@ -54,6 +62,7 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("selector", selector),
     ("signed_jwt", credentials::signed_jwt),
     ("source", source::search),
+    ("source_line", source::placement),
     ("speedscope", |bytes| upload("speedscope", "", bytes)),
     ("tree", tree),
     ("trie", |bytes| upload("trie", "", bytes)),

@@ -1,0 +1,31 @@
+//! The names and paths of frames, which queries take apart.
+
+use std::hint::black_box;
+
+use flamestore_model::frame::{self, Frame, OwnCode, ProfiledProgram, RuntimeWork};
+
+/// Each line has the name, the file and the binary of a frame, separated by tabs. No text may cause a panic.
+pub(super) fn classify(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    let frames: Vec<Frame<'_>> = text.lines().map(parse).collect();
+    let program = ProfiledProgram::of(frames.iter().map(|one| (*one, 1)));
+    for alone in frames {
+        for one in [alone, Frame { program: Some(&program), ..alone }] {
+            black_box(one.origin(OwnCode { prefixes: &[], service: "shop" }));
+        }
+        let name = alone.name;
+        black_box(frame::names_of(name));
+        black_box(frame::selecting_name(name));
+        black_box(frame::shown_name(name));
+        black_box(frame::is_closure(name));
+        black_box(frame::java_file(name));
+        black_box(RuntimeWork::of(name));
+        black_box(flamestore_pprof::fold_generated_name(name));
+    }
+}
+
+fn parse(line: &str) -> Frame<'_> {
+    let mut fields = line.split('\t');
+    let mut field = || fields.next().unwrap_or_default();
+    Frame { name: field(), file: field(), binary: field(), program: None }
+}
