@@ -233,6 +233,16 @@ fn stored_findings_keep_the_judged_services_that_version_0_4_adds() {
 }
 
 #[test]
+fn stored_findings_keep_the_locks_that_version_0_5_adds() {
+    let server = server_with_sample("1-with-locks.json");
+    let findings = current(&server.client()).unwrap();
+    let lock = &findings["regressions"][1];
+    assert_eq!(lock["function"], "main.(*journal).append");
+    assert_eq!(lock["call"], "sync.(*Mutex).Unlock");
+    assert_eq!(lock["waiting"]["after"].as_f64().map(|seconds| (seconds * 1000.0).round()), Some(229.0));
+}
+
+#[test]
 fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
     let (runtime, (sender, received)) = (tokio::runtime::Runtime::new().unwrap(), std::sync::mpsc::channel());
     let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();

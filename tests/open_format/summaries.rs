@@ -2,7 +2,8 @@
 //!
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
 //! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. From `3` on,
-//! each service runs in two zones, and the block is not split.
+//! each service runs in two zones, and the block is not split. In `4-marks`, the sample rate of `cart` was assumed, and
+//! `shop` has a tiny further profile without a duration.
 
 use std::path::Path;
 
@@ -101,6 +102,17 @@ fn summaries_of_earlier_versions_are_written_again_from_their_profiles() {
         });
         server.wait_for_log("summary written");
     }
+}
+
+#[test]
+fn summaries_keep_the_marks_that_version_0_5_adds() {
+    let bucket = bucket("4-marks");
+    let server = start(&bucket, &[KEEP_SUMMARIES]);
+    assert_eq!(costs(&server.client(), "function", START).unwrap(), (functions(), 0));
+    let path = format!("/api/v1/costs?by=function&from={START}&until={END}");
+    let report: Value = server.client().get(&path).unwrap().parse().unwrap();
+    assert_eq!(report["marks"][0]["id"], "guessed-duration", "no label tells this one");
+    assert_eq!(report["marks"][1]["id"], "assumed-rate");
 }
 
 #[test]

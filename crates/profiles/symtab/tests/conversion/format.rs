@@ -3,13 +3,20 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use flamestore_model::{CodeAddress, Kind};
+use flamestore_model::{CodeAddress, Kind, MappedBytes};
 use flamestore_symtab::{Chunk, Quality, TableIndex};
 
 use crate::program::{Folder, Table, frames, show};
 
 fn golden() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/golden/symbol-tables")
+}
+
+/// Reads `OFFSET`, or `OFFSET,BEFORE,AFTER` with the mapped bytes around it.
+fn code_address(text: &str) -> CodeAddress {
+    let mut numbers = text.split(',').map(|number| number.parse::<u32>().unwrap());
+    let mut next = || numbers.next().unwrap_or(0);
+    CodeAddress::Offset(next().into(), MappedBytes { before: next(), after: next() })
 }
 
 /// The first line of `answers.txt` is the offset of the index. Each other has a file offset and its frames.
@@ -23,10 +30,7 @@ fn tables_of_all_versions_stay_readable() {
         let (index, answers) = answers.split_once('\n').unwrap();
         let index = TableIndex::decode(&table[index.parse().unwrap()..]).unwrap();
         for (offset, expected) in answers.lines().map(|line| line.split_once(' ').unwrap()) {
-            assert_eq!(
-                show(&frames(&table, &index, CodeAddress::Offset(offset.parse().unwrap(), Default::default()))),
-                expected
-            );
+            assert_eq!(show(&frames(&table, &index, code_address(offset))), expected);
         }
     }
 }
