@@ -2,6 +2,10 @@
 
 #[path = "credentials.rs"]
 mod credentials;
+#[path = "files.rs"]
+mod files;
+#[path = "frames.rs"]
+mod frames;
 #[path = "import.rs"]
 mod import;
 #[path = "native.rs"]
@@ -38,6 +42,8 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("demangle", native::demangle),
     ("dwarf", native::dwarf),
     ("elf", native::elf),
+    ("file", files::any_format),
+    ("frames", frames::classify),
     ("go_table", native::go_table),
     ("ingest", ingest_request),
     ("jfr", |bytes| upload("jfr", "", bytes)),
@@ -45,8 +51,10 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("json", json),
     ("jwt", credentials::jwt),
     ("key_set", credentials::key_set),
+    ("login_code", credentials::login_code),
     ("otlp", otlp_export),
     ("perf", |bytes| assert!(flamestore_record::sampled_nanos(bytes) >= 0)),
+    ("perf_parts", files::perf_parts),
     ("pprof", pprof),
     ("pyroscope_v1", import::v1),
     ("pyroscope_v2", import::v2),
@@ -54,7 +62,9 @@ pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("selector", selector),
     ("signed_jwt", credentials::signed_jwt),
     ("source", source::search),
+    ("source_line", source::placement),
     ("speedscope", |bytes| upload("speedscope", "", bytes)),
+    ("thread_dump", thread_dump),
     ("tree", tree),
     ("trie", |bytes| upload("trie", "", bytes)),
     ("wal", wal),
@@ -192,6 +202,12 @@ fn selector(bytes: &[u8]) {
     if let Ok(selector) = Selector::parse(text) {
         assert_eq!(Selector::parse(&selector.to_string()).ok(), Some(selector));
     }
+}
+
+/// Thread dumps of a JVM. No entry may count twice.
+fn thread_dump(bytes: &[u8]) {
+    let text = String::from_utf8_lossy(bytes);
+    assert!(flamestore_record::dumped_threads(&text) <= text.split("\n\n").count() as i64);
 }
 
 /// Encoded trees. The total of a tree must be the sum of its self values, before and after truncation.

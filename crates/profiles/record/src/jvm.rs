@@ -24,6 +24,7 @@ use crate::tool::wait_for;
 use crate::tree::Claim;
 
 pub(crate) use attach::Jvm;
+pub use dump::dumped_threads;
 pub(crate) use wall::ThreadDumps;
 
 /// If the recorder is killed, the recording ends this long after the interval.

@@ -47,6 +47,11 @@ impl Dumper {
     }
 }
 
+/// Returns the number of the program's threads in a thread dump.
+pub fn dumped_threads(dump: &str) -> i64 {
+    read(dump, &mut KnownFrames::new()).rows.values().flatten().sum()
+}
+
 fn read(dump: &str, known: &mut KnownFrames) -> Stacks {
     if known.len() > MAX_KNOWN_FRAMES {
         known.clear();
