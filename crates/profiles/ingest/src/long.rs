@@ -95,7 +95,8 @@ impl Division {
     fn values_of(&self, part: u8, values: &[i64], is_divided: &[bool]) -> Vec<i64> {
         let count = i64::from(self.count);
         let mut turns = vec![0_i64; is_divided.len()];
-        let mut shares = vec![0; values.len()];
+        // Each part keeps a negative value, so that it drops the invalid sample as the whole profile does.
+        let mut shares: Vec<i64> = values.iter().map(|&value| value.min(0)).collect();
         for (at, &value) in values.iter().enumerate().filter(|(_, value)| **value > 0) {
             let column = at % is_divided.len();
             if is_divided[column] {
@@ -136,5 +137,12 @@ mod tests {
         let division = Division { count: 3, duration_nanos: 3 * MAX_PART_NANOS, bytes: 0 };
         let parts = [0, 1, 2].map(|part| division.values_of(part, &[1, 5, 1, 0, 7, 6], &[true, false]));
         assert_eq!(parts, [[1, 5, 0, 0, 2, 6], [0, 0, 1, 0, 2, 0], [0, 0, 0, 0, 3, 0]]);
+    }
+
+    #[test]
+    fn a_sample_with_a_negative_value_stays_invalid_in_each_part() {
+        let division = Division { count: 2, duration_nanos: 2 * MAX_PART_NANOS, bytes: 0 };
+        let parts = [0, 1].map(|part| division.values_of(part, &[4, -1], &[true, true]));
+        assert_eq!(parts, [[2, -1], [2, -1]]);
     }
 }
