@@ -84,7 +84,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial.
+              description: An ingester is gone without a complete copy of its log, a log is damaged, or an index has gone back. Answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
@@ -106,7 +106,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a complete copy of its log, or an index has gone back. Answers are not marked as partial.
+              description: An ingester is gone without a complete copy of its log, a log is damaged, or an index has gone back. Answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m
