@@ -243,3 +243,10 @@ test('the link of flamectl leads through the login and a confirmation to a code'
   await page.goto('framing');
   await expect(page.frameLocator('iframe').getByText('Open this link in a tab of its own')).toBeVisible();
 });
+
+test('the link of flamectl offers no confirmation if a proxy has logged the person in', async ({ page }) => {
+  await page.setExtraHTTPHeaders({ Authorization: `Bearer ${tokenOf('ann')}` });
+  await page.goto(`?flamectl=${'0'.repeat(64)}`);
+  await expect(page.getByText('Give flamectl a token instead')).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Confirm' })).toHaveCount(0);
+});

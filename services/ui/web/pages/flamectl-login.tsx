@@ -44,6 +44,12 @@ function Confirmation() {
 
   // A page that may frame the UI could hide the question, and steer a click to the button.
   if (window.top !== window) return <p>Open this link in a tab of its own.</p>;
+  // The server hands over only a cookie, which may be absent or belong to another name.
+  if (identity.value.method !== 'session') {
+    return (
+      <p>Your login is by a certificate or a proxy, so it cannot be handed over. Give flamectl a token instead.</p>
+    );
+  }
   if (code) return <Code code={code} />;
   return (
     <>
