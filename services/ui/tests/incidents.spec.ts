@@ -39,6 +39,7 @@ test('two clicks lead to the function that waits for a slow downstream call, and
   await expect(page.getByRole('checkbox', { name: 'Hide stacks without own code' })).toBeChecked();
   // With the idle goroutines, the total would not even double.
   await expect(page.locator('.verdict h2')).toHaveText(/×$/);
+  await expect(page.locator('.changes a[aria-label$="over time"]').first()).toHaveAttribute('href', /stacks=own/);
 });
 
 test('the demo has its four regressions, advice, a comparison and endpoints, and keeps the range open', async ({

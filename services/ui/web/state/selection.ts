@@ -41,7 +41,7 @@ export function withLabel(choice: Choice, name: string, op: Operator, value: str
 
 /** The parameters beside `query` that a link must keep, so that the next page shows the same samples. */
 export function carriedParams(): Record<string, string[]> {
-  const names = ['from', 'until', 'tenant', 'utc', 'keep', 'hide', 'profile', 'span', 'trace'];
+  const names = ['from', 'until', 'tenant', 'utc', 'keep', 'hide', 'stacks', 'profile', 'span', 'trace'];
   return Object.fromEntries(names.map((name) => [name, location.value.params.getAll(name)]));
 }
 
