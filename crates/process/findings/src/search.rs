@@ -142,12 +142,10 @@ async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Re
         return;
     }
     for tenant in &caller.limits.tenants() {
-        let accepted = crate::watch::accepted(context, tenant).await.unwrap_or_else(|fault| {
+        let stored = crate::watch::stored_findings(context, tenant).await.unwrap_or_else(|fault| {
             tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
             Vec::new()
         });
-        for finding in &accepted {
-            apply_acceptance(finding, regressions);
-        }
+        apply_acceptance(&stored, regressions);
     }
 }

@@ -24,7 +24,7 @@ use crate::tenant_job::{self, TenantJob};
 use alerts::Alertmanagers;
 use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
-pub use routes::{accepted, routes};
+pub use routes::{routes, stored_findings};
 pub(crate) use state::apply_acceptance;
 use state::{Findings, Tracked};
 

@@ -73,9 +73,8 @@ async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
     Ok(response)
 }
 
-pub async fn accepted(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
-    let findings = stored(context, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression);
-    Ok(findings.filter(|finding| finding.state == RegressionState::Accepted).collect())
+pub async fn stored_findings(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
+    Ok(stored(context, tenant).await?.tracked.into_iter().map(|tracked| tracked.regression).collect())
 }
 
 async fn list(State(watch): State<Arc<Watch>>, tenants: Tenants) -> Response {

@@ -219,15 +219,23 @@ fn may_be_renamed(own: &Regression, other: &Regression) -> bool {
         && starts_together(own, other)
 }
 
-/// Marks the open regressions that an accepted finding stands for. If none has its function, the cause has another name now.
-pub(crate) fn apply_acceptance(accepted: &Regression, regressions: &mut [Regression]) {
-    let is_replaced = !regressions.iter().any(|one| is_same_regression(accepted, one));
-    for one in regressions.iter_mut().filter(|one| one.state == RegressionState::Open) {
-        let fits_version = accepted.version.is_none() || accepted.version == one.version;
-        if is_same_regression(accepted, one) || (is_replaced && fits_version && may_be_renamed(accepted, one)) {
-            one.state = RegressionState::Accepted;
+/// Marks the open regressions that accepted findings stand for. If none has the function of such a finding, its cause has another
+/// name now. That is never the name of an open finding.
+pub(crate) fn apply_acceptance(stored: &[Regression], regressions: &mut [Regression]) {
+    for accepted in stored.iter().filter(|known| known.state == RegressionState::Accepted) {
+        let is_replaced = !regressions.iter().any(|one| is_same_regression(accepted, one));
+        for one in regressions.iter_mut().filter(|one| one.state == RegressionState::Open) {
+            let fits_version = accepted.version.is_none() || accepted.version == one.version;
+            let is_renamed = is_replaced && fits_version && may_be_renamed(accepted, one) && !is_open_in(stored, one);
+            if is_renamed || is_same_regression(accepted, one) {
+                one.state = RegressionState::Accepted;
+            }
         }
     }
+}
+
+fn is_open_in(stored: &[Regression], regression: &Regression) -> bool {
+    stored.iter().any(|known| known.state == RegressionState::Open && is_same_regression(known, regression))
 }
 
 /// Findings of versions up to 0.4 name no workload.

@@ -218,9 +218,17 @@ fn a_lock_alerts_only_on_request_and_is_hidden_from_older_versions() {
 fn an_acceptance_covers_another_name_but_no_second_cause_or_next_version() {
     let covered = |found: [(&str, &str); 2]| {
         let mut all = found.map(|(function, version)| candidate(function, Some(version)).regression);
-        apply_acceptance(&encode(|_| ()).regression, &mut all);
+        apply_acceptance(&[encode(|it| it.regression.state = RegressionState::Accepted).regression], &mut all);
         all.map(|one| one.state == RegressionState::Accepted)
     };
     assert_eq!(covered([("save", "2"), ("encode", "3")]), [true, false]);
     assert_eq!(covered([("save", "2"), ("encode", "2")]), [false, true]);
+}
+
+#[test]
+fn an_acceptance_does_not_cover_another_open_finding() {
+    let mut all = ["save", "parse"].map(|function| candidate(function, Some("2")).regression);
+    let stored = [encode(|it| it.regression.state = RegressionState::Accepted).regression, all[1].clone()];
+    apply_acceptance(&stored, &mut all);
+    assert_eq!(all.map(|one| one.state), [RegressionState::Accepted, RegressionState::Open]);
 }
