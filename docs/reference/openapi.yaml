@@ -1927,7 +1927,7 @@ components:
               workload: { type: string }
               profileType: { type: string }
               status: { type: string, enum: [examined, insufficient, partial, skipped], description: "`examined`, `insufficient` (too little data), `partial` (some profiles could not be read) or `skipped` (an error occurred, or the time ran out)." }
-              reason: { type: string }
+              reason: { type: string, description: "Explains the status. With `examined`, it is a limit of the search." }
         deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }

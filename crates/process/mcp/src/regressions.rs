@@ -94,7 +94,7 @@ fn checks(report: &RegressionReport) -> Vec<String> {
             _ => first.reason.as_ref().map(|reason| format!("; the first because {reason}")),
         };
         let subjects: Vec<_> =
-            checks.iter().map(|c| format!("{}:{}", c.service, sample_type(&c.profile_type))).collect();
+            checks.iter().map(|c| format!("{}:{}", c.program_name(), sample_type(&c.profile_type))).collect();
         let subjects = names::list(subjects.iter().map(String::as_str), MAX_LISTED_SERVICES);
         Some(format!("{title}: {subjects}{}.", reason.unwrap_or_default()))
     };
@@ -118,7 +118,7 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         format!("{}/{}", regression.instances.affected, regression.instances.total),
         rfc3339(regression.since_ms),
         names::word(&sample_type(&regression.profile_type)),
-        names::word(&regression.service),
+        names::word(&regression.program_name()),
         names::list(regression.version.as_deref(), 1),
         arguments.shown(&regression.function) + &arguments.shown(&regression.details()),
     ]
@@ -152,4 +152,28 @@ fn comparison(regression: &Regression) -> Result<Arguments, Fault> {
         .with("baseline_from", rfc3339(before.from_ms))
         .with("baseline_until", rfc3339(before.until_ms));
     Ok(arguments.with_period(MillisRange { from_ms: after.from_ms, until_ms: after.until_ms }))
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_report::regressions::ServiceCheck;
+
+    use super::*;
+
+    #[test]
+    fn the_workloads_of_a_service_are_told_apart() {
+        let check = |workload: &str, status| ServiceCheck {
+            service: "shop/cart".into(),
+            container: None,
+            workload: Some(workload.into()),
+            profile_type: "process_cpu:cpu:nanoseconds:cpu:nanoseconds".into(),
+            status,
+            reason: None,
+        };
+        let services = vec![check("cart", CheckStatus::Examined), check("job", CheckStatus::Insufficient)];
+        assert_eq!(
+            checks(&RegressionReport { services, ..RegressionReport::default() }),
+            ["Examined: shop/cart:cpu.", r#"Too little data to judge: "shop/cart (job):cpu"."#]
+        );
+    }
 }

@@ -74,6 +74,17 @@ fn is_id_of_lock_time(id: &str) -> bool {
     ProfileType::parse(id).is_ok_and(|profile_type| is_lock_time(&profile_type))
 }
 
+fn is_named_after(service: &str, workload: &str) -> bool {
+    service.rsplit('/').next() == Some(workload)
+}
+
+fn program_name(service: &str, workload: Option<&str>) -> String {
+    match workload {
+        Some(name) if !is_named_after(service, name) => format!("{service} ({name})"),
+        _ => service.to_owned(),
+    }
+}
+
 /// The function of a finding about a version that is slower everywhere than the one beside it.
 pub const ALL_FUNCTIONS: &str = "(all functions)";
 
@@ -175,7 +186,12 @@ impl Regression {
 
     /// Returns the workload, unless the service is named after it.
     pub fn distinct_workload(&self) -> Option<&String> {
-        self.workload.as_ref().filter(|name| self.service.rsplit('/').next() != Some(name.as_str()))
+        self.workload.as_ref().filter(|name| !is_named_after(&self.service, name))
+    }
+
+    /// Returns the service and its distinct workload, such as `server (cart)`.
+    pub fn program_name(&self) -> String {
+        program_name(&self.service, self.workload.as_deref())
     }
 
     /// Orders the more expensive one first. Costs in cores come before other units.
@@ -242,9 +258,16 @@ pub struct ServiceCheck {
     pub workload: Option<String>,
     pub profile_type: String,
     pub status: CheckStatus,
-    /// Explains each status but `Examined`.
+    /// Explains the status. With `Examined`, it is a limit of the search, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
+}
+
+impl ServiceCheck {
+    /// See [`Regression::program_name`].
+    pub fn program_name(&self) -> String {
+        program_name(&self.service, self.workload.as_deref())
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

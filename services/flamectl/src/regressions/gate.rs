@@ -74,7 +74,7 @@ impl Gate<'_> {
         // Growth of memory takes hours to show, so a service with a rate is judged by that.
         let has_rate = |service: &str| checks.iter().any(|check| check.service == service && is_rate(check));
         for check in checks.iter().filter(|check| is_rate(check) || !has_rate(&check.service)) {
-            let service = &check.service;
+            let service = check.program_name();
             if !is_deployed(check, self.min_duration) {
                 return Err(format!("{service} {version} has run for less than --min-duration"));
             }
@@ -126,7 +126,7 @@ fn is_incomplete(check: &ServiceCheck) -> bool {
 
 fn partial(report: &RegressionReport) -> Failure {
     let missed = report.services.iter().chain(&report.lock_services).find(|check| is_incomplete(check));
-    let why = missed.and_then(|check| Some(format!("{}: {}", check.service, check.reason.as_ref()?)));
+    let why = missed.and_then(|check| Some(format!("{}: {}", check.program_name(), check.reason.as_ref()?)));
     let why = why.unwrap_or_else(|| "the server could not read all profiles".to_owned());
     Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why)))
 }

@@ -48,15 +48,16 @@ pub(super) fn write(
     // The limits of the search for locks are the same everywhere, and must not displace a service that was not judged.
     notes.sort_by_key(|(check, _)| check.status == CheckStatus::Examined);
     notes.dedup_by(|(a, _), (b, _)| {
-        b.status == CheckStatus::Examined && (&a.service, &a.reason) == (&b.service, &b.reason)
+        b.status == CheckStatus::Examined && (a.program_name(), &a.reason) == (b.program_name(), &b.reason)
     });
     for (check, reason) in notes.iter().take(MAX_NOTES) {
         let sample_type = check.profile_type.split(':').nth(1).unwrap_or_default();
+        let name = check.program_name();
         let has_finding =
-            report.regressions.iter().any(|it| it.service == check.service && it.profile_type == check.profile_type);
+            report.regressions.iter().any(|it| it.program_name() == name && it.profile_type == check.profile_type);
         let verdict =
             if has_finding || check.status == CheckStatus::Examined { "judged in part" } else { "not judged" };
-        writeln!(out, "{}", paint.faint(&plain(&format!("{verdict}: {} ({sample_type}): {reason}", check.service))))?;
+        writeln!(out, "{}", paint.faint(&plain(&format!("{verdict}: {name} ({sample_type}): {reason}"))))?;
     }
     if notes.len() > MAX_NOTES {
         writeln!(out, "{}", paint.faint(&format!("… and {} more; -o json shows all", notes.len() - MAX_NOTES)))?;
@@ -76,10 +77,7 @@ fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
         after,
         format!("{}/{}", instances.affected, instances.total),
         times::shown(regression.since_ms),
-        match regression.distinct_workload() {
-            Some(workload) => plain(&format!("{} ({workload})", regression.service)),
-            None => plain(&regression.service),
-        },
+        plain(&regression.program_name()),
         plain(regression.version.as_deref().unwrap_or("-")),
         plain(&(regression.function.clone() + &regression.details())),
     ]
