@@ -112,8 +112,20 @@ impl GrowthReport {
             notes.push("Sudden falls count as restarts. If the program empties a cache, this is no leak.".to_owned());
         }
         if self.unread_instances > 0 {
-            notes.push(format!("Instances that grow less, and were not read: {}.", self.unread_instances));
+            let unread = self.unread_instances;
+            notes.push(format!("Instances that grow less or ran only briefly, and were not read: {unread}."));
         }
         notes
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_unread_instance_need_not_grow_less() {
+        let report = GrowthReport { processes: 1, unread_instances: 2, ..GrowthReport::default() };
+        assert!(report.notes()[1].contains("or ran only briefly"));
     }
 }
