@@ -48,7 +48,7 @@ pub(crate) fn run(client: &Client, args: &Growth) -> Result<Exit, Failure> {
     let not_judged = report.why_not_judged();
     let mut out = Output::open(None)?;
     match args.output {
-        Form::Json => write_json(&mut out, &response)?,
+        Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if not_judged.is_some() => {}
         Form::Table => write(&mut out, &report)?,
     }
