@@ -68,6 +68,41 @@ fn a_finding_counts_the_pods_that_changed() {
 }
 
 #[test]
+fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
+    let named = |before: [usize; 4], after: [usize; 4]| {
+        let server = Server::start(&FLAGS);
+        let client = server.client();
+        let past = Past::start();
+        for (version, signs) in [(0, before), (1, after)] {
+            push_version(&client, &past, version, 4, |pod| {
+                format!("main.serve;main.Write 20000\nmain.serve;main.Sign {}", signs[pod])
+            });
+        }
+        let side = |from: i64| json!({"profileTypeID": CPU, "labelSelector": "{}", "start": past.time_ms(from), "end": past.time_ms(from + 60) - 1});
+        let row = client.call("api/v1/compare", &json!({"left": side(0), "right": side(60)}))["rows"][0].clone();
+        assert_eq!([&row["name"], &row["kind"]], ["main.Sign", "slower"], "{row}");
+        row["instanceNames"].clone()
+    };
+    assert_eq!(named([3000; 4], [3000, 3000, 3000, 30_000]), json!(["1-3"]));
+    assert_eq!(named([20_000, 100, 100, 100], [23_000, 3100, 3100, 3100]), Value::Null);
+}
+
+#[test]
+fn an_answer_says_that_many_workloads_are_examined_together() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push_each(&client, "jobs.cpu", "namespace=shop,workload=job", 0..120, |_| "main;work 3000".to_owned());
+    for job in 0..50 {
+        let labels = format!("namespace=shop,workload=job{job}");
+        past.push_each(&client, "jobs.cpu", &labels, 100..105, |_| "main;work 3000".to_owned());
+    }
+    let checks = past.get(&client, "regressions", 60..120, "jobs")["services"].clone();
+    assert_eq!(checks.as_array().expect("a list").len(), 1, "{checks}");
+    assert!(checks[0]["reason"].as_str().is_some_and(|reason| reason.contains("examined together")), "{checks}");
+}
+
+#[test]
 fn work_in_a_greenlet_has_the_caller_of_its_asynchronous_twin() {
     let server = Server::start(&FLAGS);
     let client = server.client();

@@ -42,8 +42,7 @@ impl Grown<'_> {
 
 impl Session {
     pub(crate) async fn endpoint_of(&self, grown: &Grown<'_>) -> Result<Option<String>, Fault> {
-        let sums = self.function_by(SPAN_NAME, grown, &[Side::Left, Side::Right]).await?;
-        let [before, after] = &sums[..] else { return Ok(None) };
+        let Some(Sides { before, after }) = self.function_by(SPAN_NAME, grown).await? else { return Ok(None) };
         let has_growth = |group: &&QuantitySeries| {
             let old_share =
                 before.groups.iter().find(|old| old.labels == group.labels).map_or(0.0, |old| old.summary.share);
@@ -56,35 +55,42 @@ impl Session {
 
     /// Returns none unless the function has doubled in an instance, and most others lack its growth.
     pub(crate) async fn instances_of(&self, grown: &Grown<'_>, label: &str) -> Result<Vec<String>, Fault> {
-        let after = self.function_by(label, grown, &[Side::Right]).await?.pop();
-        let Some(after) = after.filter(|after| !splits_processes(after)) else { return Ok(Vec::new()) };
-        let old = grown.old_part * after.total.summary.per_instance;
+        let Some(Sides { before, after }) = self.function_by(label, grown).await? else { return Ok(Vec::new()) };
+        if splits_processes(&after) {
+            return Ok(Vec::new());
+        }
+        let old_mean = grown.old_part * after.total.summary.per_instance;
+        // One instance, such as a leader, may always have had more than the others. A deploy gives it another name.
+        let old = old_mean * peak_to_mean(&before);
         let rise = |group: &QuantitySeries| group.summary.per_instance - old;
         let largest = after.groups.iter().map(rise).fold(0.0, f64::max);
         let risen = || after.groups.iter().filter(|group| rise(group) >= MIN_INSTANCE_PART * largest);
-        let growth = |group: &QuantitySeries| rise(group) * group.summary.profiled_seconds;
+        let growth_of_risen: f64 = risen().map(|group| rise(group) * group.summary.profiled_seconds).sum();
+        let growth = (after.total.summary.per_instance - old_mean) * after.total.summary.profiled_seconds;
         let is_confined = largest > old
             && risen().count() <= MAX_NAMED.min(after.groups.len() / 2)
-            && risen().map(growth).sum::<f64>() >= (1.0 - MIN_INSTANCE_PART) * growth(&after.total);
+            && growth_of_risen >= (1.0 - MIN_INSTANCE_PART) * growth;
         Ok(if is_confined { risen().filter_map(name).collect() } else { Vec::new() })
     }
 
-    /// Divides the stacks of a function by a label, for each of some sides. Returns none if a limit forbids that.
-    async fn function_by(&self, label: &str, grown: &Grown<'_>, sides: &[Side]) -> Result<Vec<Quantities>, Fault> {
+    /// Divides the stacks of a function by a label. Returns none if a limit forbids that.
+    async fn function_by(&self, label: &str, grown: &Grown<'_>) -> Result<Option<Sides<Quantities>>, Fault> {
         let read = async {
-            let mut queries = Vec::new();
-            for side in sides {
-                queries.push(grown.query(*side, label)?);
-            }
+            let queries = [grown.query(Side::Left, label)?, grown.query(Side::Right, label)?];
             let mut answers = self.read_all(&queries);
-            let mut sums = Vec::new();
-            for _ in sides {
-                sums.push(finished(answers.next().await?).await?);
-            }
-            Ok::<_, Fault>(sums)
+            let before = finished(answers.next().await?).await?;
+            let after = finished(answers.next().await?).await?;
+            Ok::<_, Fault>(Some(Sides { before, after }))
         };
         unless_refused("labels of a function", read.await)
     }
+}
+
+/// Returns the ratio of the largest instance to the mean of all.
+fn peak_to_mean(instances: &Quantities) -> f64 {
+    let mean = instances.total.summary.per_instance;
+    let peak = instances.groups.iter().map(|group| group.summary.per_instance).fold(mean, f64::max);
+    if mean > 0.0 { peak / mean } else { 1.0 }
 }
 
 pub(crate) fn has_endpoints(series: &[LabelSet]) -> bool {

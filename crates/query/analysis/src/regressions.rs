@@ -91,6 +91,9 @@ impl Session {
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
             }
+            Sufficiency::Enough if history.mixes_workloads => {
+                (CheckStatus::Examined, Some("its many workloads are examined together: select one by its label"))
+            }
             Sufficiency::Enough if history.versions > MAX_DEPLOYS => {
                 (CheckStatus::Examined, Some("only the latest of many versions are compared: use a shorter range"))
             }

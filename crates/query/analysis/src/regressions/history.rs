@@ -68,6 +68,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) has_endpoints: bool,
     /// The profiler of some series cannot see a leak. The screen does not need this, and leaves it unset.
     pub(super) misses_leaks: bool,
+    /// The series belong to several workloads. The screen leaves this unset too.
+    pub(super) mixes_workloads: bool,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -100,6 +102,7 @@ impl Session {
         let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
         history.choose_labels(&series, known_label);
         history.misses_leaks = series.iter().any(misses_leaks);
+        history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
         Ok(history)
     }
 
@@ -148,6 +151,7 @@ impl Session {
             instance_label: None,
             has_endpoints: false,
             misses_leaks: false,
+            mixes_workloads: false,
             oldest_ms: 0,
             loaded: None,
         }

@@ -18,6 +18,9 @@ use serde::{Deserialize, Serialize};
 use super::{RegressionRequest, deploys, workloads};
 use crate::caller::Caller;
 
+/// A service with more workloads is examined as a whole.
+const MAX_WORKLOADS: usize = 50;
+
 /// One profile type of one service.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Subject {
@@ -192,7 +195,7 @@ fn lacks_some_workloads(series: &[LabelSet]) -> bool {
 /// A single workload is named too, so that its findings keep their ids while a job of the same service comes and goes.
 fn by_workload(subject: Subject, series: &[&LabelSet]) -> Vec<Subject> {
     let found = workloads::names(series);
-    if found.is_empty() {
+    if found.is_empty() || found.len() > MAX_WORKLOADS {
         return vec![subject];
     }
     found.into_iter().map(|name| Subject { workload: Some(name.to_owned()), ..subject.clone() }).collect()

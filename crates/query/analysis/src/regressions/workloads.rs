@@ -8,8 +8,6 @@ use flamestore_model::{LabelSet, MatchOp, Matcher, value_of};
 pub(super) const POD_LABEL: &str = "pod";
 /// Deployments whose names differ only in these last words, or in last numbers, run versions of one program.
 const TRACKS: [&str; 7] = ["canary", "stable", "primary", "baseline", "preview", "blue", "green"];
-/// A service with more workloads is examined as a whole.
-const MAX_WORKLOADS: usize = 50;
 /// Kubernetes adds this to the name of a workload to name a pod. Its random words have no vowels.
 const POD_SUFFIX: &str = "(-[b-df-hj-np-tv-z0-9]{6,10})?-([b-df-hj-np-tv-z0-9]{5}|[0-9]+)";
 
@@ -41,9 +39,6 @@ pub(super) fn names<'a>(series: &[&'a LabelSet]) -> BTreeSet<&'a str> {
     }
     let values: BTreeSet<&str> = labelled.into_iter().map(label_of).collect();
     let mut found: BTreeSet<&str> = values.iter().copied().map(name_of).collect();
-    if found.len() > MAX_WORKLOADS {
-        return BTreeSet::new();
-    }
     if !others.is_empty() && !pods_of(&values).is_some_and(|pods| others.iter().all(|set| holds(&pods, set))) {
         found.insert("");
     }
@@ -135,13 +130,10 @@ mod tests {
     }
 
     #[test]
-    fn generated_names_are_one_workload_and_too_many_workloads_are_none() {
+    fn generated_names_are_one_workload() {
         assert_eq!(
             ["cart-3fa9c1", "bench-x7k2p", "cart-httpd", "cart-oauth2"].map(name_of),
             ["cart", "bench", "cart-httpd", "cart-oauth2"]
         );
-        let series: Vec<LabelSet> = (0..=MAX_WORKLOADS).map(|number| pod("pod", &format!("job{number}"))).collect();
-        let all = Vec::from_iter(&series);
-        assert_eq!([names(&all[1..]).len(), names(&all).len()], [MAX_WORKLOADS, 0]);
     }
 }
