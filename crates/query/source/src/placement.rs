@@ -29,11 +29,11 @@ impl Language {
         }
     }
 
-    /// Returns the starts and the ends of the strings and comments that can have several lines.
-    fn delimiters(self) -> [(&'static str, &'static str); 2] {
+    /// Returns the starts and the ends of strings and comments, longer ones first.
+    fn delimiters(self) -> [(&'static str, &'static str); 4] {
         match self {
-            Language::Python => [("\"\"\"", "\"\"\""), ("'''", "'''")],
-            Language::Go | Language::JavaScript => [("`", "`"), ("/*", "*/")],
+            Language::Python => [("\"\"\"", "\"\"\""), ("'''", "'''"), ("\"", "\""), ("'", "'")],
+            Language::Go | Language::JavaScript => [("/*", "*/"), ("`", "`"), ("\"", "\""), ("'", "'")],
         }
     }
 
@@ -41,7 +41,10 @@ impl Language {
     fn awaited_after(self, mut code: &str, mut awaited: Option<&'static str>) -> Option<&'static str> {
         loop {
             if let Some(end) = awaited {
-                let Some((_, rest)) = code.split_once(end) else { return awaited };
+                let Some((_, rest)) = code.split_once(end) else {
+                    // A string in plain quotes ends with its line.
+                    return if matches!(end, "\"" | "'") { None } else { awaited };
+                };
                 code = rest;
             }
             let (rest, end) = code.char_indices().find_map(|(at, _)| {
@@ -147,6 +150,12 @@ type Id = string;";
         assert_eq!(accepted("a.py", python, "Cart.load"), Vec::from_iter(2..=8));
         let go = "package a\nfunc Load() {\nagain:\n\trun(`\nSELECT`)\n}\nfunc Save() {}";
         assert_eq!(accepted("a.go", go, "a.Load"), Vec::from_iter(2..=6));
+    }
+
+    #[test]
+    fn a_pattern_in_a_string_opens_no_comment() {
+        let text = "function routes() {\n  app.get('/*', page); // it's the last\n}\nfunction start() {}";
+        assert_eq!(accepted("a.js", text, "routes"), [1, 2, 3]);
     }
 
     #[test]
