@@ -147,6 +147,9 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
                 if let Some(warning) = args.version.as_deref().and_then(|tag| gate::moved_tag(tag, &report.deploys)) {
                     eprintln!("flamectl: {warning}");
                 }
+                if args.fail_on_locks && !gate::has_locks(&report) {
+                    eprintln!("flamectl: no lock was judged: no thread has waited, or the profiler for locks is off");
+                }
                 let written = write(client, &report, args.output, color);
                 // A closed pipe must not let a rollout pass.
                 return verdict.and(written).map(|()| Exit::Done);
