@@ -76,6 +76,10 @@ fn a_pasted_code_gives_a_private_token_for_one_url_until_the_logout() {
     assert!(is_logged_in(&url, dir));
     assert!(!is_logged_in(&format!("http://{}/pre", other.http()), dir));
     server.wait_for_log("credential=ann client=flamectl");
+    let mut relay = command(&url, dir).arg("mcp").stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+    writeln!(relay.stdin.take().unwrap(), "{}", json!({"jsonrpc": "2.0", "id": 1, "method": "tools/list"})).unwrap();
+    let reply: Value = serde_json::from_slice(&relay.wait_with_output().unwrap().stdout).unwrap();
+    assert!(reply["result"]["tools"].is_array(), "{reply}");
 
     let file = fs::read_dir(dir.join("flamectl/logins")).unwrap().next().unwrap().unwrap().path();
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
