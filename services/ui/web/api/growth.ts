@@ -25,7 +25,7 @@ export interface Growth {
   assumedRestarts: number;
   /** The reason why the profiler cannot see a leak; else empty. */
   notJudged: string;
-  /** The number of instances that were not read, because their totals grow less. */
+  /** The number of instances that were not read, because they grow less or ran only briefly. */
   unreadInstances: number;
   perHour: number;
   /** The largest growth is first. */

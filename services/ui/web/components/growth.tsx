@@ -61,7 +61,9 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}
       {growth.data && growth.data.unreadInstances > 0 && (
-        <p class="quiet">Instances that grow less, and were not read: {growth.data.unreadInstances}.</p>
+        <p class="quiet">
+          Instances that grow less or ran only briefly, and were not read: {growth.data.unreadInstances}.
+        </p>
       )}
     </section>
   );

@@ -12,6 +12,11 @@ export function OwnStacksOnly({ of: { isOn, answer } }: { of: OwnStacksSwitch })
         <input type="checkbox" checked={isOn} onChange={() => set({ stacks: isOn ? null : 'own', focus: null })} />
         Hide stacks without own code ({data ? formatShare(data.hiddenShare, 1) : '…'})
       </label>
+      {isOn && data && data.hiddenOwn.length > 0 && (
+        <p class="quiet">
+          This can also hide your functions that are named like those of a library: {data.hiddenOwn.join(', ')}.
+        </p>
+      )}
       {isOn && error && <Problem error={error} retry={retry} />}
     </div>
   );

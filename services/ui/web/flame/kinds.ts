@@ -21,6 +21,8 @@ export interface Code {
   library: string;
   file: string;
   isKindInferred?: boolean;
+  /** Its kind is not own code, but an own function has the same name. */
+  hidesOwn?: boolean;
 }
 
 /** The origin of a frame, if it is known. */
@@ -48,6 +50,9 @@ export function codeByName(
     sum.total += total;
     ofKinds.set(`${kind} ${name}`, sum);
     if (sum.total > (largest.get(name)?.total ?? -1)) largest.set(name, sum);
+  }
+  for (const [name, { code }] of largest) {
+    if (code.kind !== 'own' && ofKinds.has(`own ${name}`)) code.hidesOwn = true;
   }
   return new Map([...largest].map(([name, { code }]) => [name, code]));
 }

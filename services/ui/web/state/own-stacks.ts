@@ -19,6 +19,8 @@ export interface OwnStacks {
   /** Matches a frame of each stack that stays. */
   pattern: string;
   hiddenShare: number;
+  /** The own functions that count as library code, because a larger function of a library has their name. */
+  hiddenOwn: string[];
 }
 
 /** One filter for all selections. It is `null` unless they have stacks with own code, and others. */
@@ -32,7 +34,8 @@ export async function loadOwnStacks(selections: readonly Selection[], signal: Ab
   const kept = entries.filter(([name]) => names.includes(name)).reduce((sum, [, value]) => sum + value, 0);
   const hiddenShare = 1 - kept / graphs.reduce((sum, { total }) => sum + total, 0);
   if (kept === 0 || hiddenShare < LEAST_HIDDEN) return null;
-  return { pattern: patternOf(names), hiddenShare };
+  const hiddenOwn = new Set(graphs.flatMap((graph) => graph.names.filter((name) => codeOf(name)?.hidesOwn)));
+  return { pattern: patternOf(names), hiddenShare, hiddenOwn: [...hiddenOwn] };
 }
 
 export function withOwnStacks(selection: Selection, own: OwnStacks | null | undefined): Selection {
