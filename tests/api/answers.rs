@@ -88,6 +88,27 @@ fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
 }
 
 #[test]
+fn more_requests_beside_a_constant_background_give_no_finding_and_hide_none() {
+    let named = |after: [u32; 3]| {
+        let server = Server::start(&FLAGS);
+        let client = server.client();
+        let past = Past::start();
+        for (version, [list, show, save]) in [(0, [6000; 3]), (1, after)] {
+            let serve = "net/http.(*conn).serve;net/http.(*ServeMux).ServeHTTP";
+            let stacks = format!(
+                "{serve};main.list {list}\n{serve};main.show {show}\n{serve};main.save {save}\n\
+                 runtime.mcall;runtime.schedule 3000\ndatabase/sql.(*DB).connectionCleaner 3000"
+            );
+            push_version(&client, &past, version, 2, |_| stacks.clone());
+        }
+        Vec::from_iter(findings(&client, &past).iter().map(|finding| finding["function"].clone()))
+    };
+    assert_eq!(named([12_000; 3]), Vec::<Value>::new());
+    assert_eq!(named([12_000, 12_000, 16_000]), ["main.save"]);
+    assert_eq!(named([15_000, 13_000, 6000]), ["main.list", "main.show"]);
+}
+
+#[test]
 fn an_answer_says_that_many_workloads_are_examined_together() {
     let server = Server::start(&FLAGS);
     let client = server.client();

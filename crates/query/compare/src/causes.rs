@@ -237,7 +237,7 @@ impl Search<'_> {
             let candidates: Vec<Candidate> = (0..self.keys.all.len()).filter_map(|key| self.candidate(key)).collect();
             let best = self.choose(&candidates).or_else(|| self.growth_beside_constants(&candidates))?;
             self.rounds_left -= 1;
-            match self.follow(best) {
+            match self.follow(best, &candidates) {
                 Lead::Cause(cause) => self.remove(cause, &candidates),
                 Lead::AllRequests(nodes) => return Some(nodes),
             }

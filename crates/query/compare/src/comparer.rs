@@ -27,6 +27,8 @@ pub struct Located {
     /// An own function below the given one that has its change. It is then the cause.
     pub inner: Option<Arc<str>>,
     pub site: CauseSite<Arc<str>>,
+    /// The given function wraps all requests, so its growth may be load.
+    pub wraps_all_requests: bool,
 }
 
 /// Joins the trees of both sides, one at a time. The lines of a [function](function_of) count as one frame.
@@ -106,7 +108,8 @@ impl Comparer {
             let changed = Changed { function, includes: &|node| members[node], scale };
             let inner = locator.innermost(&changed);
             let site = locator.site(&Changed { function: inner.map_or(function, Sides::both), ..changed });
-            Located { inner: inner.map(name), site: site.map(name) }
+            let wraps_all_requests = locator.are_all_requests(function.after, &members);
+            Located { inner: inner.map(name), site: site.map(name), wraps_all_requests }
         };
         functions.iter().map(locate).collect()
     }

@@ -36,7 +36,7 @@ pub async fn allocator<H: History>(
         *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
     }
     let trees = Sides { before: &left, after: &right };
-    let explanation = explain(&reader, trees, profiled.into());
+    let explanation = explain(&reader, trees, profiled.into(), None);
     let changes = explanation
         .causes
         .iter()
@@ -45,7 +45,7 @@ pub async fn allocator<H: History>(
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
     let Some((cause, change)) = largest else { return Ok(None) };
     let ownership = Ownership::read(history, sides[1]).await?;
-    let Located { inner, site } =
+    let Located { inner, site, .. } =
         locate(trees, std::slice::from_ref(&cause.names), explanation.scale, &ownership, reader.max_bytes).remove(0);
     let function = inner.as_ref().unwrap_or(&cause.names.after).to_string();
     Ok(Some(Allocator { caller: Place::of(trees, &function, site, &ownership).caller, function, change }))

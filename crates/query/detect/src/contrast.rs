@@ -115,7 +115,12 @@ pub(crate) struct Contrast {
 }
 
 /// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
-pub(crate) fn explain<H: History>(reader: &Reader<'_, H>, trees: Sides<&Tree>, profiled: Sides<f64>) -> Explanation {
+pub(crate) fn explain<H: History>(
+    reader: &Reader<'_, H>,
+    trees: Sides<&Tree>,
+    profiled: Sides<f64>,
+    ownership: Option<&Ownership<'_>>,
+) -> Explanation {
     let ValueMeaning { unit_seconds, unit_bytes, .. } = reader.measure;
     let setting = Setting {
         profiled: [profiled.before, profiled.after],
@@ -124,7 +129,7 @@ pub(crate) fn explain<H: History>(reader: &Reader<'_, H>, trees: Sides<&Tree>, p
         unit_bytes,
         ..Setting::default()
     };
-    let comparison = joined(trees, reader.max_bytes).finish(setting);
+    let comparison = joined(trees, ownership, reader.max_bytes).finish(setting);
     if comparison.is_truncated {
         reader.history.note_truncation();
     }
@@ -139,16 +144,17 @@ pub(crate) fn locate(
     ownership: &Ownership<'_>,
     max_bytes: usize,
 ) -> Vec<Located> {
-    let mut comparer = joined(trees, max_bytes);
-    comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
-    comparer.locate(functions, scale)
+    joined(trees, Some(ownership), max_bytes).locate(functions, scale)
 }
 
 /// The time of a slice matters only beside other slices.
-fn joined(trees: Sides<&Tree>, max_bytes: usize) -> Comparer {
+fn joined(trees: Sides<&Tree>, ownership: Option<&Ownership<'_>>, max_bytes: usize) -> Comparer {
     let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
     comparer.add_slice(Side::Left, trees.before, 1.0);
     comparer.add_slice(Side::Right, trees.after, 1.0);
+    if let Some(ownership) = ownership {
+        comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
+    }
     comparer
 }
 
@@ -237,15 +243,24 @@ impl Contrast {
         }
         // Profiles may cover only a part of the time, so the costs come from the timeline.
         let profiled = Sides::from_fn(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
-        let explanation = explain(reader, trees, profiled);
+        let mut explanation = explain(reader, trees, profiled, None);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells.before.share(&[*old]).value > 0.0).collect();
         let mut trials = this.trials(trees, &explanation, grid);
         if !trials.is_empty() {
             let ownership = Ownership::read(reader.history, &this.windows.after.scope).await?;
-            let functions = Vec::from_iter(trials.iter().map(|trial| trial.names.clone()));
-            let all = locate(trees, &functions, explanation.scale, &ownership, reader.max_bytes);
-            for (Trial { suspect, function, .. }, Located { inner, site }) in trials.iter_mut().zip(all) {
+            let locate_all = |trials: &[Trial], scale: f64| {
+                let functions = Vec::from_iter(trials.iter().map(|trial| trial.names.clone()));
+                locate(trees, &functions, scale, &ownership, reader.max_bytes)
+            };
+            let mut all = locate_all(&trials, explanation.scale);
+            // Only a search that knows the own code can tell more requests from slower ones.
+            if all.iter().any(|located| located.wraps_all_requests) {
+                explanation = explain(reader, trees, profiled, Some(&ownership));
+                trials = this.trials(trees, &explanation, grid);
+                all = locate_all(&trials, explanation.scale);
+            }
+            for (Trial { suspect, function, .. }, Located { inner, site, .. }) in trials.iter_mut().zip(all) {
                 // A function that only calls the runtime more often can have other growth by chance.
                 if suspect.place.work.is_none() {
                     if let Some(inner) = inner {

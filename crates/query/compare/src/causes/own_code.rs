@@ -1,6 +1,8 @@
 //! Leads the search from the functions of frameworks and libraries to own code.
 
-use super::{Candidate, Search, TIE};
+use std::collections::BTreeMap;
+
+use super::{Candidate, STEADIER, Search, TIE};
 use crate::keys::Key;
 use crate::locator::{CauseSite, Changed, MOST_OF_CHANGE};
 use crate::noise::{Sums, deviance};
@@ -14,19 +16,23 @@ pub(super) enum Lead {
 }
 
 impl Search<'_> {
-    pub(super) fn follow(&self, best: Candidate) -> Lead {
+    pub(super) fn follow(&self, best: Candidate, candidates: &[Candidate]) -> Lead {
         let key = self.keys.all[best.key];
         if matches!(key, Key::Call(caller, callee) if self.locator.is_own(caller) && self.locator.is_own(callee)) {
             return Lead::Cause(best);
         }
         let members = self.layout.members(self.keys, self.stacks, best.key);
-        if self.may_be_load(best, &members) {
+        let is_of_all_requests = !self.noise.compares_amounts
+            && !best.values().has_empty_side()
+            && self.locator.are_all_requests(key.function(), &members);
+        if is_of_all_requests && !self.has_unmoved_own_code(best, &members) {
             return Lead::AllRequests(members);
         }
         let includes = |node: usize| members[node] && self.own[node] != Sums::ZERO;
         let changed = Changed { function: Sides::both(key.function()), includes: &includes, scale: best.scale() };
         let own = match self.locator.innermost(&changed) {
             Some(inner) => self.in_place_of(best, inner),
+            None if is_of_all_requests => self.handler_like(best, candidates),
             // The own caller is the cause if the change is more evident in all of its stacks.
             None => (self.locator.site(&changed).caller)
                 .and_then(|caller| self.in_place_of(best, caller))
@@ -35,18 +41,35 @@ impl Search<'_> {
         Lead::Cause(own.unwrap_or(best))
     }
 
-    /// Returns false if much own code beside the changed stacks has not followed them, as other endpoints would.
-    fn may_be_load(&self, best: Candidate, members: &[bool]) -> bool {
-        let mut beside = Sums::ZERO;
-        for node in (0..members.len()).filter(|node| !members[*node] && self.locator.owner(*node).is_some()) {
-            beside += self.own[node];
+    /// Returns whether much own code, within the changed stacks or beside them, has not followed them. Load would change it too.
+    fn has_unmoved_own_code(&self, best: Candidate, members: &[bool]) -> bool {
+        let mut unmoved = Sums::ZERO;
+        let mut within = BTreeMap::new();
+        for (node, own) in self.own.iter().enumerate() {
+            match self.locator.owner(node) {
+                Some(owner) if members[node] => *within.entry(owner).or_insert(Sums::ZERO) += *own,
+                Some(_) => unmoved += *own,
+                None => {}
+            }
         }
-        let is_refuted = beside.before > (1.0 - MOST_OF_CHANGE) * best.set.before
-            && deviance(best.set, beside) > TIE * best.dispersion;
-        !self.noise.compares_amounts
-            && !best.values().has_empty_side()
-            && !is_refuted
-            && self.locator.are_all_requests(self.keys.all[best.key].function(), members)
+        let differs = |sums: Sums| deviance(best.set, sums) > TIE * best.dispersion;
+        let change = |sums: Sums| (sums.after / sums.before / best.scale()).ln().abs();
+        for sums in within.into_values() {
+            if STEADIER * change(sums) < change(best.set) && differs(sums) {
+                unmoved += sums;
+            }
+        }
+        unmoved.before > (1.0 - MOST_OF_CHANGE) * best.set.before && differs(unmoved)
+    }
+
+    /// Returns the own function with the most evident change in the direction of a wrapper of all requests.
+    fn handler_like(&self, wrapper: Candidate, candidates: &[Candidate]) -> Option<Candidate> {
+        let is_handler = |function: u32| self.locator.is_own(function) && self.is_specific(function);
+        let handlers = candidates.iter().copied().filter(|candidate| {
+            matches!(self.keys.all[candidate.key], Key::Total(function) if is_handler(function))
+                && candidate.has_grown() == wrapper.has_grown()
+        });
+        self.choose(&Vec::from_iter(handlers))
     }
 
     /// Returns all stacks of a function, if they have the change of a candidate. That change is already known to be real.

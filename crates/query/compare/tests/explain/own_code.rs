@@ -68,6 +68,13 @@ fn more_requests_beside_a_constant_background_are_load_and_hide_no_cause() {
 }
 
 #[test]
+fn two_slower_handlers_of_three_are_no_load() {
+    let slower = service(1000) + ", serve;my.trace;route;my.list;encode 1500, serve;my.trace;route;my.show;render 1200";
+    let comparison = compare(SETTING, &service(1000), &slower);
+    assert_eq!(findings(&comparison), ["encode Slower +25.0%", "render Slower +20.0%"]);
+}
+
+#[test]
 fn a_lock_that_has_all_of_the_waiting_is_no_load() {
     let waits = |samples: u32| format!("serve;my.book;my.assign;lock {samples}");
     let comparison = compare(Setting { is_waiting: true, ..SETTING }, &waits(100), &waits(1200));
