@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Candidate, STEADIER, Search, TIE};
+use super::{Candidate, Finding, STEADIER, Search, TIE};
 use crate::keys::Key;
 use crate::locator::{CauseSite, Changed, MOST_OF_CHANGE};
 use crate::noise::{Sums, deviance};
@@ -77,6 +77,16 @@ impl Search<'_> {
         let whole = Candidate { dispersion: best.dispersion, ..self.candidate(self.keys.total(function))? };
         let has_change = whole.is_significant(self.noise) && whole.has_grown() == best.has_grown();
         (has_change && !self.is_reference(&whole)).then_some(whole)
+    }
+
+    /// Returns the function of a finding if that is own code, or else its own caller.
+    pub(super) fn owner_of(&self, finding: usize, scale: f64) -> Option<u32> {
+        let Finding { function, leaves, .. } = &self.findings[finding];
+        if self.locator.is_own(*function) {
+            return Some(*function);
+        }
+        // Only the findings of rounds have nodes.
+        if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == finding).caller }
     }
 
     /// Returns the place of a function in the stacks of some findings.

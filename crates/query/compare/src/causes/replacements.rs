@@ -13,13 +13,28 @@ const MAX_REMAINING: f64 = 0.75;
 /// The squared z-score of their change.
 const MIN_EVIDENCE: f64 = 4.0;
 
+/// A finding, with its own function if both sides have that.
+struct Owned<'a> {
+    finding: &'a Finding,
+    lasting_owner: Option<u32>,
+}
+
+impl Owned<'_> {
+    /// Returns whether two findings are in separate own functions. Neither is new or gone, so none has replaced the other.
+    fn is_beside(&self, other: &Owned<'_>) -> bool {
+        self.lasting_owner.zip(other.lasting_owner).is_some_and(|(own, others)| {
+            self.finding.part_within(others).is_none() && other.finding.part_within(own).is_none()
+        })
+    }
+}
+
 impl Search<'_> {
     /// Reduces each finding to its part of the change below its place. Returns those of which only noise remains, each with
     /// its place.
     pub(super) fn subtract_replaced(&mut self, findings: &[usize], scale: f64) -> Vec<(usize, u32)> {
         let rest = self.whole();
-        let parts: Vec<f64> =
-            findings.iter().map(|i| self.replaced_part(&self.findings[*i], findings, scale)).collect();
+        let owned: Vec<Owned<'_>> = findings.iter().map(|i| self.owned(*i, scale)).collect();
+        let parts: Vec<f64> = owned.iter().map(|one| self.replaced_part(one, &owned, scale)).collect();
         let mut moved = Vec::new();
         for (i, part) in findings.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
             let finding = &mut self.findings[*i];
@@ -40,15 +55,22 @@ impl Search<'_> {
         moved
     }
 
+    fn owned(&self, index: usize, scale: f64) -> Owned<'_> {
+        let finding = &self.findings[index];
+        let lasting_owner =
+            self.owner_of(index, scale).filter(|owner| !self.totals[*owner as usize].values().has_empty_side());
+        Owned { finding, lasting_owner }
+    }
+
     /// Returns the part of the change of a finding that the other stacks of its place make up for.
-    fn replaced_part(&self, finding: &Finding, findings: &[usize], scale: f64) -> f64 {
-        let findings = findings.iter().map(|i| &self.findings[*i]);
+    fn replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], scale: f64) -> f64 {
+        let finding = one.finding;
         let place = finding.place;
         let sign = finding.change(scale).signum();
         // The stacks of the place without the findings of this direction, and the change of these findings there.
         let mut others = self.totals[place as usize];
         let mut together = 0.0;
-        for alike in findings.clone().filter(|other| other.change(scale) * sign > 0.0) {
+        for alike in all.iter().map(|other| other.finding).filter(|other| other.change(scale) * sign > 0.0) {
             let part = alike.part_within(place).map_or(0.0, |part| part.min(1.0));
             others = others.without(alike.best.set.times(part));
             together += part * alike.change(scale);
@@ -57,9 +79,11 @@ impl Search<'_> {
         let is_small = finding.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
         // Work that has also changed far outside the place was not replaced there.
         let max_part = MAX_REMAINING * finding.part_within(place).unwrap_or(0.0);
-        for opposite in findings.filter(|other| !is_small && other.change(scale) * sign < 0.0) {
-            if let Some(part) = opposite.part_within(place).filter(|part| *part <= max_part) {
-                others = others.without(opposite.best.set.times(part));
+        for opposite in all.iter().filter(|other| !is_small && other.finding.change(scale) * sign < 0.0) {
+            if let Some(part) = opposite.finding.part_within(place)
+                && (part <= max_part || one.is_beside(opposite))
+            {
+                others = others.without(opposite.finding.best.set.times(part));
             }
         }
         let scaled = Sides { before: others.before * scale, after: others.after };

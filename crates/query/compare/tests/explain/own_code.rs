@@ -75,6 +75,17 @@ fn two_slower_handlers_of_three_are_no_load() {
 }
 
 #[test]
+fn a_faster_function_does_not_hide_the_slower_one_beside_it() {
+    let stacks = |validate: u32, render: u32| {
+        format!(
+            "m;my.checkout;my.validate {validate}, m;my.checkout;my.render {render}, m;my.other 3000, m;my.rest 3000"
+        )
+    };
+    let comparison = compare(SETTING, &stacks(300, 3700), &stacks(3800, 300));
+    assert_eq!(findings(&comparison), ["my.validate Slower +35.0%", "my.render Faster -34.0%"]);
+}
+
+#[test]
 fn a_lock_that_has_all_of_the_waiting_is_no_load() {
     let waits = |samples: u32| format!("serve;my.book;my.assign;lock {samples}");
     let comparison = compare(Setting { is_waiting: true, ..SETTING }, &waits(100), &waits(1200));
