@@ -113,6 +113,37 @@ fn a_process_that_runs_out_of_memory_every_40_minutes_has_a_finding() {
     let report = past.get(&client, "regressions", 0..120, "loop");
     let finding = &report["regressions"][0];
     assert!(finding["kind"] == "growth" && finding["function"] == "leak", "{report}");
+    assert!(report["services"][0]["reason"].as_str().is_some_and(|it| it.contains("count as restarts")), "{report}");
+}
+
+#[test]
+fn two_slow_leaks_are_both_steady() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push_each(&client, "two.inuse_space", "", 0..60, |minute: i64| {
+        let held = (100 + minute) * MIB;
+        format!("main.load {}\nmain.remember {}\nmain.audit {held}", 40 * MIB, 2 * held)
+    });
+    let report = past.get(&client, "growth", 0..60, "two");
+    for (row, name, per_hour) in [(0, "main.remember", 120.0), (1, "main.audit", 60.0)] {
+        let row = &report["rows"][row];
+        assert!(row["name"] == name && row["isSteady"] == true, "{report}");
+        assert!((row["perHour"].as_f64().unwrap() / MIB as f64 - per_hour).abs() < 3.0, "{report}");
+    }
+}
+
+#[test]
+fn leaked_goroutines_of_a_library_are_named_by_their_first_function() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    let reader = "net/http.(*persistConn).readLoop";
+    past.push_each(&client, "conn.inuse_space", "", 0..60, |minute: i64| {
+        let parked = |entry: &str, level: i64| format!("{entry};runtime.selectgo;runtime.gopark {}\n", level * MIB);
+        parked(reader, minute + 1) + &parked("os/signal.loop", 100)
+    });
+    assert_eq!(past.get(&client, "growth", 0..60, "conn")["rows"][0]["name"], reader);
 }
 
 #[test]

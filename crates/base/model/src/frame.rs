@@ -94,6 +94,11 @@ pub fn is_defer_wrapper(frame: &str) -> bool {
     frame.contains(".deferwrap")
 }
 
+/// Returns whether a function is that in which the stacks of all waiting goroutines end.
+pub fn is_parking(frame: &str) -> bool {
+    frame == "runtime.gopark"
+}
+
 /// Removes `[…]` and `<…>` after a name. Those at its start, as in `<T as Trait>::f` and `f.<locals>.g`, are no arguments.
 fn without_generics(name: &str) -> Cow<'_, str> {
     if !name.contains(['<', '[']) {

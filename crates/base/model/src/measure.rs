@@ -135,7 +135,7 @@ fn scaled(value: f64, units: &[(&str, f64)], plain: &str) -> String {
 /// Formats a number with three significant digits, and at most six decimals.
 pub fn number(value: f64) -> String {
     match value.abs() * 1.0005 {
-        0.0 => "0".to_owned(),
+        ..0.000_000_5 => "0".to_owned(),
         size if size >= 1.0 => three_digits(value),
         size => format!("{value:.*}", (2.0 - size.log10().floor()).min(6.0) as usize),
     }

@@ -79,6 +79,7 @@ impl Session {
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let selected = rebuilds.as_ref().filter(|images| is_selected(&history.version_label, &images.digests.tag));
         let (found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
+        let assumes_restart = found.iter().any(|(detected, _)| detected.assumes_restart);
         let mut regressions: Vec<Regression> = found.into_iter().map(|(_, regression)| regression).collect();
         regressions.retain(|one| is_selected(&one.version_label, &one.version));
         let deploys =
@@ -90,6 +91,9 @@ impl Session {
             _ if partial => (CheckStatus::Partial, Some("the stacks exceed querier.max_query_bytes")),
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
+            }
+            Sufficiency::Enough if assumes_restart => {
+                (CheckStatus::Examined, Some("sudden falls count as restarts, so an emptied cache looks like a leak"))
             }
             Sufficiency::Enough if history.mixes_workloads => {
                 (CheckStatus::Examined, Some("its many workloads are examined together: select one by its label"))

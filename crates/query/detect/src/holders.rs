@@ -1,10 +1,12 @@
 //! Divides memory or waiting among its holders. The holder of a stack is its innermost own function, or else its last one.
+//! For a parked goroutine, it is then the first one.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
 use flamestore_compare::{CallSite, call_sites};
 use flamestore_flamegraph::Tree;
+use flamestore_model::frame::is_parking;
 use foldhash::HashMap;
 
 use crate::history::{History, HistoryScope};
@@ -65,7 +67,9 @@ impl Holders {
         let total = tree.total().max(1) as f64;
         let name = |node: u32| (node != 0).then(|| tree.name_of(node));
         let mut is_within = vec![false];
+        let mut entries = vec![0];
         for (node, parent) in tree.parents().iter().enumerate().skip(1) {
+            entries.push(if *parent == 0 { node as u32 } else { entries[*parent as usize] });
             is_within.push(is_within[*parent as usize] || name(node as u32) == owners.common_caller.as_deref());
         }
         let mut shares = BTreeMap::new();
@@ -75,6 +79,8 @@ impl Holders {
                 && is_within[node]
             {
                 (function, None, None)
+            } else if own == 0 && is_parking(tree.name_of(node as u32)) {
+                (tree.name_of(entries[node]), None, None)
             } else if own == 0 {
                 (tree.name_of(node as u32), None, name(tree.parents()[node]))
             } else {

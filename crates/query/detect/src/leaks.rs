@@ -138,10 +138,15 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
     let large: Vec<&str> = last.holders.functions().filter(|it| last.holders.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.
-    let doubling: Vec<&str> = large.iter().copied().filter(|function| doubles(levels, function)).collect();
+    let mut other_leaks: Vec<&str> =
+        large.iter().copied().filter(|function| grows_steadily(levels, function)).collect();
+    // Rising load looks like several slow leaks. That is too little for an alert, or if hardly anything has stayed.
+    if demands.is_for_alerts || levels.without(&other_leaks).last().is_none_or(|rest| *rest < min_held) {
+        other_leaks.retain(|function| doubles(levels, function));
+    }
     let mut leaks: Vec<Leak> = Vec::new();
     for function in large {
-        let mut growing = doubling.clone();
+        let mut growing = other_leaks.clone();
         if !growing.contains(&function) {
             growing.push(function);
         }
@@ -184,11 +189,14 @@ fn has_few_samples(points: &[(f64, f64)]) -> bool {
     growth.powi(2) < MIN_SAMPLES * squares && steps.iter().all(|step| *step > -mean / 2.0)
 }
 
-fn doubles(levels: &Levels, function: &str) -> bool {
+fn grows_steadily(levels: &Levels, function: &str) -> bool {
     let points = levels.of(function);
     let constant_load = vec![1.0; points.len()];
-    matches!(points[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
-        && Ramp::fit(&points, &constant_load).is_some()
+    Ramp::fit(&points, &constant_load).is_some()
+}
+
+fn doubles(levels: &Levels, function: &str) -> bool {
+    matches!(levels.of(function)[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
 }
 
 /// Returns whether a holder grows faster than the rest of its process, or doubles while it is nearly all of that.
