@@ -60,7 +60,7 @@ fn harmless_changes_pass_the_build() {
     for (version, line) in [
         ("longer", "cost per instance 0.0% (noise ±0.8%): no function changed beyond noise\n"),
         ("renamed", "0.00 cores 0.20 cores +0.20 cores moved reason (was in cause)\n"),
-        ("busy", "cost per instance +100.0% (noise ±0.8%): everything grew alike\n"),
+        ("busy", "cost per instance +100.0% (noise ±0.8%): most functions grew alike\n"),
         ("busy", "1.00 cores 2.00 cores +1.00 cores load (more load"),
     ] {
         let ran = diff(&fleet, version, "regression>0%");

@@ -166,7 +166,7 @@ test('one more sample, a new name and doubled load are no regressions', async ({
   const stacks = (name: string, n: number, rest: number) => `main;${name} ${n}\nmain;parse 300\nmain;rest ${rest}`;
   for (const [service, before, after, count, verdict] of [
     ['sample', stacks('rare', 1, 699), stacks('rare', 2, 698), 1, 'within usual variation'],
-    ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'everything grew alike'],
+    ['load', stacks('a', 100, 600), 'main;a 200\nmain;parse 600\nmain;rest 1200', 30, 'most grew alike'],
     ['rename', stacks('oldName', 100, 600), stacks('newName', 100, 600), 30, 'code moved'],
   ] as const) {
     await page.goto(await deploy(server, service, before, after, count));

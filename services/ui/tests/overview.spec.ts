@@ -22,7 +22,7 @@ test('a gap, more pods and more load are grey, and a slower function is named', 
   for (const name of [
     'gap: 0 % baseline incomplete',
     'pods: +100 % 1 → 2 instances',
-    'load: +100 % everything grew alike',
+    'load: +100 % most grew alike',
     'slow: +20 % audit grew',
   ]) {
     await expect(page.getByRole('link', { name, exact: true })).toBeVisible();
@@ -68,7 +68,7 @@ test('among 311 services a small one that tripled is first, after five queries',
   // CPU time of both days, memory in use, and versions.
   expect(calls).toEqual(['Series', ...times(4, () => 'SelectQuantities')]);
   await page.getByRole('button', { name: 'Explain 1 change' }).click();
-  await expect(rows.first()).toContainText('everything grew alike');
+  await expect(rows.first()).toContainText('most grew alike');
 
   // Back returns to the row that was clicked.
   for (const left of [211, 111]) await page.getByRole('button', { name: `Show more (${left} left)` }).click();

@@ -158,8 +158,8 @@ fn side(scope: &Scope) -> MergeRequest {
 fn verdict(report: &Report, gauge: Gauge) -> String {
     let words = match report.verdict {
         Conclusion::Changed => "some functions changed beyond noise",
-        Conclusion::GrewAlike => "all functions grew alike",
-        Conclusion::ShrankAlike => "all functions shrank alike",
+        Conclusion::GrewAlike => "most functions grew alike",
+        Conclusion::ShrankAlike => "most functions shrank alike",
         Conclusion::Unchanged | Conclusion::NoData => "no function changed beyond noise",
     };
     let change = report.change.unwrap_or_default() * 100.0;

@@ -80,6 +80,9 @@ impl Toolbox {
 
 /// Says for which services the absence of a regression means nothing.
 fn checks(report: &RegressionReport) -> Vec<String> {
+    if report.services.is_empty() {
+        return vec!["Nothing was examined: there are no profiles of CPU, memory or locks.".to_owned()];
+    }
     let statuses = [
         (CheckStatus::Examined, "Examined"),
         (CheckStatus::Insufficient, "Too little data to judge"),
@@ -170,6 +173,7 @@ mod tests {
             status,
             reason: None,
         };
+        assert!(checks(&RegressionReport::default())[0].starts_with("Nothing was examined"));
         let services = vec![check("cart", CheckStatus::Examined), check("job", CheckStatus::Insufficient)];
         assert_eq!(
             checks(&RegressionReport { services, ..RegressionReport::default() }),

@@ -89,8 +89,9 @@ fn program_name(service: &str, workload: Option<&str>) -> String {
 pub const ALL_FUNCTIONS: &str = "(all functions)";
 
 /// Qualifies an empty list of regressions.
-pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. A version that \
-    costs more in all functions alike is found only while it runs beside the previous one; a comparison shows its total.";
+pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, one in a single instance, and one that looks \
+    like load: most functions grew alike, or a function kept its cost while each instance got less load. A comparison \
+    shows the last two.";
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.

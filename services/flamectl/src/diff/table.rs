@@ -157,7 +157,7 @@ fn names(rows: &[&Row]) -> String {
 
 fn result(report: &Report) -> String {
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
-    let alike = format!("everything {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
+    let alike = format!("most functions {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
     let slower = count(RowKind::Slower);
     let faster = count(RowKind::Faster);
     let functions = format!(

@@ -113,7 +113,7 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
             "{none}; most grew alike by {}, which may be the machine or a longer recording: 'total>N%' fails on that",
             signed(report.common)
         ),
-        (false, true) if cost > 0.0 => format!("{none}; {of_cost}, which may be load"),
+        (false, true) if cost > 0.0 && !report.is_of_runs() => format!("{none}; {of_cost}, which may be load"),
         (false, true) => none,
         (false, false) => listed(&named),
     };

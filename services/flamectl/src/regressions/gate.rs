@@ -53,7 +53,7 @@ impl Gate<'_> {
 
     fn enough(&self, report: &RegressionReport) -> Result<(), String> {
         if report.services.is_empty() {
-            return Err("no service has profiles in the range".to_owned());
+            return Err("no service has profiles of CPU, memory or locks in the range".to_owned());
         }
         let versions = self.version.map(|version| versions_meant(version, &report.deploys));
         let is_deployed = |check: &ServiceCheck, min_duration: Duration| {

@@ -29,7 +29,7 @@ export function findingOf({ verdict, isBeyondNoise, concurrent, left, rows }: Co
   }
   const direction = verdict === 'grew-alike' ? 'grew' : 'shrank';
   // Sides that ran at the same time had about the same load.
-  return { text: `everything ${direction} alike`, tone: concurrent ? direction : 'quiet' };
+  return { text: `most ${direction} alike`, tone: concurrent ? direction : 'quiet' };
 }
 
 function scalingOf({ left, right }: Comparison): 'more' | 'fewer' | undefined {
