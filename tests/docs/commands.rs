@@ -142,9 +142,13 @@ fn documented_commands_succeed() {
         println!("{location}: {command}");
         // By default, curl succeeds even if the status is an error.
         let command = command.replace("curl ", "curl --fail-with-body ");
-        // The exit code is 1 if a condition is true.
-        let is_judged = command.contains("--fail-if");
-        shell(&if is_judged { format!("{{ {command}\n}} || [ $? -eq 1 ]") } else { command });
+        // The exit code is 1 if a condition is true, and 10 because the history here is too short to show a leak.
+        let verdict =
+            [("--fail-if", 1), ("flamectl growth", 10)].into_iter().find(|(words, _)| command.contains(words));
+        shell(&match verdict {
+            Some((_, code)) => format!("{{ {command}\n}} || [ $? -eq {code} ]"),
+            None => command,
+        });
         ran += 1;
     }
     assert!(ran >= 20, "{ran} commands were run");
