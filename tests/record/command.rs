@@ -41,6 +41,13 @@ fn signals_reach_the_command_and_its_death_is_that_of_flamectl() {
 }
 
 #[test]
+fn a_command_starts_without_blocked_signals() {
+    let dir = tempdir().unwrap();
+    let mut running = Running::start(&mut record(&dir, &["-o", "out", "--", "grep", "SigBlk", "/proc/self/status"]));
+    assert_eq!(running.line(), "SigBlk:\t0000000000000000");
+}
+
+#[test]
 fn mistakes_have_their_exit_codes() {
     let dir = tempdir().unwrap();
     for (options, code, words) in [

@@ -1,7 +1,8 @@
 //! Runs the command of `flamectl record`, with its signals and its exit code.
 //!
-//! The command starts as a copy of flamectl that stops itself, and executes the program when perf is attached. So even a short
-//! program is profiled from its first instruction.
+//! The command starts as a copy of flamectl that waits for SIGCONT, and executes the program when perf is attached. So even a
+//! short program is profiled from its first instruction. The copy does not stop itself: the kernel hangs up on a process group
+//! with a stopped member if the shell of that group exits.
 
 use std::ffi::OsString;
 use std::io;
@@ -12,7 +13,7 @@ use std::time::Duration;
 
 use clap::Args;
 use flamestore_record::{Stat, add_with_node_options};
-use nix::sys::signal::{Signal, kill, raise};
+use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
 use signal_hook::iterator::SignalsInfo;
@@ -23,7 +24,7 @@ use super::system::{OWN_PROGRAM, adopt_orphans, ignored_signals, is_from_kernel}
 use super::{POLL, say};
 use crate::failure::Failure;
 
-/// Execute a command after SIGCONT.
+/// Execute a command after SIGCONT, which the caller has blocked.
 #[derive(Debug, Args)]
 pub(crate) struct Exec {
     #[arg(last = true, required = true)]
@@ -32,7 +33,9 @@ pub(crate) struct Exec {
 
 /// If the program cannot be executed, the exit codes are those of a shell.
 pub(crate) fn exec(Exec { command }: &Exec) -> ! {
-    let _ = raise(Signal::SIGSTOP);
+    let start = SigSet::from(Signal::SIGCONT);
+    let _ = start.wait();
+    let _ = start.thread_unblock();
     let error = Command::new(&command[0]).args(&command[1..]).exec();
     say(&format!("cannot run {}: {error}", command[0].display()));
     exit(if error.kind() == io::ErrorKind::NotFound { 127 } else { 126 })
@@ -73,8 +76,13 @@ impl Launched {
         adopt_orphans();
         let mut copy = Command::new(OWN_PROGRAM);
         add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
-        let child = copy.spawn().map_err(|error| Failure::file(OWN_PROGRAM, &error))?;
-        while Stat::of(child.id()).is_some_and(|stat| stat.state != 'T' && !stat.has_exited()) {
+        // The copy inherits the mask, so it cannot miss the signal.
+        let start = SigSet::from(Signal::SIGCONT);
+        let _ = start.thread_block();
+        let child = copy.spawn();
+        let _ = start.thread_unblock();
+        let child = child.map_err(|error| Failure::file(OWN_PROGRAM, &error))?;
+        while Stat::of(child.id()).is_some_and(|stat| matches!(stat.state, 'R' | 'D')) {
             thread::sleep(Duration::from_millis(1));
         }
         Ok(Some(Launched { child }))
@@ -117,7 +125,7 @@ pub(super) fn exit_like(status: ExitStatus) -> ! {
 }
 
 impl Drop for Launched {
-    /// After a failure of flamectl, no stopped copy must remain.
+    /// After a failure of flamectl, no waiting copy must remain.
     fn drop(&mut self) {
         let _ = self.child.kill();
     }
