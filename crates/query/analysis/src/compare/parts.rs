@@ -17,6 +17,8 @@ use crate::stacktraces::MergeRequest;
 /// Maximum numbers of slices and of single instances.
 const SLICES: i64 = 6;
 const INSTANCES: usize = 6;
+/// The last slice of a baseline is set apart only if it has this many others.
+const MIN_INNER_SLICES: usize = 3;
 /// The number of steps that the costs of the slices are computed from.
 const STEPS: i64 = 600;
 /// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
@@ -121,11 +123,11 @@ impl Parts {
         self.names.is_empty() || other.names.is_empty() || self.has_instances_of(other)
     }
 
-    /// Returns the last slice, if a later side starts where this one ends, and all other slices exist.
+    /// Returns the last slice, if a later side starts where this one ends, and enough other slices show the variation.
     pub(super) fn slice_before(&self, later: &Parts) -> Option<usize> {
-        let last = SLICES as usize - 1;
+        let last = self.parts.iter().rposition(|part| part.is_slice)?;
         let is_adjacent = limits_ms(self.range?)[1] == limits_ms(later.range?)[0];
-        (is_adjacent && self.parts.get(last)?.is_slice).then_some(last)
+        (is_adjacent && last >= MIN_INNER_SLICES).then_some(last)
     }
 
     /// Returns whether the data begins and ends within the range.
