@@ -73,9 +73,10 @@ fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
         let server = Server::start(&FLAGS);
         let client = server.client();
         let past = Past::start();
-        for (version, signs) in [(0, before), (1, after)] {
-            push_version(&client, &past, version, 4, |pod| {
-                format!("main.serve;main.Write 20000\nmain.serve;main.Sign {}", signs[pod])
+        for group in 0..4 {
+            past.push_each(&client, "shop.cpu", &format!("pod={group}-#"), 0..120, |minute| {
+                let sign = if minute < 60 { before[group] } else { after[group] };
+                format!("main.serve;main.Write 20011\nmain.serve;main.Sign {sign}\nmain.serve;main.Log 1")
             });
         }
         let side = |from: i64| json!({"profileTypeID": CPU, "labelSelector": "{}", "start": past.time_ms(from), "end": past.time_ms(from + 60) - 1});
@@ -83,7 +84,7 @@ fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
         assert_eq!([&row["name"], &row["kind"]], ["main.Sign", "slower"], "{row}");
         row["instanceNames"].clone()
     };
-    assert_eq!(named([3000; 4], [3000, 3000, 3000, 30_000]), json!(["1-3"]));
+    assert_eq!(named([3000; 4], [3000, 3000, 3000, 30_000]), json!(["3-0", "3-1", "3-2"]));
     assert_eq!(named([20_000, 100, 100, 100], [23_000, 3100, 3100, 3100]), Value::Null);
 }
 
