@@ -318,7 +318,7 @@ class Installed(unittest.TestCase):
     def test_an_upgrade_does_not_move_the_address_of_logins(self) -> None:
         auth = {"auth": {"enabled": True}}
         self.apply(auth)
-        self.apply(auth | {"ingress": INGRESS})
+        self.assertIn("api.external-url=https://p.example.org", self.apply(auth | {"ingress": INGRESS}).partition("does not know this address")[2])
         workload = self.call("GET", f"/apis/apps/v1/namespaces/{self.namespace}/statefulsets/flamestore")
         self.assertNotIn("-api.external-url", json.dumps(workload))
 
