@@ -131,6 +131,20 @@ fn values_without_effect_are_listed_after_the_installation() {
 }
 
 #[test]
+#[ignore = "needs Helm"]
+fn the_notes_name_namespaces_that_have_a_tenant_and_are_not_scraped() {
+    if !has("helm") {
+        return;
+    }
+    let tenants = "discovery.enabled=true,discovery.tenants.a=x,discovery.tenants.b=y";
+    let install = ["install", "profiles", ".", "--dry-run=client", "--set", tenants];
+    let multitenancy = ["--set", "pyroscope.structuredConfig.multitenancy_enabled=true"];
+    let notes = |more: &[&str]| run(helm(&install).args(multitenancy).args(more), LIMIT);
+    assert!(notes(&["--set", "discovery.namespaces={a}"]).contains("discovery.namespaces lacks them: b."));
+    assert!(!notes(&[]).contains("lacks them"));
+}
+
+#[test]
 #[ignore = "needs Helm, kube-apiserver, etcd and Python"]
 fn installations_and_upgrades_keep_replicas_volumes_and_rights() {
     if ["helm", "kube-apiserver", "etcd"].into_iter().all(has) && tools::python_has("yaml") {
