@@ -89,5 +89,20 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
 fn warning(path: &str, absence: &Absence) -> Option<String> {
     let is_usual =
         matches!(absence.reason, AbsenceReason::NoLabel | AbsenceReason::NotListed | AbsenceReason::External);
-    (!is_usual).then(|| format!("{path} is from the current folder, because {}", absence.message))
+    // A moved repository is also `NotListed`, although the operator has listed it.
+    let has_moved = absence.message.contains(" has moved: ");
+    (!is_usual || has_moved).then(|| format!("{path} is from the current folder, because {}", absence.message))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_local_file_does_not_hide_that_the_repository_has_moved() {
+        let warn =
+            |message: &str| warning("a.go", &Absence { reason: AbsenceReason::NotListed, message: message.to_owned() });
+        assert!(warn("host/a/b has moved: add its new address to source_repositories").is_some());
+        assert!(warn("host/a/b is not in source_repositories").is_none());
+    }
 }
