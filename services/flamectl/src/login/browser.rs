@@ -39,6 +39,7 @@ pub(super) fn fetch_code(opener: &str, link: &str) -> Result<String, Failure> {
     let link = format!("{link}&listener={}", listener.local_addr().map_err(no_port)?);
     eprintln!("Confirm in the browser. If none opens, open this link on this machine, or use --no-browser:");
     writeln!(io::stdout(), "{link}")?;
+    eprintln!("Waiting for the confirmation. Ctrl-C cancels.");
 
     let mut browser = Command::new(opener);
     browser.arg(link).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
