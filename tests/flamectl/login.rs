@@ -94,6 +94,15 @@ fn a_pasted_code_gives_a_private_token_for_one_url_until_the_logout() {
 }
 
 #[test]
+fn a_login_at_the_address_of_a_page_points_to_the_url() {
+    let dir = tempfile::tempdir().unwrap();
+    let (server, _) = start_server(dir.path());
+    let url = format!("http://{}/pre/explore", server.http());
+    let output = command(&url, dir.path()).arg("login").output().unwrap();
+    assert!(String::from_utf8_lossy(&output.stderr).contains("check the URL and its path prefix"), "{output:?}");
+}
+
+#[test]
 fn only_the_ui_gets_a_code_and_only_for_the_own_machine() {
     let dir = tempfile::tempdir().unwrap();
     let (server, browser) = start_server(dir.path());

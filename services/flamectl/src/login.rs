@@ -7,6 +7,7 @@ use std::io::{self, BufRead, Read, Write};
 
 use clap::Args;
 use flamestore_auth::{new_token, token_sha256};
+use http::StatusCode;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -42,7 +43,14 @@ struct Issued {
 pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
     let url = client.url();
     let file = token_file(url)?;
-    let session: Value = serde_json::from_str(&client.get("/api/v1/session")?).map_err(Failure::bad_answer)?;
+    let session = client.get("/api/v1/session").map_err(|failure| match failure.status {
+        // This route needs no credential, so the request has missed it.
+        Some(StatusCode::UNAUTHORIZED) if client.given_credential().is_none() => {
+            Failure::new(Exit::Refused, format!("{url} offers no login (401): check the URL and its path prefix"))
+        }
+        _ => failure,
+    })?;
+    let session: Value = serde_json::from_str(&session).map_err(Failure::bad_answer)?;
     if session["authEnabled"].as_bool() != Some(true) {
         eprintln!("{url} needs no login.");
         return Ok(Exit::Done);
