@@ -91,10 +91,27 @@ fn ask_for_code(link: &str) -> Result<String, Failure> {
     eprintln!("Open this link in a browser on any machine, and confirm there:");
     writeln!(io::stdout(), "{link}")?;
     eprint!("Paste the code: ");
-    let mut line = String::new();
-    io::stdin().lock().take(MAX_CODE_BYTES).read_line(&mut line).map_err(|e| Failure::file("-", &e))?;
-    if line.trim().is_empty() {
-        return Err(Failure::usage("no code was given"));
+    read_code(io::stdin().lock())
+}
+
+/// Returns the first line that is not blank, without the whitespace that copying can add.
+fn read_code(input: impl BufRead) -> Result<String, Failure> {
+    for line in Read::take(input, MAX_CODE_BYTES).lines() {
+        let code: String = line.map_err(|e| Failure::file("-", &e))?.split_whitespace().collect();
+        if !code.is_empty() {
+            return Ok(code);
+        }
     }
-    Ok(line.trim().to_owned())
+    Err(Failure::usage("no code was given"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whitespace_in_and_before_a_pasted_code_is_ignored() {
+        assert_eq!(read_code("\n \r\n ab c\td \r\n".as_bytes()), Ok("abcd".to_owned()));
+        assert_eq!(read_code("\n \n".as_bytes()), Err(Failure::usage("no code was given")));
+    }
 }
