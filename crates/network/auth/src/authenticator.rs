@@ -313,7 +313,7 @@ impl<'a> Check<'a> {
         // A token of another installation cannot be told from one whose secret was replaced: neither decrypts.
         let message = match purpose {
             Purpose::Token { .. } => {
-                "the token is of another installation, or its session has ended: check the URL, or log in again"
+                "the token is of another installation, or its session or grant has ended: check the URL, or log in again"
             }
             Purpose::Cookie | Purpose::Code { .. } => "the session has ended: log in again",
         };

@@ -319,6 +319,7 @@ async fn an_altered_token_and_one_of_another_installation_are_refused() {
     let refusal = bearer(&token).to(&with_url).await.unwrap_err();
     assert_eq!(refusal.reason, SessionEnded);
     assert!(refusal.message.contains("another installation"), "{}", refusal.message);
+    assert!(refusal.message.contains("session or grant has ended"), "{}", refusal.message);
     assert!(with_url.redeem_code(&code, "verifier", None).await.is_err());
     assert!(session(&cookie).to(&with_url).await.is_ok(), "only the URL differs, and cookies are not bound to it");
     let session_key_file = Some(other.site.write("key", "the-key-of-another-installation"));
