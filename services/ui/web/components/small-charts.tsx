@@ -22,7 +22,7 @@ interface ChartProps {
   link: string;
   selection: Selection;
   group?: string;
-  /** Is told the value of a label that has only one, which then has no chart. */
+  /** Is told the value of a label that has only one, which then has no chart. It is empty if no profile has the label. */
   onSingle?(value: string | undefined): void;
 }
 
@@ -33,7 +33,7 @@ function SmallChart({ title, link, selection, group = '', onSingle }: ChartProps
     selection.type,
   );
   const { data } = chart;
-  const single = group && data?.values === 1 ? data.lines[0]?.name : undefined;
+  const single = group && data?.values === 1 ? (data.lines[0]?.labels[group] ?? '') : undefined;
   useEffect(() => onSingle?.(single), [single]);
   if (single !== undefined) return null;
   return (
@@ -104,7 +104,8 @@ interface Props {
 /** A selection by each of its labels, and in each of its profile types. */
 export function SmallCharts({ choice, selection, labels, types }: Props) {
   const [singles, setSingles] = useState<ReadonlyMap<string, string | undefined>>(new Map());
-  const constant = labels.filter((group) => singles.get(group) !== undefined);
+  const withoutChart = labels.filter((group) => singles.get(group) !== undefined);
+  const constant = withoutChart.filter((group) => singles.get(group));
   const byLabel = labels.map((group) => {
     const onSingle = (value: string | undefined) => setSingles((known) => new Map(known).set(group, value));
     const link = href('label-explorer', changed(location.value.params, { group, sort: null }));
@@ -119,7 +120,7 @@ export function SmallCharts({ choice, selection, labels, types }: Props) {
     });
   return (
     <>
-      <Grid title={`${typeOf(selection).title} by each label`} charts={byLabel} hidden={constant.length}>
+      <Grid title={`${typeOf(selection).title} by each label`} charts={byLabel} hidden={withoutChart.length}>
         {constant.length > 0 && (
           <p class="quiet constant-labels">
             Labels with one value: {constant.map((group) => `${group}=${singles.get(group)}`).join(', ')}
