@@ -69,13 +69,14 @@ fn a_finding_counts_the_pods_that_changed() {
 
 #[test]
 fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
-    let named = |before: [usize; 4], after: [usize; 4]| {
+    // The values are those of pod 1 and of each other pod.
+    let named = |before: [usize; 2], after: [usize; 2]| {
         let server = Server::start(&FLAGS);
         let client = server.client();
         let past = Past::start();
-        for group in 0..4 {
-            past.push_each(&client, "shop.cpu", &format!("pod={group}-#"), 0..120, |minute| {
-                let sign = if minute < 60 { before[group] } else { after[group] };
+        for (version, [leader, other]) in [(0, before), (1, after)] {
+            push_version(&client, &past, version, 12, |pod| {
+                let sign = if pod == 1 { leader } else { other };
                 format!("main.serve;main.Write 20011\nmain.serve;main.Sign {sign}\nmain.serve;main.Log 1")
             });
         }
@@ -84,8 +85,8 @@ fn a_pod_that_always_had_more_of_a_function_is_not_named_for_a_growth_in_all() {
         assert_eq!([&row["name"], &row["kind"]], ["main.Sign", "slower"], "{row}");
         row["instanceNames"].clone()
     };
-    assert_eq!(named([3000; 4], [3000, 3000, 3000, 30_000]), json!(["3-0", "3-1", "3-2"]));
-    assert_eq!(named([20_000, 100, 100, 100], [23_000, 3100, 3100, 3100]), Value::Null);
+    assert_eq!(named([1000, 1000], [30_000, 1000]), json!(["1-1"]));
+    assert_eq!(named([30_000, 100], [31_000, 1100]), Value::Null);
 }
 
 #[test]

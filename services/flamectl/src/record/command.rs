@@ -33,7 +33,7 @@ pub(crate) struct Exec {
 
 /// If the program cannot be executed, the exit codes are those of a shell.
 pub(crate) fn exec(Exec { command }: &Exec) -> ! {
-    let start = SigSet::from(Signal::SIGCONT);
+    let start = SigSet::from_iter([Signal::SIGCONT]);
     let _ = start.wait();
     let _ = start.thread_unblock();
     let error = Command::new(&command[0]).args(&command[1..]).exec();
@@ -77,7 +77,7 @@ impl Launched {
         let mut copy = Command::new(OWN_PROGRAM);
         add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
         // The copy inherits the mask, so it cannot miss the signal.
-        let start = SigSet::from(Signal::SIGCONT);
+        let start = SigSet::from_iter([Signal::SIGCONT]);
         let _ = start.thread_block();
         let child = copy.spawn();
         let _ = start.thread_unblock();

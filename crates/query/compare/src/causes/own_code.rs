@@ -62,11 +62,11 @@ impl Search<'_> {
         unmoved.before > (1.0 - MOST_OF_CHANGE) * best.set.before && differs(unmoved)
     }
 
-    /// Returns the own function with the most evident change in the direction of a wrapper of all requests.
+    /// Returns the own function with the most evident change like that of a wrapper of all requests, unless it wraps them too.
     fn handler_like(&self, wrapper: Candidate, candidates: &[Candidate]) -> Option<Candidate> {
-        let is_handler = |function: u32| self.locator.is_own(function) && self.is_specific(function);
         let handlers = candidates.iter().copied().filter(|candidate| {
-            matches!(self.keys.all[candidate.key], Key::Total(function) if is_handler(function))
+            matches!(self.keys.all[candidate.key], Key::Total(function) if self.locator.is_own(function))
+                && candidate.set.before < MOST_OF_CHANGE * wrapper.set.before
                 && candidate.has_grown() == wrapper.has_grown()
         });
         self.choose(&Vec::from_iter(handlers))

@@ -71,7 +71,7 @@ fn more_requests_beside_a_constant_background_are_load_and_hide_no_cause() {
 fn two_slower_handlers_of_three_are_no_load() {
     let slower = service(1000) + ", serve;my.trace;route;my.list;encode 1500, serve;my.trace;route;my.show;render 1200";
     let comparison = compare(SETTING, &service(1000), &slower);
-    assert_eq!(findings(&comparison), ["encode Slower +25.0%", "render Slower +20.0%"]);
+    assert_eq!(findings(&comparison), ["my.list Slower +25.0%", "render Slower +20.0%"]);
 }
 
 #[test]
