@@ -47,7 +47,7 @@ pub(crate) async fn regressions<H: History>(
         let last_run = &fleet.runs[last.life.run];
         let affected = extent(history, &ranked, last, latest).await?;
         let mut detected = describe(reader, fleet, last_run, latest, affected).await?;
-        detected.assumes_restart = processes.iter().any(|process| process.life.follows_fall);
+        detected.assumes_restart = last.life.follows_fall || last.life.ends_with_fall;
         trace_back(reader, &ranker, first, earliest, &mut detected).await?;
         if detected.version.is_some() && is_rolled_back(fleet, &fleet.runs[first.life.run], last_run) {
             detected.ended_ms = Some(last_run.until_ms);

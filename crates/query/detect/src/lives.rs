@@ -70,6 +70,7 @@ pub(crate) struct Life {
     pub(crate) is_fast: bool,
     /// It starts with a fall of the level, which is only taken for a restart.
     pub(crate) follows_fall: bool,
+    pub(crate) ends_with_fall: bool,
 }
 
 /// The lasting growth of a total.
@@ -248,7 +249,7 @@ impl<H: History> Ranker<'_, H> {
         let timeline = Arc::new(timeline);
         let start_ms = instance.scope.from_ms.max(timeline.whole.from_ms);
         let mut lives = Vec::new();
-        for scope in self.split(&instance.scope, &timeline).into_iter().rev() {
+        for (later_lives, scope) in self.split(&instance.scope, &timeline).into_iter().rev().enumerate() {
             let rise = Rise::of(&timeline, &scope, self.measure);
             if self.demands.admits(&scope, rise) {
                 let follows_fall = scope.from_ms > start_ms;
@@ -258,6 +259,7 @@ impl<H: History> Ranker<'_, H> {
                     timeline: timeline.clone(),
                     is_fast: rise.is_fast,
                     follows_fall,
+                    ends_with_fall: later_lives > 0,
                 });
             }
         }

@@ -80,8 +80,9 @@ impl GrowthReport {
     }
 
     fn hourly(&self, growth: f64) -> String {
-        let sign = if growth < 0.0 { '-' } else { '+' };
-        format!("{sign}{}/h", Measure::of(&self.unit).show_mean(growth.abs()))
+        let size = Measure::of(&self.unit).show_mean(growth.abs());
+        let sign = if growth < 0.0 && size != "0" { '-' } else { '+' };
+        format!("{sign}{size}/h")
     }
 
     /// Returns the largest steady growth.

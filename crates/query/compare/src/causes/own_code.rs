@@ -45,10 +45,11 @@ impl Search<'_> {
     fn has_unmoved_own_code(&self, best: Candidate, members: &[bool]) -> bool {
         let mut unmoved = Sums::ZERO;
         let mut within = BTreeMap::new();
-        for (node, own) in self.own.iter().enumerate() {
+        for (node, stored) in self.stacks.own.iter().enumerate() {
             match self.locator.owner(node) {
-                Some(owner) if members[node] => *within.entry(owner).or_insert(Sums::ZERO) += *own,
-                Some(_) => unmoved += *own,
+                // An earlier round may have removed a handler that kept its cost, as if it had shrunk.
+                Some(owner) if members[node] => *within.entry(owner).or_insert(Sums::ZERO) += Sums::of(*stored),
+                Some(_) => unmoved += self.own[node],
                 None => {}
             }
         }

@@ -72,6 +72,10 @@ fn two_slower_handlers_of_three_are_no_load() {
     let slower = service(1000) + ", serve;my.trace;route;my.list;encode 1500, serve;my.trace;route;my.show;render 1200";
     let comparison = compare(SETTING, &service(1000), &slower);
     assert_eq!(findings(&comparison), ["my.list Slower +25.0%", "render Slower +20.0%"]);
+    // With little work in the background, the steady handler is the most evident change.
+    let quiet = |stacks: &str| stacks.replace("timer;tick 1000, pool;poll 1000, stats;send 1000", "timer;tick 600");
+    let comparison = compare(SETTING, &quiet(&service(1000)), &quiet(&slower));
+    assert_eq!(findings(&comparison), ["my.list Slower +41.7%", "render Slower +33.3%"]);
 }
 
 #[test]
