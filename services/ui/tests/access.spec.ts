@@ -142,7 +142,9 @@ test('an empty server with default limits loads demo data after an error, shows 
   await expect(page.locator('.service')).toHaveCount(9);
   await page.getByRole('button', { name: 'Remove the demo…' }).click();
   await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
-  await expect(page.locator('.service-main')).toHaveText(['demo', 'demo-catalog', 'demo-llvm']);
+  // Two of them have the same cost, so their order is open.
+  const names = async () => (await page.locator('.service-main').allInnerTexts()).sort();
+  await expect.poll(names).toEqual(['demo', 'demo-catalog', 'demo-llvm']);
   await expect(page.locator('.regression-row')).toHaveCount(0);
   expect(problems).toEqual([]);
   await context.close();
