@@ -117,7 +117,7 @@ impl Profiler for FlightRecorder {
     fn take(&mut self, is_last: bool) -> Result<Taken, Problem> {
         // While two recordings overlap, the JVM keeps its sampler and its compiled code. If the next one cannot start,
         // the session starts again and reports why.
-        let next = if is_last { None } else { begin(&self.jvm, &self.recording).ok() };
+        let next = if is_last || self.name.is_none() { None } else { begin(&self.jvm, &self.recording).ok() };
         let usage = self.account.cut(next.is_none());
         let file = std::mem::replace(&mut self.name, next).map(|name| self.end(&name)).unwrap_or_default();
         let mut seen = Seen { period_nanos: period_millis(&self.recording) * 1_000_000, ..Seen::default() };

@@ -166,11 +166,13 @@ impl Session {
         };
         let mut earlier_nanos = i64::try_from(earlier.as_nanos()).unwrap_or_default();
         loop {
-            let is_last = loop {
+            let (is_last, has_stopped) = loop {
                 version.update(self.process);
                 let is_last = self.stop.wait(TICK) || !self.is_alive() || self.has_left_runtime(&version);
-                if is_last || !profiler.is_running() || clock.since(started) >= target.interval {
-                    break is_last;
+                // Asking can move time into the next profile, so one must follow.
+                let has_stopped = !is_last && !profiler.is_running();
+                if is_last || has_stopped || clock.since(started) >= target.interval {
+                    break (is_last, has_stopped);
                 }
                 // A profiler that fails at once must not clear its problem for a moment.
                 if !has_reported && clock.since(started) >= SETTLING {
@@ -199,7 +201,7 @@ impl Session {
             earlier_nanos = 0;
             self.report(true, problems);
             // Naming the addresses of a large program takes seconds. If it has ended meanwhile, its last samples remain.
-            if is_last || (!profiler.is_running() && self.is_alive()) {
+            if is_last || (has_stopped && self.is_alive()) {
                 return Ok(());
             }
             start_nanos = end_nanos;
