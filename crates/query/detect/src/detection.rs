@@ -88,7 +88,8 @@ pub struct Detected {
     pub cost: f64,
     /// The growth of the level of one instance.
     pub growth_per_hour: Option<f64>,
-    /// A sudden fall of the level was taken for a restart.
+    /// A sudden fall of the level was taken for a restart. It is not stored.
+    #[serde(skip)]
     pub assumes_restart: bool,
     /// Set for a lock.
     #[serde(default, skip_serializing_if = "Option::is_none")]
