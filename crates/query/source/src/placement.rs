@@ -111,7 +111,8 @@ fn is_in_block(language: Language, text: &str, name: &str, line: usize) -> bool 
         if code.split(separates_words).any(|word| word == name || (language == Language::Go && word.ends_with(name))) {
             block_indent = Some(block_indent.map_or(indent, |start| start.min(indent)));
         }
-        awaited = language.awaited_after(code, awaited);
+        let without_escapes = code.replace(r"\\", "").replace("\\\"", "").replace(r"\'", "");
+        awaited = language.awaited_after(&without_escapes, awaited);
     }
     block_indent.is_some()
 }
@@ -156,6 +157,8 @@ type Id = string;";
     fn a_pattern_in_a_string_opens_no_comment() {
         let text = "function routes() {\n  app.get('/*', page); // it's the last\n}\nfunction start() {}";
         assert_eq!(accepted("a.js", text, "routes"), [1, 2, 3]);
+        let go = "func Load() {\n\trun(\"\\\"\" + `\nSELECT`)\n}\nfunc Save() {}";
+        assert_eq!(accepted("a.go", go, "a.Load"), [1, 2, 3, 4]);
     }
 
     #[test]
