@@ -21,12 +21,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
 pub use growth::GrowthRequest;
+use history::StoredHistory;
 pub(crate) use history::version_label;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
-
-const LIMITS_OF_LOCKS: &str =
-    "a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM";
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RegressionRequest {
@@ -57,6 +55,25 @@ pub struct DeploysRequest {
     pub subject: Subject,
 }
 
+/// Returns the limits of a search that had enough data, if it has any.
+fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool) -> Option<String> {
+    let mut limits = Vec::new();
+    if assumes_restart {
+        limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
+    }
+    if history.mixes_workloads {
+        limits.push("its many workloads are examined together: select one by its label");
+    }
+    if history.versions > MAX_DEPLOYS {
+        limits.push("only the latest of many versions are compared: use a shorter range");
+    }
+    if history.measure().is_lock_time {
+        limits
+            .push("a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM");
+    }
+    (!limits.is_empty()).then(|| limits.join("; "))
+}
+
 impl Session {
     pub(crate) async fn deploys(
         &self,
@@ -78,10 +95,10 @@ impl Session {
         };
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let selected = rebuilds.as_ref().filter(|images| is_selected(&history.version_label, &images.digests.tag));
-        let (found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
-        let assumes_restart = found.iter().any(|(detected, _)| detected.assumes_restart);
-        let mut regressions: Vec<Regression> = found.into_iter().map(|(_, regression)| regression).collect();
-        regressions.retain(|one| is_selected(&one.version_label, &one.version));
+        let (mut found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
+        found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
+        let limits = limits_of(&history, found.iter().any(|(detected, _)| detected.assumes_restart));
+        let regressions: Vec<Regression> = found.into_iter().map(|(_, regression)| regression).collect();
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
@@ -92,17 +109,7 @@ impl Session {
             _ if history.misses_leaks && regressions.is_empty() => {
                 (CheckStatus::Insufficient, Some("the profiler sends only new objects, so it cannot see a leak"))
             }
-            Sufficiency::Enough if assumes_restart => {
-                (CheckStatus::Examined, Some("sudden falls count as restarts, so an emptied cache looks like a leak"))
-            }
-            Sufficiency::Enough if history.mixes_workloads => {
-                (CheckStatus::Examined, Some("its many workloads are examined together: select one by its label"))
-            }
-            Sufficiency::Enough if history.versions > MAX_DEPLOYS => {
-                (CheckStatus::Examined, Some("only the latest of many versions are compared: use a shorter range"))
-            }
-            Sufficiency::Enough if history.measure().is_lock_time => (CheckStatus::Examined, Some(LIMITS_OF_LOCKS)),
-            Sufficiency::Enough => (CheckStatus::Examined, None),
+            Sufficiency::Enough => (CheckStatus::Examined, limits.as_deref()),
             Sufficiency::NoData => (CheckStatus::Insufficient, Some("there are no profiles in the range")),
             Sufficiency::TooShort => (CheckStatus::Insufficient, Some("the history is too short for a baseline")),
             Sufficiency::TooFewSamples => (CheckStatus::Insufficient, Some("the profiles have too few samples")),

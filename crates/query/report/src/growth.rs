@@ -81,7 +81,7 @@ impl GrowthReport {
 
     fn hourly(&self, growth: f64) -> String {
         let size = Measure::of(&self.unit).show_mean(growth.abs());
-        let sign = if growth < 0.0 && size != "0" { '-' } else { '+' };
+        let sign = if growth < 0.0 && size.split(' ').next() != Some("0") { '-' } else { '+' };
         format!("{sign}{size}/h")
     }
 

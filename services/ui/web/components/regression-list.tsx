@@ -126,7 +126,7 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
         title="The analysis is incomplete for"
         checks={checks.filter(({ status }) => status !== 'insufficient' && status !== 'examined')}
       />
-      <Unjudged title="The check of locks has limits for" checks={limited.filter(({ reason }) => reason)} />
+      <Unjudged title="The search has limits for" checks={limited.filter(({ reason }) => reason)} />
     </section>
   );
 }
