@@ -79,9 +79,9 @@ impl Search<'_> {
         let is_small = finding.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
         // Work that has also changed far outside the place was not replaced there.
         let max_part = MAX_REMAINING * finding.part_within(place).unwrap_or(0.0);
-        for opposite in all.iter().filter(|other| !is_small && other.finding.change(scale) * sign < 0.0) {
+        for opposite in all.iter().filter(|other| other.finding.change(scale) * sign < 0.0) {
             if let Some(part) = opposite.finding.part_within(place)
-                && (part <= max_part || one.is_beside(opposite))
+                && ((!is_small && part <= max_part) || one.is_beside(opposite))
             {
                 others = others.without(opposite.finding.best.set.times(part));
             }

@@ -87,6 +87,9 @@ fn a_faster_function_does_not_hide_the_slower_one_beside_it() {
     };
     let comparison = compare(SETTING, &stacks(300, 3700), &stacks(3800, 300));
     assert_eq!(findings(&comparison), ["my.validate Slower +35.0%", "my.render Faster -34.0%"]);
+    let among_idle_threads = |validate, render| stacks(validate, render) + ", pool;wait 130000";
+    let comparison = compare(SETTING, &among_idle_threads(300, 3700), &among_idle_threads(3800, 300));
+    assert_eq!(findings(&comparison), ["my.validate Slower +2.5%", "my.render Faster -2.4%"]);
 }
 
 #[test]
