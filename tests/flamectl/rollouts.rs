@@ -32,7 +32,7 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     for passing in [["--version", "2"], ["--min-share", "9%"]] {
         let passed = regressions(&[&["--fail"], &passing[..]].concat());
         assert!(passed.text().starts_with("No regressions from "), "{passed:?}");
-        assert!(passed.text().contains("in all functions alike"), "{passed:?}");
+        assert!(passed.text().contains("most functions grew alike"), "{passed:?}");
     }
     regressions(&["--fail", "--version", "2", "--min-duration", "1h"]).failed(10, "less than --min-duration");
     regressions(&["--fail", "--version", "4", "--wait", "300ms"]).failed(10, "no service changed to version 4");

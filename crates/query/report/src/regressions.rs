@@ -89,9 +89,9 @@ fn program_name(service: &str, workload: Option<&str>) -> String {
 pub const ALL_FUNCTIONS: &str = "(all functions)";
 
 /// Qualifies an empty list of regressions.
-pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, one in a single instance, and one that looks \
-    like load: most functions grew alike, or a function kept its cost while each instance got less load. A comparison \
-    shows the last two.";
+pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. It also misses one \
+    that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost \
+    while each instance got less load. A comparison shows those.";
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.

@@ -117,8 +117,9 @@ function AnalysisResult({ of: { service, period, report, error }, fitting }: { o
       {report && <Rows of={fitting(report.regressions)} period={period} />}
       {report?.regressions.length === 0 && checks.some(({ status }) => status === 'examined') && (
         <p class="quiet">
-          The search can miss a small change, one in a single instance, and one that looks like load: most functions
-          grew alike, or a function kept its cost while each instance got less load. Compare shows the last two.
+          The search can miss a small change, or one in a single instance. It also misses one that a saving beside it
+          offsets, and one that looks like load: most functions grew alike, or a function kept its cost while each
+          instance got less load. Compare shows those.
         </p>
       )}
       <Unjudged title="Too little data for" checks={checks.filter(({ status }) => status === 'insufficient')} />
