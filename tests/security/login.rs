@@ -60,7 +60,7 @@ impl Site {
         browser.is_refused(first, "`state` is not");
         let callback = browser.authorize(&page);
         let mut copy = browser.clone();
-        assert_eq!(browser.finish(second, &callback), format!("../../../{DEEP_LINK}"));
+        assert_eq!(browser.finish(second, &callback), format!("../../../{DEEP_LINK}"), "{}", second.log());
         second.wait_for_log(" user=owner subject=");
         let session = browser.session(first);
         let facts = ["name", "method", "roles", "tenants"].map(|field| session[field].clone());

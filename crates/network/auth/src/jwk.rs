@@ -55,8 +55,11 @@ impl Key {
                 Material::Rsa(RsaPublicKeyComponents { n, e: number(jwk.e)? })
             }
             ("EC", Some(name @ ("P-256" | "P-384"))) => {
+                let length = if name == "P-256" { 32 } else { 48 };
+                let x = padded(number(jwk.x)?, length)?;
+                let y = padded(number(jwk.y)?, length)?;
                 // The first byte marks an uncompressed point.
-                Material::Curve { name: name.to_owned(), point: [vec![4], bytes(jwk.x)?, bytes(jwk.y)?].concat() }
+                Material::Curve { name: name.to_owned(), point: [vec![4], x, y].concat() }
             }
             ("OKP", Some(name @ "Ed25519")) => Material::Curve { name: name.to_owned(), point: bytes(jwk.x)? },
             _ => return None,
@@ -77,6 +80,11 @@ impl Key {
             _ => false,
         }
     }
+}
+
+/// Some issuers leave out the leading zeros of a coordinate. Returns `None` if it is too long.
+fn padded(number: Vec<u8>, length: usize) -> Option<Vec<u8>> {
+    Some([vec![0; length.checked_sub(number.len())?], number].concat())
 }
 
 /// The result of checking the signature of a JWT.
@@ -120,5 +128,19 @@ impl KeySet {
         } else {
             Signed::UnknownKey
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_coordinate_without_its_leading_zero_gets_it_back() {
+        let [x, y] = [31, 32].map(|length| BASE64_URL_SAFE_NO_PAD.encode(vec![7; length]));
+        let text = serde_json::json!({"keys": [{"kty": "EC", "crv": "P-256", "x": x, "y": y}]}).to_string();
+        let KeySet(keys) = KeySet::parse(&text).unwrap();
+        let Material::Curve { point, .. } = &keys[0].material else { panic!("the key is not that of a curve") };
+        assert_eq!(*point, [vec![4, 0], vec![7; 63]].concat());
     }
 }
