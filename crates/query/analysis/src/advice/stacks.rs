@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::{CallSite, CallTree};
 use flamestore_flamegraph::{FrameTree, ProfileMerge};
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of, is_defer_wrapper};
 
 use super::rules::{
     GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule,
@@ -75,6 +75,7 @@ impl Function {
         // Generated code has no library, and nobody can edit it. A bundle has own code too.
         let is_own = matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
             && !origin.library.is_empty()
+            && !is_defer_wrapper(&name)
             && !foreign.contains(&*origin.library);
         let role = match number_of_rule(&name, &origin.library, file) {
             _ if is_start_up(&name, &origin.library, file) => Role::StartUp,
