@@ -147,7 +147,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
                 if let Some(warning) = args.version.as_deref().and_then(|tag| gate::moved_tag(tag, &report.deploys)) {
                     eprintln!("flamectl: {warning}");
                 }
-                if args.fail_on_locks && !gate::has_locks(&report) {
+                if args.fail_on_locks && !report.has_locks() {
                     eprintln!("flamectl: no lock was judged: no thread has waited, or the profiler for locks is off");
                 }
                 let written = write(client, &report, args.output, color);

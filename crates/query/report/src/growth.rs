@@ -80,8 +80,9 @@ impl GrowthReport {
     }
 
     fn hourly(&self, growth: f64) -> String {
-        let size = Measure::of(&self.unit).show_mean(growth.abs());
-        let sign = if growth < 0.0 && size.split(' ').next() != Some("0") { '-' } else { '+' };
+        let measure = Measure::of(&self.unit);
+        let size = measure.show_mean(growth.abs());
+        let sign = if growth < 0.0 && size != measure.show_mean(0.0) { '-' } else { '+' };
         format!("{sign}{size}/h")
     }
 

@@ -42,6 +42,11 @@ impl RegressionReport {
         }
     }
 
+    /// Returns whether any service has sent profiles of locks.
+    pub fn has_locks(&self) -> bool {
+        self.services.iter().chain(&self.lock_services).any(|check| is_id_of_lock_time(&check.profile_type))
+    }
+
     /// Lists the locks with the other entries again.
     pub fn with_locks(mut self) -> RegressionReport {
         self.regressions.append(&mut self.lock_regressions);

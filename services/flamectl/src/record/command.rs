@@ -24,6 +24,9 @@ use super::system::{OWN_PROGRAM, adopt_orphans, ignored_signals, is_from_kernel}
 use super::{POLL, say};
 use crate::failure::Failure;
 
+/// Lets the waiting copy execute the command.
+const START: Signal = Signal::SIGCONT;
+
 /// Execute a command after SIGCONT, which the caller has blocked.
 #[derive(Debug, Args)]
 pub(crate) struct Exec {
@@ -33,7 +36,7 @@ pub(crate) struct Exec {
 
 /// If the program cannot be executed, the exit codes are those of a shell.
 pub(crate) fn exec(Exec { command }: &Exec) -> ! {
-    let start = SigSet::from_iter([Signal::SIGCONT]);
+    let start = SigSet::from_iter([START]);
     let _ = start.wait();
     let _ = start.thread_unblock();
     let error = Command::new(&command[0]).args(&command[1..]).exec();
@@ -77,7 +80,7 @@ impl Launched {
         let mut copy = Command::new(OWN_PROGRAM);
         add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
         // The copy inherits the mask, so it cannot miss the signal.
-        let start = SigSet::from_iter([Signal::SIGCONT]);
+        let start = SigSet::from_iter([START]);
         let _ = start.thread_block();
         let child = copy.spawn();
         let _ = start.thread_unblock();
@@ -95,7 +98,7 @@ impl Launched {
     /// Lets the command run to its end, and calls `meanwhile` often. The kernel keeps its CPU time until [`Launched::wait`].
     pub(super) fn run(&mut self, signals: &mut Signals, mut meanwhile: impl FnMut()) -> io::Result<()> {
         let pid = Pid::from_raw(self.pid().cast_signed());
-        kill(pid, Signal::SIGCONT)?;
+        kill(pid, START)?;
         loop {
             // The terminal has sent its keys and its size to the command, too. Its hangup reaches only the leader of a session.
             for info in signals.0.pending().filter(|info| !is_from_kernel(info) || info.si_signo == SIGHUP) {

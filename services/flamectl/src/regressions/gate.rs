@@ -7,7 +7,7 @@ use flamestore_flamegraph::quantity::QuantityKind;
 use flamestore_model::ProfileType;
 use flamestore_model::kubernetes::short_digest;
 use flamestore_report::regressions::{
-    CheckStatus, DeployMark, Regression, RegressionReport, RegressionState, ServiceCheck, is_lock_time,
+    CheckStatus, DeployMark, Regression, RegressionReport, RegressionState, ServiceCheck,
 };
 
 use crate::columns::plain;
@@ -108,12 +108,6 @@ pub(super) fn moved_tag(version: &str, deploys: &[DeployMark]) -> Option<String>
     ))
 }
 
-/// Returns whether any service has sent profiles of locks.
-pub(super) fn has_locks(report: &RegressionReport) -> bool {
-    let mut checks = report.services.iter().chain(&report.lock_services);
-    checks.any(|check| ProfileType::parse(&check.profile_type).is_ok_and(|one| is_lock_time(&one)))
-}
-
 /// Servers up to 0.4 do not name the container of a deploy.
 fn concerns(deploy: &DeployMark, check: &ServiceCheck) -> bool {
     deploy.service == check.service
@@ -189,9 +183,9 @@ mod tests {
         report.lock_services[0].status = CheckStatus::Skipped;
         assert!(gate(false).judge(&report).is_ok());
         assert_eq!(gate(true).judge(&report).unwrap_err().exit, Exit::Partial);
-        assert!(has_locks(&report));
+        assert!(report.has_locks());
         report.lock_services.clear();
-        assert!(!has_locks(&report));
+        assert!(!report.has_locks());
     }
 
     #[test]
