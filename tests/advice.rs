@@ -77,7 +77,8 @@ fn advice_has_its_measured_cost_its_callers_and_a_link_in_the_api_flamectl_and_m
     let client = server.client();
     let past = Past::start();
     push(&client, &past, "shop", MINUTES, |_| {
-        "main.serve;main.check;regexp.MustCompile;regexp.compile 6000\nmain.serve;main.a;regexp.Compile 700\n\
+        "main.serve;main.check;regexp.MustCompile;regexp.compile 6000\n\
+         main.serve;main.a;main.a.deferwrap1;regexp.Compile 700\n\
          main.serve;main.b;regexp.Compile 500\nruntime.gcBgMarkWorker 7000\nruntime.bgsweep 800"
     });
     past.push_each(&client, "shop.alloc_space", "", MINUTES, |_| {
