@@ -12,8 +12,8 @@ use flamestore_model::{LabelQuery, LabelsWanted, Select, TimeRange};
 use serde_json::{Value, json};
 
 use crate::summaries::{
-    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, maintain, quantities, run, series, set_limits,
-    summary_objects,
+    HOUR_MS, MINUTE_MS, START_MS, assert_same, costs, cpu_of, filled, maintain, profile, push, quantities, run, series,
+    set_limits, summary_objects,
 };
 use crate::support::{TYPE, World, runtime, tenant_of};
 
@@ -55,6 +55,19 @@ fn time_series_and_labels_with_few_values_need_no_block() {
             assert_eq!(blocks_read(&world, costs_by("function", selector)).await, 0, "{selector}");
         }
         assert_eq!(blocks_read(&world, costs_by("version", "{}")).await, 0);
+    });
+}
+
+#[test]
+fn late_profiles_of_most_services_cause_one_read_of_the_blocks() {
+    runtime().block_on(async {
+        let world = filled(6).await;
+        let late = (0..3).map(|service| profile(&world, service, 0, START_MS + 5 * HOUR_MS + 1, TYPE));
+        push(&world, late.collect()).await;
+        world.engine().flush().await.unwrap();
+        let request = quantities(TYPE, "{}", DAY, QuantityOptions::default());
+        let without_summaries = run(&world, request.clone(), false).await.reads.blocks;
+        assert_eq!(blocks_read(&world, request).await, without_summaries);
     });
 }
 

@@ -145,13 +145,13 @@ impl Plan {
 
     fn add(&mut self, choice: Choice, selection: Selection) {
         let Choice { summary, range, lacks_samples, is_final } = choice;
-        let Selection { services, groups, label_sets, missed, decided, lacks_history } = selection;
+        let Selection { services, groups, label_sets, missed, is_mostly_missed, lacks_history } = selection;
         self.listing.completeness.add_if(lacks_history, Missing::History);
         if is_day(&summary) && missed.len() > if lacks_samples { 0 } else { MAX_MISSED_IN_DAY } {
             self.coarse_days.push(summary.window);
         }
         self.opened.extend(summary.files.clone());
-        if missed.len() > decided && !is_final {
+        if is_mostly_missed && !is_final {
             self.rest.entry(None).or_default().push(range);
             return;
         }

@@ -33,8 +33,8 @@ pub(super) struct Selection {
     pub(super) label_sets: HashSet<LabelSet>,
     /// The services that only samples can answer for.
     pub(super) missed: BTreeSet<String>,
-    /// The number of sections that were chosen or ruled out.
-    pub(super) decided: usize,
+    /// Most services are missed, so one read of all samples is cheaper than one for each of them.
+    pub(super) is_mostly_missed: bool,
     pub(super) lacks_history: bool,
 }
 
@@ -42,6 +42,8 @@ pub(super) struct Selection {
 struct Selecting {
     question: Arc<Question>,
     choice: Choice,
+    /// Those of services, not of groups.
+    sections: Arc<[Section]>,
     found: Selection,
     label_names: HashSet<String>,
     /// The sections whose groups must decide.
@@ -76,7 +78,7 @@ impl Question {
 
     async fn try_select(self: Arc<Self>, mut choice: Choice) -> Result<(Choice, Selection), Fault> {
         let Some(files) = choice.summary.files.clone() else {
-            return Ok(Selecting::new(self, choice, &[]).finish());
+            return Ok(Selecting::new(self, choice, Arc::from([])).finish());
         };
         let sections = if self.known.is_empty() || self.needs.select.profile_type.is_some() {
             self.read(&*files, SectionScope::Service).await?
@@ -92,8 +94,8 @@ impl Question {
                 }
             }
         }
-        let selecting = Selecting::new(self.clone(), choice, &sections);
-        let selecting = blocking(move || selecting.with_services(&sections)).await??;
+        let selecting = Selecting::new(self.clone(), choice, sections);
+        let selecting = blocking(move || selecting.with_services()).await??;
         if selecting.undecided.is_empty() {
             return Ok(selecting.finish());
         }
@@ -127,7 +129,7 @@ impl Question {
 
 impl Selecting {
     /// Starts with the services that have changed since the summary was written.
-    fn new(question: Arc<Question>, choice: Choice, sections: &[Section]) -> Self {
+    fn new(question: Arc<Question>, choice: Choice, sections: Arc<[Section]>) -> Self {
         let mut found = Selection { lacks_history: choice.summary.changed.is_none(), ..Selection::default() };
         for service in choice.summary.changed.iter().flatten().filter(|service| question.admits(service)) {
             // The section of a service is better than its late profiles alone.
@@ -142,6 +144,7 @@ impl Selecting {
         Selecting {
             question,
             choice,
+            sections,
             found,
             label_names: HashSet::default(),
             undecided: Vec::new(),
@@ -150,19 +153,15 @@ impl Selecting {
         }
     }
 
-    fn with_services(mut self, sections: &[Section]) -> Result<Self, Fault> {
-        let question = self.question.clone();
+    fn with_services(mut self) -> Result<Self, Fault> {
+        let (question, sections) = (self.question.clone(), self.sections.clone());
         let names = self.compared_labels();
         let needs_marks = matches!(question.needs.content, Content::Load | Content::Code(_));
         let is_read = |name: &str| names.iter().any(|it| it == name) || (needs_marks && MARK_LABELS.contains(&name));
-        for section in sections.iter().filter(|section| question.admits(&section.service)) {
-            if question.knows(section) {
-                self.found.decided += 1;
-                continue;
-            }
+        for section in sections.iter().filter(|section| question.admits(&section.service) && !question.knows(section)) {
             let labels = SharedLabels::parse_only(&section.labels, &is_read)?;
             match self.verdict(section, &labels) {
-                Verdict::Excluded => self.found.decided += 1,
+                Verdict::Excluded => {}
                 Verdict::Chosen => self.choose(section, &labels)?,
                 Verdict::NeedsGroups => self.undecided.push((section.clone(), labels)),
                 Verdict::NeedsSamples => self.miss(section),
@@ -189,7 +188,6 @@ impl Selecting {
                     Verdict::NeedsGroups | Verdict::NeedsSamples => self.miss(group),
                 }
             }
-            self.found.decided += usize::from(!self.found.missed.contains(&*section.service));
         }
         Ok(self)
     }
@@ -200,6 +198,11 @@ impl Selecting {
         let is_answered = |service: &str| !found.missed.contains(service);
         found.services.retain(|chosen| is_answered(&chosen.section.service));
         found.groups.retain(|chosen| is_answered(&chosen.section.service));
+        if !found.missed.is_empty() {
+            let services = self.sections.iter().map(|section| &*section.service);
+            let answered = HashSet::from_iter(services.filter(|it| self.question.admits(it) && is_answered(it)));
+            found.is_mostly_missed = found.missed.len() > answered.len();
+        }
         let set = |name: String| vec![Label { name: name.into(), value: Arc::default() }];
         found.label_sets.extend(self.label_names.into_iter().map(set));
         (self.choice, found)
@@ -252,7 +255,6 @@ impl Selecting {
 
     fn choose(&mut self, section: &Section, labels: &SharedLabels) -> Result<(), Fault> {
         let needs = &self.question.needs;
-        self.found.decided += usize::from(section.scope == SectionScope::Service);
         match needs.content {
             Content::LabelNames => {
                 for name in SharedLabels::parse_names(&section.labels)? {
