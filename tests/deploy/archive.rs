@@ -55,7 +55,14 @@ fn repository() -> PathBuf {
 
 /// Checks that the archive has the manual, and that every link in it leads to a file of the archive.
 fn check_manual(manual: &Path) {
-    for file in ["docs/using/tutorial.md", "docs/using/shop.py", "docs/flame-graph.png", "helm/flamestore/README.md"] {
+    for file in [
+        "docs/using/tutorial.md",
+        "docs/using/shop.py",
+        "docs/flame-graph.png",
+        "helm/flamestore/README.md",
+        "deploy/prometheus/rules/health.yaml",
+        "deploy/grafana/dashboards/operations.json",
+    ] {
         assert!(manual.join(file).is_file(), "the archive lacks {file}");
     }
     let readme = fs::read_to_string(manual.join("README.md")).unwrap();

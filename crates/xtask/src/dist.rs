@@ -173,8 +173,8 @@ fn fill_tree(tree: &Path, binaries: &Path, programs: &[String]) -> Result<(), Fa
     Ok(())
 }
 
-/// Copies the README, and the pages and pictures that its links lead to, directly or through other pages. They keep
-/// their paths, so the links between them work.
+/// Copies the README, and the pages, pictures, alert rules and dashboards that its links lead to, directly or through
+/// other pages. They keep their paths, so the links between them work.
 fn copy_manual(repository: &Path, to: &Path) -> Result<(), Failure> {
     let mut copied = BTreeSet::new();
     let mut pending = vec![PathBuf::from("README.md")];
@@ -210,7 +210,8 @@ fn is_page(path: &Path) -> bool {
 }
 
 fn is_in_manual(path: &Path) -> bool {
-    is_page(path) || path.starts_with("docs") || path == Path::new("LICENSE")
+    let folders = ["docs", "deploy/prometheus", "deploy/grafana"];
+    is_page(path) || folders.iter().any(|folder| path.starts_with(folder)) || path == Path::new("LICENSE")
 }
 
 /// Returns the path in the repository of the file that a relative link of a page leads to.
