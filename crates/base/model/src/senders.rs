@@ -242,9 +242,13 @@ const SENDERS: &[Sender] = &[
 const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, marks: &[], types: "" };
 
 fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
-    let value = |name: &str| match labels.get(name) {
-        None if name == SCOPE => labels.get(SANITISED_SCOPE).unwrap_or_default(),
-        value => value.unwrap_or_default(),
+    // Nearly all conditions are about these two.
+    let scope = labels.get(SCOPE).or_else(|| labels.get(SANITISED_SCOPE)).unwrap_or_default();
+    let spy = labels.get(names::SPY).unwrap_or_default();
+    let value = |name: &str| match name {
+        SCOPE => scope,
+        names::SPY => spy,
+        _ => labels.get(name).unwrap_or_default(),
     };
     let holds = |(name, wanted): &(&str, &str)| match *wanted {
         ANY => !value(name).is_empty(),

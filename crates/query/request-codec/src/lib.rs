@@ -1,7 +1,7 @@
 //! Encodes the requests of query-frontends and the responses of queriers.
 //!
 //! Serde generates two megabytes of machine code for them. These functions are not generic, so that code is compiled
-//! here, at a lower optimisation level than the roles have.
+//! once, and not in each role.
 
 use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits};
 use flamestore_contract::{pack, unpack};

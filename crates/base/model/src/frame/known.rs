@@ -129,7 +129,8 @@ pub(super) fn has_start_of(list: &str, name: &str) -> bool {
 }
 
 pub(super) fn has(list: &str, name: &str) -> bool {
-    list.split(' ').any(|known| known == name)
+    // The search rejects most names, and is much faster than the split.
+    list.contains(name) && list.split(' ').any(|known| known == name)
 }
 
 /// Work that a runtime does because of other code.

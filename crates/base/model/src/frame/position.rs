@@ -35,6 +35,10 @@ impl<'a> NamedPosition<'a> {
     /// | `com/shop/Cart.add:12`, also with `_[j]` | async-profiler |
     pub fn parse(name: &'a str) -> Option<Self> {
         let name = name.trim();
+        // Every form has one of these, and most names have neither.
+        if !name.contains(':') && !name.contains(' ') {
+            return None;
+        }
         if let Some((file, rest)) = name.split_once(ANONYMOUS) {
             let line = with_number(rest).map_or(0, |(_, line)| line);
             return Some(NamedPosition { function: "(anonymous)", file, line, line_text: "" });
@@ -103,6 +107,9 @@ pub fn function_of(name: &str) -> Cow<'_, str> {
 }
 
 pub(super) fn without_line(name: &str) -> Cow<'_, str> {
+    if !name.contains(':') {
+        return name.into();
+    }
     if let Some((file, _)) = name.split_once(ANONYMOUS) {
         return format!("{file}:(anonymous)").into();
     }
