@@ -8,6 +8,9 @@ use crate::locator::{CauseSite, Changed, MOST_OF_CHANGE};
 use crate::noise::{Sums, deviance};
 use crate::sides::Sides;
 
+/// A call with this part of its callee is the only one. Samplers that do not stop the program record a few torn stacks.
+const ONLY_CALL: f64 = 0.98;
+
 /// The meaning of the most likely change of a round.
 pub(super) enum Lead {
     Cause(Candidate),
@@ -18,8 +21,12 @@ pub(super) enum Lead {
 impl Search<'_> {
     pub(super) fn follow(&self, best: Candidate, candidates: &[Candidate]) -> Lead {
         let key = self.keys.all[best.key];
-        if matches!(key, Key::Call(caller, callee) if self.locator.is_own(caller) && self.locator.is_own(callee)) {
-            return Lead::Cause(best);
+        if let Key::Call(caller, callee) = key
+            && self.locator.is_own(caller)
+            && self.locator.is_own(callee)
+        {
+            let is_only_call = |whole: &Candidate| best.set.size() >= ONLY_CALL * whole.set.size();
+            return Lead::Cause(self.in_place_of(best, callee).filter(is_only_call).unwrap_or(best));
         }
         let members = self.layout.members(self.keys, self.stacks, best.key);
         let is_of_all_requests = !self.noise.compares_amounts

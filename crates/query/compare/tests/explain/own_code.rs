@@ -54,6 +54,14 @@ fn a_helper_of_other_code_leaves_the_cause_to_its_new_caller() {
 }
 
 #[test]
+fn a_torn_stack_does_not_move_the_cause_to_the_caller() {
+    let stacks = |sign: u32| {
+        format!("m;my.check;my.sign;hash {sign}, m;my.check;parse 3000, m;dumps;my.sign;hash 1, m;my.rest 4000")
+    };
+    assert_eq!(findings(&compare(SETTING, &stacks(1), &stacks(3500))), ["my.sign Slower +50.0%"]);
+}
+
+#[test]
 fn a_middleware_answers_for_its_own_work_but_not_for_the_requests() {
     assert_eq!(cause_of("serve;my.trace;uuid 900"), ["uuid", "my.trace", "uuid"]);
     assert_eq!(cause_of("serve;my.trace;route;template;query 900"), ["template", "", ""]);
