@@ -159,3 +159,20 @@ fn a_leak_that_is_spread_over_many_functions_names_their_caller() {
     let report = past.get(&client, "regressions", 0..50, "spread");
     assert_eq!(report["regressions"][0]["function"], "main.keep", "{report}");
 }
+
+#[test]
+fn a_leak_that_one_pod_has_inlined_at_times_is_one_finding() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for (pod, inlined_from) in [("pod=a", 20), ("pod=b", 50)] {
+        past.push_each(&client, "inlined.inuse_space", pod, 0..50, |minute: i64| {
+            let in_callee = (minute + 1).min(inlined_from);
+            let [callee, caller] = [in_callee, minute + 2 - in_callee].map(|minutes| minutes * 10 * MIB);
+            format!("main.load {}\nmain.handle;main.remember {callee}\nmain.handle {caller}", 200 * MIB)
+        });
+    }
+    let report = past.get(&client, "regressions", 0..50, "inlined");
+    let functions = Vec::from_iter(report["regressions"].as_array().unwrap().iter().map(|it| &it["function"]));
+    assert_eq!(functions, ["main.handle"], "{report}");
+}

@@ -18,6 +18,8 @@ const SAMPLE_BYTES: f64 = (512 << 10) as f64;
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
 const MIN_FLAT_CELLS: usize = 3;
+/// A holder with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at times.
+const MIN_PART: f64 = 0.1;
 
 /// A life whose stacks were read.
 pub(crate) struct Process<'a> {
@@ -80,8 +82,9 @@ impl<'a> Process<'a> {
         if let Some(caller) = owners.common_caller.clone() {
             let joined = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
             let found = leaks_of_life(ranker, &owners, &life, &joined).await?;
-            if found.iter().any(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
+            if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
                 parts.extend(leaks.into_iter().map(|leak| leak.function));
+                parts.extend(joined_holders(&whole, &joined, MIN_PART * spread.ramp.growth()));
                 parts.retain(|part| found.iter().all(|leak| leak.function != *part));
                 leaks = found;
                 whole = joined;
@@ -97,6 +100,16 @@ impl Leak {
     pub(crate) fn is_given_back(&self, levels: &Levels) -> bool {
         gives_back(&levels.of(&self.function), self.ramp.growth())
     }
+}
+
+/// Returns the holders that have gained an amount, and that a common caller has taken over.
+fn joined_holders(apart: &Levels, joined: &Levels, min_gain: f64) -> Vec<String> {
+    let ([first, .., last], [.., last_joined]) = (&apart.0[..], &joined.0[..]) else { return Vec::new() };
+    let is_part = |function: &&str| {
+        let held = last.holders.amount(function);
+        held - first.holders.amount(function) >= min_gain && last_joined.holders.amount(function) < held / 2.0
+    };
+    last.holders.functions().filter(is_part).map(str::to_owned).collect()
 }
 
 /// Returns the processes in which a function leaks, each with that leak.
