@@ -208,6 +208,11 @@ impl<'a> Evaluation<'a> {
         };
         let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
+        for observation in &self.observations {
+            if let Observation::Analysis(found) = observation {
+                judged.extend(found.iter().map(|candidate| &*candidate.regression.service));
+            }
+        }
         for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {
             let is_judged = screens.get(key).is_some_and(|screened| {
                 screened.judged_from_ms.is_some_and(|from_ms| from_ms <= self.until_ms)
