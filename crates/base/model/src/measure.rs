@@ -188,10 +188,11 @@ impl Gauge {
         }
     }
 
-    /// Formats a level, or an amount for each second.
+    /// Formats a level, or an amount for each second. Seconds for each second are a mean number of cores or threads.
     pub fn show(self, value: f64) -> String {
         match self {
             Gauge::Level(measure) => measure.show_mean(value),
+            Gauge::Rate(Measure::Time(seconds)) => format!("{} threads", number(value * seconds)),
             Gauge::Rate(measure) => format!("{}/s", measure.show_mean(value)),
             Gauge::Cores(seconds) => format!("{} cores", number(value * seconds)),
         }
@@ -296,8 +297,8 @@ mod tests {
         for (id, is_rate, value, shown) in [
             ("process_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 1e9, "1.00 cores"),
             ("process_cpu:cpu:microseconds:cpu:microseconds", true, 1234.0, "0.00123 cores"),
-            ("process_cpu:wall:microseconds:cpu:nanoseconds", true, 1e6, "1.00 s/s"),
-            ("off_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 5e8, "500 ms/s"),
+            ("process_cpu:wall:microseconds:cpu:nanoseconds", true, 1e6, "1.00 threads"),
+            ("off_cpu:cpu:nanoseconds:cpu:nanoseconds", true, 5e8, "0.500 threads"),
             ("memory:alloc_space:kilobytes:space:bytes", true, 2048.0, "2.00 MiB/s"),
             ("mutex:contentions:count:contentions:count", true, 0.25, "0.250/s"),
             ("memory:inuse_space:bytes:space:bytes", false, 1_048_576_000.0, "1000 MiB"),

@@ -2,7 +2,7 @@
 
 use flamestore_model::frame::CodeKind;
 use flamestore_model::marks::{Marks, described};
-use flamestore_model::measure::{Measure, number};
+use flamestore_model::measure::{Gauge, Measure, number};
 use flamestore_model::short_types::UncountedServices;
 use serde::{Deserialize, Serialize};
 
@@ -180,6 +180,7 @@ impl CostReport {
 pub(crate) fn amount(value: f64, unit: &str) -> String {
     match unit.strip_prefix(BYTES) {
         Some(per_time) => format!("{}{per_time}", Measure::BYTES.show_mean(value)),
+        None if unit == "seconds/s" => Gauge::Rate(Measure::Time(1.0)).show(value),
         None => format!("{} {unit}", number(value)),
     }
 }

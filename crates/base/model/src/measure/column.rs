@@ -30,6 +30,7 @@ impl Column {
         let (name, factor) = match gauge {
             Gauge::Cores(seconds) if largest > 0.0 && largest * seconds < MIN_CORES => ("mcores", seconds * 1e3),
             Gauge::Cores(seconds) => ("cores", seconds),
+            Gauge::Rate(Measure::Time(seconds)) => ("threads", seconds),
             Gauge::Level(measure) | Gauge::Rate(measure) => unit_of(measure, largest),
         };
         // The factor allows for rounding, as of 0.9996 to 1.00.
@@ -41,7 +42,7 @@ impl Column {
             (-magnitude(smallest)).clamp(usual, usual + MAX_EXTRA_DIGITS).clamp(0, 9)
         };
         let space = if name.is_empty() { "" } else { " " };
-        let per_time = if matches!(gauge, Gauge::Rate(_)) { "/s" } else { "" };
+        let per_time = if matches!(gauge, Gauge::Rate(Measure::Bytes(_) | Measure::Count)) { "/s" } else { "" };
         Column { factor, unit: format!("{space}{name}{per_time}"), decimals }
     }
 
