@@ -190,6 +190,8 @@ impl Principal {
             _ if self.user.is_some() => "this user of",
             _ => "the credential",
         };
-        reason.because(format!("{holder} {} does not have {needed}", self.name)).of(&self.name)
+        let refusal = reason.because(format!("{holder} {} does not have {needed}", self.name)).of(&self.name);
+        // The credential of a person is the provider, which does not tell an operator whom to give a grant.
+        AuthRefusal { detail: self.user.as_ref().map(|user| format!("{} lacks {needed}", user.name)), ..refusal }
     }
 }
