@@ -67,6 +67,7 @@ impl Site {
         assert_eq!(json!(facts), json!(["owner", "session", ["reader"], ["shop"]]));
         assert!((7000..=7200).contains(&(session["endsAtMs"].as_i64().unwrap() / 1000 - now())), "{session}");
         assert_eq!(["/api/v1/blocks", "/config"].map(|path| browser.status(first, path)), [200, 403]);
+        first.wait_for_log("owner lacks the role admin");
 
         assert_eq!(copy.finish(first, &callback), format!("../../../{DEEP_LINK}#login-failed"));
         copy.is_refused(first, "was used before");
