@@ -33,13 +33,14 @@ pub(crate) async fn regressions<H: History>(
             processes.push(process);
         }
     }
-    // One process can show the parts of a leak whose common caller another one shows.
-    let is_part = |function: &String| processes.iter().any(|process| process.parts.contains(function));
     let is_caller = |function: &String| processes.iter().any(|it| it.owners.common_caller.as_ref() == Some(function));
-    functions.retain(|function| is_caller(function) || !is_part(function));
+    let (callers, others): (Vec<String>, Vec<String>) = functions.into_iter().partition(is_caller);
     let mut found: Vec<Detected> = Vec::new();
-    for function in &functions {
+    for function in callers.iter().chain(&others) {
         let mut leaks = leaking(&processes, function);
+        if !is_caller(function) {
+            leaks.retain(|(_, leak)| !found.iter().any(|caller| is_part_of(leak, caller, &processes)));
+        }
         drop_those_of_load(history, fleet, &mut leaks).await?;
         let Some(&(first, earliest)) = leaks.first() else { continue };
         leaks.sort_by_key(|(process, leak)| (process.life.scope.until_ms, leak.ramp.growth() as i64));
@@ -57,6 +58,12 @@ pub(crate) async fn regressions<H: History>(
         found.push(detected);
     }
     Ok((found, if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough }))
+}
+
+/// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.
+fn is_part_of(leak: &Leak, caller: &Detected, processes: &[Process<'_>]) -> bool {
+    let mut with_caller = processes.iter().filter(|it| it.owners.common_caller.as_ref() == Some(&caller.function));
+    leak.ramp.growth() <= 2.0 * caller.cost && with_caller.any(|process| process.parts.contains(&leak.function))
 }
 
 /// A process that ran for only a part of the time may have seen only rising load. The whole service shows the fall too.

@@ -151,9 +151,12 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
     let large: Vec<&str> = last.holders.functions().filter(|it| last.holders.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.
+    let mut other_leaks = large.clone();
     // Rising load looks like several slow leaks. That is too little for an alert, or if hardly anything has stayed.
-    let is_leak = |it: &&str| (!demands.is_for_alerts || doubles(levels, it)) && grows_steadily(levels, it);
-    let mut other_leaks: Vec<&str> = large.iter().copied().filter(is_leak).collect();
+    if demands.is_for_alerts {
+        other_leaks.retain(|function| doubles(levels, function));
+    }
+    other_leaks.retain(|function| grows_steadily(levels, function));
     if levels.without(&other_leaks).last().is_none_or(|rest| *rest < min_held) {
         other_leaks.retain(|function| doubles(levels, function));
     }

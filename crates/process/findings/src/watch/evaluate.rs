@@ -19,7 +19,7 @@ use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
-use super::state::{Observation, Tracked, WatchedServices};
+use super::state::{Observation, Tracked, WatchedServices, has_ended};
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
 
@@ -210,7 +210,7 @@ impl<'a> Evaluation<'a> {
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
         for observation in &self.observations {
             if let Observation::Analysis(found) = observation {
-                judged.extend(found.iter().map(|candidate| &*candidate.regression.service));
+                judged.extend(found.iter().filter(|it| !has_ended(it)).map(|it| &*it.regression.service));
             }
         }
         for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {

@@ -110,6 +110,10 @@ pub(super) enum Observation {
     Services(WatchedServices),
 }
 
+pub(super) fn has_ended(candidate: &Candidate) -> bool {
+    candidate.regression.ended_ms.is_some() || matches!(candidate.recheck, Recheck::Ended)
+}
+
 impl Tracked {
     fn open(candidate: &Candidate, now_ms: i64) -> Self {
         Tracked {
@@ -295,7 +299,7 @@ impl Findings {
         if let Some(at) = position.or_else(renamed) {
             return self.tracked[at].update(candidate, now_ms);
         }
-        if seen.ended_ms.is_some() || matches!(candidate.recheck, Recheck::Ended) {
+        if has_ended(candidate) {
             return;
         }
         // With more data, an analysis may name a caller or a callee for the same cause. That must not alert again.

@@ -8,7 +8,8 @@ use crate::locator::{CauseSite, Changed, MOST_OF_CHANGE};
 use crate::noise::{Sums, deviance};
 use crate::sides::Sides;
 
-/// A call with this part of its callee is the only one. Samplers that do not stop the program record a few torn stacks.
+/// A call with this share of its callee's samples counts as its only call.
+/// Samplers that do not stop the program record a few torn stacks.
 const ONLY_CALL: f64 = 0.98;
 
 /// The meaning of the most likely change of a round.
