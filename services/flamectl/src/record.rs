@@ -4,6 +4,7 @@ mod command;
 mod sink;
 mod system;
 
+use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -13,7 +14,9 @@ use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
-use flamestore_model::TenantId;
+use flamestore_model::labels::is_legacy_name;
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::{Matcher, Selector, TenantId};
 use flamestore_record::{
     DEFAULT_CPU_BUDGET, Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder,
     TargetSource, remove_node_files,
@@ -314,9 +317,21 @@ fn link(url: &str, connection: &Connection, target: &Target) -> String {
     let kind = target.kinds.first().filter(|kind| **kind != ProfileKind::Cpu);
     let of_type = kind.map_or(String::new(), |kind| format!("{{type={:?}}}", kind.as_str()));
     let mut query = form_urlencoded::Serializer::new(String::new());
-    query.append_pair("query", &format!("{{service_name={:?}}}{of_type}", target.service));
+    query.append_pair("query", &format!("{}{of_type}", selector_of(target)));
     query.extend_pairs(connection.tenant.iter().map(|tenant| ("tenant", tenant)));
     format!("{url}/explore?{}", query.finish())
+}
+
+/// The labels keep a recording apart from the one just before it, such as that of another version.
+fn selector_of(target: &Target) -> Selector {
+    // The server can rename other labels, and a query gives `service` and `type` another meaning.
+    let is_plain = |name: &str| {
+        is_legacy_name(name) && !name.starts_with("__") && ![SERVICE_NAME, "service", "type"].contains(&name)
+    };
+    let labels = BTreeMap::from_iter(target.labels.iter().filter(|(name, _)| is_plain(name)).cloned());
+    let mut matchers = vec![Matcher::equal(SERVICE_NAME, target.service.as_str())];
+    matchers.extend(labels.iter().map(|(name, value)| Matcher::equal(name.as_str(), value.as_str())));
+    Selector { matchers }
 }
 
 /// The standard output belongs to the command. A closed standard error must not end the recording.
