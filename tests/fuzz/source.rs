@@ -18,7 +18,8 @@ struct Host(Vec<u8>);
 #[async_trait::async_trait]
 impl Web for Host {
     async fn get(&self, _: &str, route: &str, accept: &str, _: usize) -> Result<Reply, Fault> {
-        let path = route.split('?').next().unwrap_or_default();
+        // The host ignores the case of a repository's name.
+        let path = route.split('?').next().unwrap_or_default().to_ascii_lowercase();
         let segments: Vec<&str> = path.split('/').collect();
         assert!(segments.starts_with(&["", "repos", "acme", "shop"]) && !segments.contains(&".."), "{route}");
         assert!(!route.contains(['\\', '#']) && !route.contains("%2E") && route.is_ascii(), "{route}");
