@@ -99,11 +99,15 @@ pub(crate) async fn regressions<H: History>(
     grid: &Grid,
     deploys: &[Deploy],
 ) -> Result<Vec<Detected>, H::Error> {
-    let mut found = Vec::new();
+    let mut found: Vec<Detected> = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
         let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
         found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast, deploy.taken_over).await?);
         for suspect in &deploy.contrast.suspects {
+            let was_reported = found.iter().any(|earlier| earlier.function == *suspect.function);
+            if !was_reported && is_restored_by_rollback(reader, fleet, deploy, suspect).await? {
+                continue;
+            }
             let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
             let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
             let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
@@ -134,6 +138,22 @@ pub(crate) async fn regressions<H: History>(
         }
     }
     Ok(found)
+}
+
+/// Returns whether a deploy goes back to an older version, which had that cost before it was replaced.
+async fn is_restored_by_rollback<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    deploy: &Deploy,
+    suspect: &Suspect,
+) -> Result<bool, H::Error> {
+    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+    let older = fleet.runs.iter().take_while(|run| run.version != old.version);
+    let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
+        return Ok(false);
+    };
+    let cell = reader.cell(&earlier.scope(earlier.until_ms - FORMER, earlier.until_ms)).await?;
+    Ok(cell.total > 0.0 && suspect.progress(cell.share(&suspect.keys).value) > 0.6)
 }
 
 /// Returns whether the old instances did that much work until the deploy and then gave it up, as a leader does with its job.

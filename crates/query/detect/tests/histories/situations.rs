@@ -93,6 +93,27 @@ fn a_canary_is_found_and_ends_with_its_rollback() {
 }
 
 #[test]
+fn a_rollback_that_loses_a_saving_is_no_regression() {
+    let (mut plan, _) = with_slow_build(6 * HOUR, 0.1, 0..1);
+    plan.roll_out(1, 3 * HOUR, 0, ALL);
+    plan.roll_out(0, 4 * HOUR, 0, ALL);
+    assert_eq!(plan.finish().detect(0..6 * HOUR).regressions, []);
+}
+
+#[test]
+fn a_slow_version_that_returns_is_reported_again() {
+    // It returns with a second rollout, and with a rollback from its fix.
+    for between in [0, 2] {
+        let (mut plan, name) = with_slow_build(8 * HOUR, 0.1, 1..2);
+        for (build, hour) in [(1, 2), (between, 4), (1, 6)] {
+            plan.roll_out(build, hour * HOUR, 0, ALL);
+        }
+        let found = only(&plan.finish(), 0..8 * HOUR);
+        assert_eq!((found.function, found.since_ms, found.ended_ms), (name, ms(6 * HOUR), None));
+    }
+}
+
+#[test]
 fn a_recheck_sees_a_rollback_in_profiles_of_ten_minutes() {
     let (mut plan, _) = with_slow_build(6 * HOUR, 0.05, 1..2);
     plan.roll_out(1, 3 * HOUR, 0, ALL);
