@@ -65,9 +65,10 @@ fn late_profiles_of_most_services_cause_one_read_of_the_blocks() {
         let late = (0..3).map(|service| profile(&world, service, 0, START_MS + 5 * HOUR_MS + 1, TYPE));
         push(&world, late.collect()).await;
         world.engine().flush().await.unwrap();
-        let request = quantities(TYPE, "{}", DAY, QuantityOptions::default());
-        let without_summaries = run(&world, request.clone(), false).await.reads.blocks;
-        assert_eq!(blocks_read(&world, request).await, without_summaries);
+        let request = |selector| quantities(TYPE, selector, DAY, QuantityOptions::default());
+        let of_one = blocks_read(&world, request("{service_name=\"svc-0\"}")).await;
+        assert!(of_one > 0);
+        assert_eq!(blocks_read(&world, request("{}")).await, of_one);
     });
 }
 
