@@ -103,6 +103,11 @@ impl Suspect {
     pub(crate) fn progress(&self, share: f64) -> f64 {
         (share - self.levels.before) / self.rise()
     }
+
+    /// Returns whether a share is clearly nearer to the new level than to the old one.
+    pub(crate) fn has_risen(&self, share: f64) -> bool {
+        self.progress(share) > 0.6
+    }
 }
 
 #[derive(Debug)]

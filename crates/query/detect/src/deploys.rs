@@ -153,7 +153,7 @@ async fn is_restored_by_rollback<H: History>(
         return Ok(false);
     };
     let cell = reader.cell(&earlier.scope(earlier.until_ms - FORMER, earlier.until_ms)).await?;
-    Ok(cell.total > 0.0 && suspect.progress(cell.share(&suspect.keys).value) > 0.6)
+    Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
 /// Returns whether the old instances did that much work until the deploy and then gave it up, as a leader does with its job.
@@ -195,7 +195,7 @@ async fn belongs_to_version<H: History>(
     }
     let Sides { before: low, after: high } = deploy.contrast.shares(&suspect.keys);
     let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -3.0;
-    let has = |share: Share| suspect.progress(share.value) > 0.6 && low.score(share, 0.0) > 3.0;
+    let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > 3.0;
     let last_ms = before.scope.until_ms;
     let mut scopes = vec![
         old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms),
@@ -226,8 +226,7 @@ fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec
     let first = &fleet.runs[deploys[0].new];
     let (mut carriers, mut keys) = (vec![deploys[0].new], Some(suspect.keys.clone()));
     for (index, run) in fleet.runs.iter().enumerate().skip(deploys[0].new + 1) {
-        let is_rollback = fleet.runs.iter().any(|old| old.version == run.version && old.from_ms < first.from_ms);
-        if is_rollback || !fleet.predecessor(run).is_some_and(|old| carriers.contains(&old)) {
+        if fleet.is_rollback(run, first) || !fleet.predecessor(run).is_some_and(|old| carriers.contains(&old)) {
             continue;
         }
         // A version with too little data is assumed to have it.

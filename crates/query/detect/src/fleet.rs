@@ -139,6 +139,11 @@ impl Fleet {
         self.largest_before(&new.version, new.from_ms)
     }
 
+    /// Returns whether a run has a version that first ran before another run.
+    pub(crate) fn is_rollback(&self, run: &Run, other: &Run) -> bool {
+        self.runs.iter().any(|old| old.version == run.version && old.from_ms < other.from_ms)
+    }
+
     fn largest_before(&self, version: &str, from_ms: i64) -> Option<usize> {
         let last_ms = self.last_before(from_ms)?;
         let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR / 6, last_ms).profiled;

@@ -83,8 +83,8 @@ async fn drop_those_of_load<H: History>(
 
 /// Returns whether only versions from before the first run with a leak follow the last one.
 fn is_rolled_back(fleet: &Fleet, first: &Run, last: &Run) -> bool {
-    let is_older = |run: &Run| fleet.runs.iter().any(|old| old.version == run.version && old.from_ms < first.from_ms);
-    fleet.continues_after(last.until_ms) && fleet.runs.iter().filter(|run| run.until_ms > last.until_ms).all(is_older)
+    let mut later = fleet.runs.iter().filter(|run| run.until_ms > last.until_ms);
+    fleet.continues_after(last.until_ms) && later.all(|run| fleet.is_rollback(run, first))
 }
 
 /// Returns the end of the last process with a leak, if a later one lacks it. A young process can have a leak that is
