@@ -16,6 +16,7 @@ use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
 use flamestore_model::labels::is_legacy_name;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::query_text::KEYWORDS;
 use flamestore_model::{Matcher, Selector, TenantId};
 use flamestore_record::{
     DEFAULT_CPU_BUDGET, Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder,
@@ -324,9 +325,9 @@ fn link(url: &str, connection: &Connection, target: &Target) -> String {
 
 /// The labels keep a recording apart from the one just before it, such as that of another version.
 fn selector_of(target: &Target) -> Selector {
-    // The server can rename other labels, and a query gives `service` and `type` another meaning.
+    // The server can rename other labels.
     let is_plain = |name: &str| {
-        is_legacy_name(name) && !name.starts_with("__") && ![SERVICE_NAME, "service", "type"].contains(&name)
+        is_legacy_name(name) && !name.starts_with("__") && name != SERVICE_NAME && !KEYWORDS.contains(&name)
     };
     let labels = BTreeMap::from_iter(target.labels.iter().filter(|(name, _)| is_plain(name)).cloned());
     let mut matchers = vec![Matcher::equal(SERVICE_NAME, target.service.as_str())];

@@ -22,6 +22,11 @@ use scan::outside_quotes;
 pub use offset::{MAX_OFFSET_MS, parse_offset_ms};
 pub use scan::sides;
 
+const SERVICE: &str = "service";
+const TYPE: &str = "type";
+/// In a query, these names do not select a label of that name.
+pub const KEYWORDS: [&str; 2] = [SERVICE, TYPE];
+
 /// The longest text that is read, in bytes.
 pub const MAX_QUERY_TEXT_BYTES: usize = 128 << 10;
 
@@ -189,8 +194,8 @@ impl QueryText {
                     (names::PROFILE_NAME, MatchOp::Equal) if m.value.contains(':') => {
                         query.says(TypeWanted::Exact(ProfileType::parse(&m.value)?))?;
                     }
-                    ("type", MatchOp::Equal) => query.says(TypeWanted::Short(known_short(&m.value)?))?,
-                    ("service", _) => query.selector.matchers.push(Matcher::new(names::SERVICE_NAME, m.op, m.value)?),
+                    (TYPE, MatchOp::Equal) => query.says(TypeWanted::Short(known_short(&m.value)?))?,
+                    (SERVICE, _) => query.selector.matchers.push(Matcher::new(names::SERVICE_NAME, m.op, m.value)?),
                     _ => query.selector.matchers.push(m),
                 }
             }
