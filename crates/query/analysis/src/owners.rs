@@ -22,18 +22,20 @@ impl Session {
         let service = service.to_owned();
         blocking(move || {
             let own = OwnCode { prefixes: &prefixes, service: &service };
-            let totals = profile.own_totals(own);
+            let mut frames = Vec::new();
+            let totals = profile.own_totals(|frame| {
+                let origin = frame.origin(own);
+                frames.push((function_of(frame.name).into_owned(), !frame.file.is_empty(), origin.clone()));
+                origin
+            });
             let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
             let foreign: HashSet<&str> = foreign.into_iter().collect();
-            let functions = profile.cost_by(|frame| {
-                let origin = frame.origin(own);
-                let is_foreign = foreign.contains(&*origin.library);
-                let tells_more = is_foreign || (!frame.file.is_empty() && origin.kind != CodeKind::Unknown);
-                tells_more.then(|| (function_of(frame.name).into_owned(), origin.kind == CodeKind::Own && !is_foreign))
-            });
             let mut owners = BTreeMap::new();
-            for ((name, is_own), _) in functions {
-                *owners.entry(name).or_insert(true) &= is_own;
+            for (name, has_file, origin) in frames {
+                let is_foreign = foreign.contains(&*origin.library);
+                if is_foreign || (has_file && origin.kind != CodeKind::Unknown) {
+                    *owners.entry(name).or_insert(true) &= origin.kind == CodeKind::Own && !is_foreign;
+                }
             }
             owners
         })

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, ProfiledProgram};
+use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, ProfiledProgram};
 use hashbrown::HashMap;
 
 use crate::profile_merge::ProfileMerge;
@@ -19,10 +19,11 @@ pub struct FrameTree<G> {
 }
 
 impl ProfileMerge {
-    /// Returns the total of each library whose frames look like own code, for [`OwnCode::foreign`].
-    pub fn own_totals(&self, own: OwnCode<'_>) -> Vec<(String, f64)> {
+    /// Returns the total of each library whose frames look like own code, for
+    /// [`OwnCode::foreign`](flamestore_model::frame::OwnCode::foreign).
+    pub fn own_totals(&self, mut origin_of: impl FnMut(Frame<'_>) -> CodeOrigin) -> Vec<(String, f64)> {
         let costs = self.cost_by(|frame| {
-            let origin = frame.origin(own);
+            let origin = origin_of(frame);
             (origin.kind == CodeKind::Own).then_some(origin.library)
         });
         costs.into_iter().map(|(library, cost)| (library, cost.total as f64)).collect()

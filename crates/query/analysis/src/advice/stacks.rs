@@ -128,7 +128,7 @@ struct Stacks {
 
 impl Stacks {
     fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Stacks {
-        let totals = profile.own_totals(own);
+        let totals = profile.own_totals(|frame| frame.origin(own));
         let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
         let foreign = BTreeSet::from_iter(foreign);
         let tree = profile.frame_tree(|frame| Function::of(frame, own, &foreign));

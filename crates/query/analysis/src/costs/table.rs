@@ -159,7 +159,7 @@ impl Table {
             Some(key)
         });
         if has_packages && self.choice.has_kinds() {
-            for (library, total) in profile.own_totals(own) {
+            for (library, total) in profile.own_totals(|frame| frame.origin(own)) {
                 self.add_own_total(&part.service, &library, total * scales.of_both())?;
             }
         }
