@@ -1,5 +1,7 @@
 //! The names that runtimes, standard libraries and common dependencies have.
 
+use std::sync::LazyLock;
+
 use serde::{Deserialize, Serialize};
 
 use super::position::{with_binary, without_position};
@@ -130,7 +132,7 @@ pub(super) fn has_start_of(list: &str, name: &str) -> bool {
 
 pub(super) fn has(list: &str, name: &str) -> bool {
     // The search rejects most names, and is much faster than the split.
-    list.contains(name) && list.split(' ').any(|known| known == name)
+    list.contains(name) && list.as_bytes().split(|byte| *byte == b' ').any(|known| known == name.as_bytes())
 }
 
 /// Work that a runtime does because of other code.
@@ -171,10 +173,10 @@ impl RuntimeWork {
         if binary.ends_with("libjvm.so") && name.starts_with("WorkerThread::run") {
             return Some(RuntimeWork::GarbageCollection);
         }
-        ENTRIES
-            .into_iter()
-            .find(|(_, starts)| starts.split(',').any(|start| name.starts_with(start)))
-            .map(|(work, _)| work)
+        static STARTS: LazyLock<Vec<(RuntimeWork, &str)>> = LazyLock::new(|| {
+            ENTRIES.into_iter().flat_map(|(work, starts)| starts.split(',').map(move |start| (work, start))).collect()
+        });
+        STARTS.iter().find(|(_, start)| name.starts_with(start)).map(|(work, _)| *work)
     }
 
     pub fn words(self) -> &'static str {
