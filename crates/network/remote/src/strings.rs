@@ -53,6 +53,7 @@ pub(crate) fn from_wire(table: Option<wire::StringTable>) -> Result<Strings, Fau
     let wire::StringTable { text, lengths } = table.unwrap_or_default();
     let mut rest = std::str::from_utf8(&text).map_err(|e| malformed("a string table").caused_by(e))?;
     let mut strings = Strings::default();
+    strings.reserve(lengths.len(), text.len());
     for length in lengths {
         let (string, remaining) = rest.split_at_checked(length as usize).ok_or_else(|| malformed("a string table"))?;
         strings.push(string);

@@ -47,6 +47,12 @@ impl Default for Strings {
 }
 
 impl Strings {
+    /// Makes room for `count` more strings with `bytes` in all.
+    pub fn reserve(&mut self, count: usize, bytes: usize) {
+        self.text.reserve_exact(bytes);
+        self.ends.reserve_exact(count);
+    }
+
     #[inline]
     pub fn get(&self, id: u32) -> &str {
         let i = id as usize;
