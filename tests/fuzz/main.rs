@@ -3,6 +3,7 @@
 
 // Records are private to the engine, which has their property tests.
 #[path = "../../crates/storage/engine/src/record.rs"]
+#[expect(dead_code, reason = "the target only decodes and encodes")]
 mod record;
 mod targets;
 
