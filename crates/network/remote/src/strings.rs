@@ -52,8 +52,7 @@ pub(crate) fn to_wire(strings: &Strings) -> wire::StringTable {
 pub(crate) fn from_wire(table: Option<wire::StringTable>) -> Result<Strings, Fault> {
     let wire::StringTable { text, lengths } = table.unwrap_or_default();
     let mut rest = std::str::from_utf8(&text).map_err(|e| malformed("a string table").caused_by(e))?;
-    let mut strings = Strings::default();
-    strings.reserve(lengths.len(), text.len());
+    let mut strings = Strings::with_capacity(lengths.len(), text.len());
     for length in lengths {
         let (string, remaining) = rest.split_at_checked(length as usize).ok_or_else(|| malformed("a string table"))?;
         strings.push(string);

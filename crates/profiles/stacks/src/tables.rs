@@ -42,15 +42,16 @@ pub struct Strings {
 
 impl Default for Strings {
     fn default() -> Self {
-        Strings { text: String::new(), ends: vec![0] }
+        Strings::with_capacity(0, 0)
     }
 }
 
 impl Strings {
-    /// Makes room for `count` more strings with `bytes` in all.
-    pub fn reserve(&mut self, count: usize, bytes: usize) {
-        self.text.reserve_exact(bytes);
-        self.ends.reserve_exact(count);
+    /// Has room for `count` strings beside the empty one, with `bytes` in all.
+    pub fn with_capacity(count: usize, bytes: usize) -> Strings {
+        let mut ends = Vec::with_capacity(count + 1);
+        ends.push(0);
+        Strings { text: String::with_capacity(bytes), ends }
     }
 
     #[inline]

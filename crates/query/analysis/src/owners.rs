@@ -6,7 +6,6 @@ use flamestore_contract::Query;
 use flamestore_model::frame::{CodeKind, OwnCode, function_of};
 use flamestore_model::{Fault, Kind, TreeQuery};
 use flamestore_tasks::blocking;
-use foldhash::HashSet;
 
 use crate::session::Session;
 
@@ -28,8 +27,7 @@ impl Session {
                 frames.push((function_of(frame.name).into_owned(), !frame.file.is_empty(), origin.clone()));
                 origin
             });
-            let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
-            let foreign: HashSet<&str> = foreign.into_iter().collect();
+            let foreign = own.foreign(&totals);
             let mut owners = BTreeMap::new();
             for (name, has_file, origin) in frames {
                 let is_foreign = foreign.contains(&*origin.library);

@@ -1,7 +1,5 @@
 //! The names that runtimes, standard libraries and common dependencies have.
 
-use std::sync::LazyLock;
-
 use serde::{Deserialize, Serialize};
 
 use super::position::{with_binary, without_position};
@@ -132,7 +130,7 @@ pub(super) fn has_start_of(list: &str, name: &str) -> bool {
 
 pub(super) fn has(list: &str, name: &str) -> bool {
     // The search rejects most names, and is much faster than the split.
-    list.contains(name) && list.as_bytes().split(|byte| *byte == b' ').any(|known| known == name.as_bytes())
+    list.contains(name) && list.split(' ').any(|known| known == name)
 }
 
 /// Work that a runtime does because of other code.
@@ -145,18 +143,53 @@ pub enum RuntimeWork {
 }
 
 /// The starts of the names through which stacks enter such work. The JVM has stubs where its compiler has not inlined a call.
-const ENTRIES: [(RuntimeWork, &str); 3] = [
+const ENTRIES: [(RuntimeWork, &[&str]); 3] = [
     (
         RuntimeWork::GarbageCollection,
-        "runtime.gc,runtime.bgsweep,runtime.bgscavenge,runtime.deduct,runtime.sweepone,runtime._GC,runtime.wbBufFlush,\
-         gcWriteBarrier,(garbage collector),Garbage Collection,(garbage collection),(marking),(sweeping),\
-         v8::internal::Heap::Collect,gc_collect_main,ConcurrentGCThread::,GangWorker::,G1Evacuate,G1CM,G1Batched,G1FullGC,VM_G1Collect,\
-         VM_GenCollect,VM_ParallelGC,VM_SerialCollect,WKS::gc_heap,SVR::gc_heap",
+        &[
+            "runtime.gc",
+            "runtime.bgsweep",
+            "runtime.bgscavenge",
+            "runtime.deduct",
+            "runtime.sweepone",
+            "runtime._GC",
+            "runtime.wbBufFlush",
+            "gcWriteBarrier",
+            "(garbage collector)",
+            "Garbage Collection",
+            "(garbage collection)",
+            "(marking)",
+            "(sweeping)",
+            "v8::internal::Heap::Collect",
+            "gc_collect_main",
+            "ConcurrentGCThread::",
+            "GangWorker::",
+            "G1Evacuate",
+            "G1CM",
+            "G1Batched",
+            "G1FullGC",
+            "VM_G1Collect",
+            "VM_GenCollect",
+            "VM_ParallelGC",
+            "VM_SerialCollect",
+            "WKS::gc_heap",
+            "SVR::gc_heap",
+        ],
     ),
-    (RuntimeWork::Preemption, "runtime.asyncPreempt,runtime.gopreempt_m,runtime.preemptPark,runtime.sysmon"),
+    (
+        RuntimeWork::Preemption,
+        &["runtime.asyncPreempt", "runtime.gopreempt_m", "runtime.preemptPark", "runtime.sysmon"],
+    ),
     (
         RuntimeWork::Compilation,
-        "CompileBroker::,Deoptimization::,itable stub,vtable stub,v8::internal::Compiler::,v8::internal::compiler::",
+        &[
+            "CompileBroker::",
+            "Deoptimization::",
+            "itable stub",
+            "vtable stub",
+            "v8::internal::Compiler::",
+            "v8::internal::compiler::",
+        ],
     ),
 ];
 
@@ -173,10 +206,7 @@ impl RuntimeWork {
         if binary.ends_with("libjvm.so") && name.starts_with("WorkerThread::run") {
             return Some(RuntimeWork::GarbageCollection);
         }
-        static STARTS: LazyLock<Vec<(RuntimeWork, &str)>> = LazyLock::new(|| {
-            ENTRIES.into_iter().flat_map(|(work, starts)| starts.split(',').map(move |start| (work, start))).collect()
-        });
-        STARTS.iter().find(|(_, start)| name.starts_with(start)).map(|(work, _)| *work)
+        ENTRIES.iter().find(|(_, starts)| starts.iter().any(|start| name.starts_with(start))).map(|(work, _)| *work)
     }
 
     pub fn words(self) -> &'static str {

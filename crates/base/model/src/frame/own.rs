@@ -3,6 +3,8 @@
 //! Frames of Java, .NET and PHP often have a package, but no path that shows where it was installed. The inference uses
 //! only the totals of libraries, because summaries have no stacks.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::known::has;
 use super::languages::jvm;
 use super::origin::CodeKind;
@@ -52,21 +54,21 @@ impl OwnCode<'_> {
     ///
     /// The main package is the one that is named like the service, or else the one with the largest total. Packages of
     /// other organisations are dependencies.
-    pub fn foreign<'l>(&self, totals: &[(&'l str, f64)]) -> Vec<&'l str> {
+    pub fn foreign<'l>(&self, totals: &'l BTreeMap<String, f64>) -> BTreeSet<&'l str> {
         // The summaries of older versions have packages as own code that are known by now.
         let is_known = |library: &str| jvm(&Vec::from_iter(library.split('.'))).kind != CodeKind::Own;
-        let mut foreign = Vec::new();
+        let mut foreign = BTreeSet::new();
         // Namespaces of .NET and PHP have capitals. They do not compete with folders and binaries of the same service.
         for has_capital in [false, true] {
             let is_candidate =
                 |library: &str| is_package(library) && library.starts_with(char::is_uppercase) == has_capital;
             let candidates = totals.iter().filter(|(library, _)| is_candidate(library));
             let main = candidates.clone().filter(|(library, _)| !is_known(library)).max_by(|a, b| {
-                self.is_named_like(a.0).cmp(&self.is_named_like(b.0)).then(a.1.total_cmp(&b.1)).then(b.0.cmp(a.0))
+                self.is_named_like(a.0).cmp(&self.is_named_like(b.0)).then(a.1.total_cmp(b.1)).then(b.0.cmp(a.0))
             });
             let own = main.map(|(library, _)| organisation(library));
             let is_foreign = |library: &&str| self.infers(library) && Some(organisation(library)) != own;
-            foreign.extend(candidates.map(|(library, _)| *library).filter(is_foreign));
+            foreign.extend(candidates.map(|(library, _)| library.as_str()).filter(is_foreign));
         }
         foreign
     }
@@ -128,8 +130,9 @@ mod tests {
     /// The libraries are in the order of their totals, the largest first.
     fn foreign(service: &str, prefixes: &[&str], libraries: &str) -> String {
         let prefixes: Vec<String> = prefixes.iter().map(|prefix| (*prefix).to_owned()).collect();
-        let totals: Vec<_> = libraries.split(' ').zip(1..).map(|(library, n)| (library, 1.0 / f64::from(n))).collect();
-        OwnCode { prefixes: &prefixes, service }.foreign(&totals).join(" ")
+        let totals = libraries.split(' ').zip(1..).map(|(name, n)| (name.to_owned(), 1.0 / f64::from(n))).collect();
+        let foreign = OwnCode { prefixes: &prefixes, service }.foreign(&totals);
+        Vec::from_iter(libraries.split(' ').filter(|library| foreign.contains(library))).join(" ")
     }
 
     #[test]

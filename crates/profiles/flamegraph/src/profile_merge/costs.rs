@@ -21,7 +21,7 @@ pub struct FrameTree<G> {
 impl ProfileMerge {
     /// Returns the total of each library whose frames look like own code, for
     /// [`OwnCode::foreign`](flamestore_model::frame::OwnCode::foreign).
-    pub fn own_totals(&self, mut origin_of: impl FnMut(Frame<'_>) -> CodeOrigin) -> Vec<(String, f64)> {
+    pub fn own_totals(&self, mut origin_of: impl FnMut(Frame<'_>) -> CodeOrigin) -> BTreeMap<String, f64> {
         let costs = self.cost_by(|frame| {
             let origin = origin_of(frame);
             (origin.kind == CodeKind::Own).then_some(origin.library)

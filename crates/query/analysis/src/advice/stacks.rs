@@ -129,8 +129,7 @@ struct Stacks {
 impl Stacks {
     fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Stacks {
         let totals = profile.own_totals(|frame| frame.origin(own));
-        let foreign = own.foreign(&Vec::from_iter(totals.iter().map(|(library, total)| (&**library, *total))));
-        let foreign = BTreeSet::from_iter(foreign);
+        let foreign = own.foreign(&totals);
         let tree = profile.frame_tree(|frame| Function::of(frame, own, &foreign));
         let is_own = (0..).zip(&tree.keys).map(|(node, key)| node > 0 && tree.groups[key].role == Role::Own).collect();
         let calls =

@@ -262,10 +262,9 @@ impl Table {
     fn foreign_libraries(&self) -> HashSet<String> {
         let mut balances: HashMap<&str, f64> = HashMap::default();
         for (service, totals) in &self.own_totals {
-            let totals: Vec<(&str, f64)> = totals.iter().map(|(library, total)| (&**library, *total)).collect();
-            let foreign = HashSet::from_iter(OwnCode { prefixes: &self.own_code, service }.foreign(&totals));
-            for (library, total) in totals {
-                *balances.entry(library).or_default() += if foreign.contains(library) { total } else { -total };
+            let foreign = OwnCode { prefixes: &self.own_code, service }.foreign(totals);
+            for (library, &total) in totals {
+                *balances.entry(library).or_default() += if foreign.contains(&**library) { total } else { -total };
             }
         }
         balances.into_iter().filter(|(_, balance)| *balance > 0.0).map(|(library, _)| library.to_owned()).collect()
