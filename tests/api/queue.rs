@@ -139,6 +139,8 @@ fn large_responses_count_until_their_clients_have_read_them() {
         "-memory-limit=805306368",
         "-querier.max-concurrent=1",
         "-distributor.ingestion-burst-size-mb=100",
+        // On a slow machine, the default would close the first connections before the last are open.
+        "-server.http-write-timeout=1h",
     ]);
     let (now, rng) = (SystemClock::default().now_nanos() / 1_000_000_000, SeededRng::new(1));
     // Each response is larger than the buffers of a connection, also if it is compressed.
