@@ -5,7 +5,7 @@ use std::ops::RangeInclusive;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::Server;
-use flamestore_tests::client::Flame;
+use flamestore_tests::client::{Flame, total_with};
 use serde_json::{Value, json};
 
 use super::number;
@@ -34,15 +34,20 @@ pub(super) fn label_values(server: &Server, name: &str) -> Vec<String> {
     answer["names"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
-/// Returns the flame graph for a profile type and a selector. Checks that the total equals the sum of the self values.
-pub(super) fn flame(server: &Server, profile_type: &str, selector: &str) -> Flame {
+/// Returns the `FlameGraph` message for a profile type and a selector. Checks that the total equals the sum of the self values.
+fn graph(server: &Server, profile_type: &str, selector: &str) -> Value {
     let now = now_seconds();
-    let flame = server.client().merged(profile_type, selector, now - RANGE_SECONDS, now + 60);
+    let graph = server.client().graph(profile_type, selector, now - RANGE_SECONDS, now + 60);
+    let flame = Flame::read(&graph);
     assert_eq!(flame.self_values.values().sum::<i64>(), flame.total, "{profile_type} {selector}");
-    flame
+    graph
 }
 
-/// Checks that the total of the functions whose name contains `function` is in the range `expected`. Returns the total.
+pub(super) fn flame(server: &Server, profile_type: &str, selector: &str) -> Flame {
+    Flame::read(&graph(server, profile_type, selector))
+}
+
+/// Checks the total of the stacks that have a function whose name contains `function`.
 pub(super) fn check(
     server: &Server,
     profile_type: &str,
@@ -50,15 +55,14 @@ pub(super) fn check(
     function: &str,
     expected: RangeInclusive<i64>,
 ) {
-    let flame = flame(server, profile_type, selector);
-    let found: i64 = flame.totals.iter().filter(|(name, _)| name.contains(function)).map(|(_, total)| total).sum();
+    let graph = graph(server, profile_type, selector);
+    let found = total_with(&graph, function);
     assert!(
         expected.contains(&found),
         "{profile_type} {selector}: {function} has {found} of {}, expected {expected:?}; types {:?}",
-        flame.total,
+        graph["total"],
         types(server),
     );
-    assert!(flame.total >= found, "{profile_type}: a total of {} below {found}", flame.total);
 }
 
 /// Returns the expected range of CPU time for profilers that also count time in which a thread waits for a busy core.

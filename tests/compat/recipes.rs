@@ -63,7 +63,7 @@ fn each_worker_of_fastapi_celery_and_rq_sends_profiles() {
         return;
     }
     for (recipe, workers, task, function) in [
-        ("fastapi", 1, "", "<genexpr>"),
+        ("fastapi", 1, "", "price"),
         ("celery", 2, "tasks.price", "compute_price"),
         ("rq", 1, "shop.compute_price", "compute_price"),
     ] {

@@ -172,7 +172,12 @@ impl Client {
 
     /// Returns the merged flame graph for a profile type and a selector. Times are in seconds.
     pub fn merged(&self, profile_type: &str, selector: &str, from: i64, until: i64) -> Flame {
-        let answer = self.call(
+        Flame::read(&self.graph(profile_type, selector, from, until))
+    }
+
+    /// Returns the `FlameGraph` message of [`Client::merged`].
+    pub fn graph(&self, profile_type: &str, selector: &str, from: i64, until: i64) -> Value {
+        let mut answer = self.call(
             "querier.v1.QuerierService/SelectMergeStacktraces",
             &json!({
                 "profileTypeID": profile_type,
@@ -180,7 +185,7 @@ impl Client {
                 "start": from * 1000, "end": until * 1000, "maxNodes": 1_000_000,
             }),
         );
-        Flame::read(&answer["flamegraph"])
+        answer["flamegraph"].take()
     }
 }
 
@@ -197,23 +202,58 @@ pub struct Flame {
 impl Flame {
     /// Parses a `FlameGraph` message in JSON.
     pub fn read(graph: &Value) -> Flame {
-        let number = |v: &Value| v.as_i64().or_else(|| v.as_str()?.parse().ok()).unwrap_or(0);
-        let names: Vec<&str> = graph["names"].as_array().expect("names").iter().filter_map(Value::as_str).collect();
         let mut flame = Flame { total: number(&graph["total"]), ..Flame::default() };
-        for level in graph["levels"].as_array().expect("levels") {
-            let values: Vec<i64> = level["values"].as_array().expect("values").iter().map(number).collect();
-            for node in values.chunks(4) {
-                let name = names[node[3] as usize];
-                *flame.totals.entry(name.to_owned()).or_default() += node[1];
-                if node[2] != 0 {
-                    *flame.self_values.entry(name.to_owned()).or_default() += node[2];
-                }
+        for bar in bars(graph) {
+            *flame.totals.entry(bar.name.to_owned()).or_default() += bar.total;
+            if bar.self_value != 0 {
+                *flame.self_values.entry(bar.name.to_owned()).or_default() += bar.self_value;
             }
         }
         // The root is not a function.
-        flame.totals.remove(names.first().copied().unwrap_or_default());
+        flame.totals.remove(graph["names"][0].as_str().unwrap_or_default());
         flame
     }
+}
+
+/// Returns the total of the stacks that have a function whose name contains `part`. Each stack counts once.
+pub fn total_with(graph: &Value, part: &str) -> i64 {
+    let mut bars = Vec::from_iter(bars(graph).into_iter().skip(1).filter(|bar| bar.name.contains(part)));
+    // The sort is stable, so a caller stays before its callees.
+    bars.sort_by_key(|bar| bar.start);
+    let (mut total, mut end) = (0, 0);
+    for bar in bars {
+        if bar.start >= end {
+            total += bar.total;
+            end = bar.start + bar.total;
+        }
+    }
+    total
+}
+
+struct Bar<'a> {
+    name: &'a str,
+    start: i64,
+    total: i64,
+    self_value: i64,
+}
+
+/// Returns the bars of a `FlameGraph` message, level by level.
+fn bars(graph: &Value) -> Vec<Bar<'_>> {
+    let mut bars = Vec::new();
+    for level in graph["levels"].as_array().expect("levels") {
+        let values: Vec<i64> = level["values"].as_array().expect("values").iter().map(number).collect();
+        let mut end = 0;
+        for node in values.chunks(4) {
+            let name = graph["names"][node[3] as usize].as_str().expect("a name");
+            bars.push(Bar { name, start: end + node[0], total: node[1], self_value: node[2] });
+            end += node[0] + node[1];
+        }
+    }
+    bars
+}
+
+fn number(value: &Value) -> i64 {
+    value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0)
 }
 
 /// Returns a line of folded stacks.
