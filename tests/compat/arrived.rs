@@ -34,17 +34,18 @@ pub(super) fn label_values(server: &Server, name: &str) -> Vec<String> {
     answer["names"].as_array().into_iter().flatten().filter_map(Value::as_str).map(str::to_owned).collect()
 }
 
-/// Returns the `FlameGraph` message for a profile type and a selector. Checks that the total equals the sum of the self values.
-fn graph(server: &Server, profile_type: &str, selector: &str) -> Value {
+/// Returns a `FlameGraph` message and its sums. Checks that the total equals the sum of the self values.
+fn read(server: &Server, profile_type: &str, selector: &str) -> (Value, Flame) {
     let now = now_seconds();
     let graph = server.client().graph(profile_type, selector, now - RANGE_SECONDS, now + 60);
     let flame = Flame::read(&graph);
     assert_eq!(flame.self_values.values().sum::<i64>(), flame.total, "{profile_type} {selector}");
-    graph
+    (graph, flame)
 }
 
 pub(super) fn flame(server: &Server, profile_type: &str, selector: &str) -> Flame {
-    Flame::read(&graph(server, profile_type, selector))
+    let (_, flame) = read(server, profile_type, selector);
+    flame
 }
 
 /// Checks the total of the stacks that have a function whose name contains `function`.
@@ -55,14 +56,15 @@ pub(super) fn check(
     function: &str,
     expected: RangeInclusive<i64>,
 ) {
-    let graph = graph(server, profile_type, selector);
+    let (graph, flame) = read(server, profile_type, selector);
     let found = total_with(&graph, function);
     assert!(
         expected.contains(&found),
         "{profile_type} {selector}: {function} has {found} of {}, expected {expected:?}; types {:?}",
-        graph["total"],
+        flame.total,
         types(server),
     );
+    assert!(flame.total >= found, "{profile_type}: a total of {} below {found}", flame.total);
 }
 
 /// Returns the expected range of CPU time for profilers that also count time in which a thread waits for a busy core.
