@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::Server;
-use flamestore_tests::client::{CPU, Client, Flame};
+use flamestore_tests::client::{CPU, Client, Flame, number};
 use serde_json::{Value, json};
 
 /// Nanoseconds of a sample in a folded push.
@@ -24,10 +24,6 @@ fn ask(client: &Client, method: &str, selector: &str, start_ms: i64, end_ms: i64
     let mut body = json!({ "profileTypeID": CPU, "labelSelector": selector, "start": start_ms, "end": end_ms });
     body.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     client.call(&format!("{QUERIER}/{method}"), &body)
-}
-
-fn number(value: &Value) -> i64 {
-    value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0)
 }
 
 /// Returns the number of samples of each point, by its time in milliseconds.

@@ -252,7 +252,8 @@ fn bars(graph: &Value) -> Vec<Bar<'_>> {
     bars
 }
 
-fn number(value: &Value) -> i64 {
+/// Reads an integer of protobuf's JSON, which can be a string and is omitted if it is zero.
+pub fn number(value: &Value) -> i64 {
     value.as_i64().or_else(|| value.as_str()?.parse().ok()).unwrap_or(0)
 }
 
