@@ -6,10 +6,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -42,10 +42,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -65,10 +65,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 automountServiceAccountToken: false
@@ -81,10 +81,10 @@ metadata:
   name: profiles-pyroscope-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -107,10 +107,10 @@ metadata:
   name: profiles-pyroscope-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -136,10 +136,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -161,10 +161,10 @@ metadata:
   name: profiles-pyroscope-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -194,10 +194,10 @@ metadata:
   name: profiles-pyroscope-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -222,10 +222,10 @@ metadata:
   name: profiles-read
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -248,10 +248,10 @@ metadata:
   name: profiles-write
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -274,10 +274,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -317,7 +317,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: registry.example.com/flamestore:0.5.0
+          image: registry.example.com/flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -410,10 +410,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -438,10 +438,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     release: prometheus
@@ -498,7 +498,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: registry.example.com/flamestore:0.5.0
+      image: registry.example.com/flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -517,7 +517,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: registry.example.com/flamestore:0.5.0
+      image: registry.example.com/flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -48,10 +48,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -69,10 +69,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -90,10 +90,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -111,10 +111,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -132,10 +132,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -153,10 +153,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -175,10 +175,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 
@@ -190,10 +190,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -218,10 +218,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -235,10 +235,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -259,10 +259,10 @@ metadata:
   name: profiles-flamestore-compactor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
     # Prometheus finds each pod by the other Service.
@@ -289,10 +289,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -313,10 +313,10 @@ metadata:
   name: profiles-flamestore-distributor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
     # Prometheus finds each pod by the other Service.
@@ -343,10 +343,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -367,10 +367,10 @@ metadata:
   name: profiles-flamestore-ingester-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
     # Prometheus finds each pod by the other Service.
@@ -397,10 +397,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -421,10 +421,10 @@ metadata:
   name: profiles-flamestore-querier-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
     # Prometheus finds each pod by the other Service.
@@ -451,10 +451,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -475,10 +475,10 @@ metadata:
   name: profiles-flamestore-query-frontend-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
     # Prometheus finds each pod by the other Service.
@@ -505,10 +505,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -529,10 +529,10 @@ metadata:
   name: profiles-flamestore-store-gateway-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
     # Prometheus finds each pod by the other Service.
@@ -559,10 +559,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -586,10 +586,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -627,7 +627,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: distributor
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -732,10 +732,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -773,7 +773,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: querier
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -878,10 +878,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -919,7 +919,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: query-frontend
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1024,10 +1024,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -1064,7 +1064,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: compactor
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1178,10 +1178,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -1218,7 +1218,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: ingester
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1332,10 +1332,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -1372,7 +1372,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: store-gateway
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1487,10 +1487,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 256m
@@ -1596,7 +1596,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1615,7 +1615,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -63,10 +63,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 
@@ -78,10 +78,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -102,10 +102,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -121,10 +121,10 @@ metadata:
   name: profiles-flamestore-datasource
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     grafana_datasource: "1"
 data:
@@ -147,10 +147,10 @@ metadata:
   name: profiles-flamestore-operations-dashboard
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     grafana_dashboard: "1"
 data:
@@ -164,10 +164,10 @@ metadata:
   name: profiles-flamestore-profiling-dashboard
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     grafana_dashboard: "1"
 data:
@@ -182,10 +182,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -206,10 +206,10 @@ metadata:
   name: profiles-flamestore-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -236,10 +236,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -263,10 +263,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -303,7 +303,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -389,10 +389,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 256m
@@ -418,10 +418,10 @@ metadata:
   name: profiles-flamestore-health
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for Flamestore itself. The name of its job must contain `flamestore`, because Pyroscope, Mimir and Thanos have metrics of the
@@ -745,10 +745,10 @@ metadata:
   name: profiles-flamestore-regressions
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for the regressions that Flamestore finds, and for failures that would hide them. Replace https://profiles.example.com with the URL of
@@ -802,10 +802,10 @@ metadata:
   name: profiles-flamestore-services
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   # Alerts for the resource usage of services, which is calculated from their profiles. The label `profile_type` is in the links to the
@@ -922,10 +922,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -980,7 +980,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -999,7 +999,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -62,10 +62,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -83,10 +83,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -104,10 +104,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -125,10 +125,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -146,10 +146,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -168,10 +168,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
   annotations:
     eks.amazonaws.com/role-arn: arn:aws:iam::111122223333:role/profiles
@@ -185,10 +185,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -210,10 +210,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -227,10 +227,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -251,10 +251,10 @@ metadata:
   name: profiles-flamestore-compactor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
     # Prometheus finds each pod by the other Service.
@@ -281,10 +281,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -305,10 +305,10 @@ metadata:
   name: profiles-flamestore-distributor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
     # Prometheus finds each pod by the other Service.
@@ -335,10 +335,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -359,10 +359,10 @@ metadata:
   name: profiles-flamestore-ingester-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
     # Prometheus finds each pod by the other Service.
@@ -389,10 +389,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -413,10 +413,10 @@ metadata:
   name: profiles-flamestore-querier-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
     # Prometheus finds each pod by the other Service.
@@ -443,10 +443,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -467,10 +467,10 @@ metadata:
   name: profiles-flamestore-query-frontend-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
     # Prometheus finds each pod by the other Service.
@@ -497,10 +497,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -521,10 +521,10 @@ metadata:
   name: profiles-flamestore-store-gateway-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
     # Prometheus finds each pod by the other Service.
@@ -551,10 +551,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -578,10 +578,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
   annotations:
@@ -620,7 +620,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: distributor
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -721,10 +721,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
   annotations:
@@ -763,7 +763,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: querier
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -864,10 +864,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
   annotations:
@@ -906,7 +906,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: query-frontend
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1007,10 +1007,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -1035,10 +1035,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -1063,10 +1063,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -1091,10 +1091,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -1127,10 +1127,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -1167,7 +1167,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: compactor
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1277,10 +1277,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -1317,7 +1317,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: ingester
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1419,10 +1419,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
   annotations:
@@ -1460,7 +1460,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: store-gateway
-          image: flamestore:0.5.0
+          image: flamestore:0.6.0-dev
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1571,10 +1571,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   parentRefs:
@@ -1655,10 +1655,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.5.0
+    helm.sh/chart: flamestore-0.6.0-dev
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.5.0"
+    app.kubernetes.io/version: "0.6.0-dev"
     app.kubernetes.io/managed-by: Helm
 spec:
   selector:
@@ -1713,7 +1713,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1732,7 +1732,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.5.0
+      image: flamestore:0.6.0-dev
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
