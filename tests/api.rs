@@ -6,6 +6,7 @@ mod annotations;
 mod answers;
 pub(crate) mod arrow;
 mod bombs;
+mod clock;
 mod debuginfo;
 mod endpoints;
 mod export;

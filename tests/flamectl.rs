@@ -1,10 +1,10 @@
 //! Tests the output and the exit codes of `flamectl` with the real server.
 
 use std::io::Write;
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use flamestore_tests::Server;
-use flamestore_tests::programs::built;
+use flamestore_tests::programs::{built, isolated};
 use serde_json::Value;
 
 mod blocks;
@@ -65,9 +65,8 @@ impl Ran {
 
 /// Runs `flamectl` with a server URL and with `input` as the standard input.
 pub(crate) fn run_at(url: &str, args: &[&str], input: &[u8]) -> Ran {
-    let mut child = Command::new(built("flamectl"))
+    let mut child = isolated(built("flamectl"))
         .args(args)
-        .env_clear()
         .env("FLAMESTORE_URL", url)
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())

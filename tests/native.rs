@@ -59,7 +59,7 @@ fn cpp_at_a_fixed_address_and_its_library_get_their_names() {
 }
 
 #[test]
-#[ignore = "needs LLVM and Go"]
+#[ignore = "long: repeats the test of C++; needs LLVM and Go"]
 fn stripped_go_gets_its_names() {
     check_go([("exe", "internal"), ("exe", "external")]);
 }
@@ -71,7 +71,7 @@ fn position_independent_go_gets_its_names() {
 }
 
 #[test]
-#[ignore = "needs LLVM"]
+#[ignore = "long: converts a large program; needs LLVM"]
 fn the_server_gets_its_own_names() {
     if !have(&[]) {
         return;
@@ -102,7 +102,7 @@ fn make_work(client: &Client) {
 }
 
 #[test]
-#[ignore = "needs LLVM and a C++ compiler"]
+#[ignore = "long: takes a minute; needs LLVM and a C++ compiler"]
 fn a_cluster_names_the_frames_of_heads_and_of_blocks() {
     if !have(&[]) {
         return;
@@ -129,7 +129,7 @@ pub(crate) fn start_debuginfod(folder: &std::path::Path) -> Process {
 }
 
 #[test]
-#[ignore = "needs LLVM, a C++ compiler, dwz and debuginfod"]
+#[ignore = "long: repeats the test of C++; needs LLVM, a C++ compiler, dwz and debuginfod"]
 fn names_come_from_debuginfod_without_an_upload() {
     if !have(&[("debuginfod", "--version"), ("dwz", "--version")]) {
         return;

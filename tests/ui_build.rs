@@ -22,7 +22,7 @@ fn embedded_page(code: &str) -> Option<String> {
 }
 
 #[test]
-#[ignore = "needs git and Node.js"]
+#[ignore = "long: builds the UI again; needs git and Node.js"]
 fn cargo_install_from_git_builds_the_ui_and_cargo_run_does_not() {
     if !tools::have("git", "git", &["--version"]) || !tools::have("npm", "npm", &["--version"]) {
         return;
@@ -46,6 +46,7 @@ fn cargo_install_from_git_builds_the_ui_and_cargo_run_does_not() {
     let cargo = |args: &[&str]| {
         let mut cargo = Command::new(env!("CARGO"));
         cargo.env("CARGO_HOME", dir.path().join("cargo")).env("CARGO_TARGET_DIR", dir.path().join(args[0]));
+        cargo.env_remove("RUSTC_WORKSPACE_WRAPPER");
         run(cargo.args(args).current_dir(&package), LIMIT)
     };
 

@@ -44,7 +44,7 @@ fn bombs() -> [Bomb; 6] {
 }
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: takes half a minute"]
 fn decompression_bombs_use_limited_memory_and_other_pushes_succeed() {
     let flags = [
         "-ingester.max-head-bytes=67108864",

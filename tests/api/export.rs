@@ -73,7 +73,7 @@ fn by_stack(profile: &Profile) -> BTreeMap<Vec<String>, i64> {
 }
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: fills a server"]
 fn a_large_export_is_streamed() {
     let fast = ["-distributor.ingestion-rate-limit-mb=1000", "-distributor.ingestion-burst-size-mb=1000"];
     let server = Server::start(&fast);

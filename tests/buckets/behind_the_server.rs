@@ -69,7 +69,7 @@ fn https_requires_a_trusted_certificate() {
 }
 
 #[test]
-#[ignore = "needs Node.js"]
+#[ignore = "long: repeats the test of S3; needs Node.js"]
 fn another_server_finds_profiles_in_azure() {
     let Some(store) = Azurite::start() else { return };
     check_profiles_in_bucket(&store.flags(), Some(Azurite::SECRET));

@@ -16,7 +16,9 @@ const SERVICES: i64 = 12;
 /// Returns two ingesters with unflushed profiles, and a process with the other roles.
 fn start(log_copy: &str) -> (TempDir, Vec<Member>, Client) {
     let dir = tempdir().unwrap();
-    let flags = [shared_directory(dir.path()), vec![format!("-ingester.log-copy={log_copy}")]].concat();
+    let mut flags = shared_directory(dir.path());
+    // A query must not wait long for a paused ingester.
+    flags.extend([format!("-ingester.log-copy={log_copy}"), "-querier.timeout=1m".into()]);
     let mut members = start_with_ingesters(2, &flags);
     let front = members[2].server.client();
     (0..SERVICES).for_each(|n| push(&front, &format!("service-{n}"), 1));

@@ -8,6 +8,7 @@ use std::{fs, thread};
 
 use flamestore_tests::load::Load;
 use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::{Client, until};
 use serde_json::Value;
 
@@ -20,7 +21,8 @@ const WARM_ROUNDS: usize = 15;
 const PAUSE: Duration = Duration::from_millis(500);
 const PUSHES_PER_ROUND: usize = 8;
 /// With this timeout, dead members expire after 200 s instead of ten minutes.
-const FLAGS: [&str; 4] = [
+const FLAGS: [&str; 5] = [
+    DEFAULT_TIMEOUTS,
     "-ingester.log-copy=sync",
     "-ingester.heartbeat-period=4s",
     "-ring.heartbeat-timeout=20s",

@@ -13,6 +13,7 @@ use flamestore_tests::load::Load;
 use flamestore_tests::member::Member;
 use flamestore_tests::programs::binary;
 use flamestore_tests::run::run;
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::stores::S3;
 use flamestore_tests::{Client, Server, until};
 use serde_json::Value;
@@ -30,7 +31,8 @@ const PAUSE: Duration = Duration::from_millis(20);
 /// Time for which processes are suspended.
 const SUSPENDED: Duration = Duration::from_secs(30);
 
-const FLAGS: [&str; 6] = [
+const FLAGS: [&str; 7] = [
+    DEFAULT_TIMEOUTS,
     "-validation.reject-older-than=0",
     "-ingester.max-head-bytes=300000",
     "-compactor.compaction-interval=2s",

@@ -48,7 +48,7 @@ fn recording_rules_wait_for_an_absent_ingester() {
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
+#[ignore = "needs Prometheus and the real time"]
 fn recording_rules_reach_prometheus_from_one_of_two_query_frontends() {
     if !have("prometheus", "prometheus", &["--version"]) {
         return;

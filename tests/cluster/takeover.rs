@@ -5,6 +5,7 @@ use std::time::Duration;
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::load::Load;
 use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::stores::{Emulator, S3, StoreFaults};
 use flamestore_tests::{Server, until};
 
@@ -15,8 +16,10 @@ const FLAGS: [&str; 2] = ["-distributor.replication-factor=3", "-ingester.max-he
 
 /// Runs `happen` in a cluster of three ingesters under load, and waits for a takeover and a complete response. All
 /// responses until then must be complete or marked. Returns the cluster and its load.
-fn recover_from(store: &S3, happen: impl FnOnce(&mut [Member])) -> (Vec<Member>, Load) {
-    let mut members = start_with_ingesters(3, &[store.flags(), FLAGS.map(String::from).to_vec()].concat());
+fn recover_from(store: &S3, more_flags: &[&str], happen: impl FnOnce(&mut [Member])) -> (Vec<Member>, Load) {
+    let mut flags = store.flags();
+    flags.extend(FLAGS.iter().chain(more_flags).map(|flag| (*flag).to_owned()));
+    let mut members = start_with_ingesters(3, &flags);
     let front = [members[3].server.client()];
     let load = Load::new();
     let clock = SystemClock::default();
@@ -47,10 +50,11 @@ fn busy(members: &[Member]) -> usize {
 }
 
 #[test]
-#[ignore = "needs versitygw"]
+#[ignore = "long: takes a minute; needs versitygw"]
 fn another_ingester_takes_over_from_one_whose_disk_is_lost() {
     let Some(store) = S3::start() else { return };
-    let (_members, load) = recover_from(&store, |members| members[busy(members)].server.lose_disk());
+    let (_members, load) =
+        recover_from(&store, &[DEFAULT_TIMEOUTS], |members| members[busy(members)].server.lose_disk());
     assert!(load.refused() * 100 < load.acknowledged(), "{} of {}", load.refused(), load.acknowledged());
 }
 
@@ -59,7 +63,7 @@ fn another_ingester_takes_over_from_one_whose_disk_is_lost() {
 fn an_ingester_of_a_silent_zone_is_taken_over_and_joins_again() {
     let Some(store) = S3::start() else { return };
     let mut silent = 0;
-    let (members, load) = recover_from(&store, |members| {
+    let (members, load) = recover_from(&store, &[DEFAULT_TIMEOUTS], |members| {
         silent = busy(members);
         members[silent].signal("STOP");
     });
@@ -79,7 +83,7 @@ fn an_ingester_of_a_silent_zone_is_taken_over_and_joins_again() {
 #[ignore = "needs versitygw"]
 fn ingesters_that_all_lose_their_disks_recover_from_the_bucket() {
     let Some(store) = S3::start() else { return };
-    recover_from(&store, |members| {
+    recover_from(&store, &[], |members| {
         let front = [members[3].gossip()];
         members[..3].iter_mut().for_each(|member| member.server.lose_disk());
         members[..3].iter_mut().for_each(|member| member.start_again(&front));

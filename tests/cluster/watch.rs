@@ -257,7 +257,7 @@ fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
 }
 
 #[test]
-#[ignore = "needs Alertmanager"]
+#[ignore = "needs Alertmanager and the real time"]
 fn an_alert_lasts_while_its_tenant_moves_to_another_frontend() {
     let Some(alertmanager) = Alertmanager::start() else { return };
     let alerts = |count: usize| {

@@ -48,23 +48,39 @@ pub(super) fn flame(server: &Server, profile_type: &str, selector: &str) -> Flam
     flame
 }
 
-/// Checks the total of the stacks that have a function whose name contains `function`.
-pub(super) fn check(
-    server: &Server,
-    profile_type: &str,
-    selector: &str,
-    function: &str,
-    expected: RangeInclusive<i64>,
-) {
-    let (graph, flame) = read(server, profile_type, selector);
-    let found = total_with(&graph, function);
-    assert!(
-        expected.contains(&found),
-        "{profile_type} {selector}: {function} has {found} of {}, expected {expected:?}; types {:?}",
-        flame.total,
-        types(server),
-    );
-    assert!(flame.total >= found, "{profile_type}: a total of {} below {found}", flame.total);
+/// The strictness of a test of a live profiler.
+#[derive(Clone, Copy)]
+pub(super) enum Expect {
+    /// Each function arrives, with any value. This holds on a busy machine too.
+    Functions,
+    /// Each function has the amount that the client has reported.
+    Amounts,
+}
+
+impl Expect {
+    /// Checks the total of the stacks that have a function whose name contains `function`.
+    pub(super) fn check(
+        self,
+        server: &Server,
+        profile_type: &str,
+        selector: &str,
+        function: &str,
+        amount: RangeInclusive<i64>,
+    ) {
+        let expected = match self {
+            Expect::Functions => 1..=i64::MAX,
+            Expect::Amounts => amount,
+        };
+        let (graph, flame) = read(server, profile_type, selector);
+        let found = total_with(&graph, function);
+        assert!(
+            expected.contains(&found),
+            "{profile_type} {selector}: {function} has {found} of {}, expected {expected:?}; types {:?}",
+            flame.total,
+            types(server),
+        );
+        assert!(flame.total >= found, "{profile_type}: a total of {} below {found}", flame.total);
+    }
 }
 
 /// Returns the expected range of CPU time for profilers that also count time in which a thread waits for a busy core.

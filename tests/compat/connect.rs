@@ -8,7 +8,7 @@ use flamestore_tests::{Server, tools};
 use super::{RUN_LIMIT, go_build};
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the clients; needs Go"]
 fn go_clients_push_and_query_over_every_protocol() {
     if !tools::have("go", "go", &["version"]) {
         return;

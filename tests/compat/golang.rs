@@ -5,7 +5,7 @@ use std::process::Command;
 use flamestore_tests::client::CPU;
 use flamestore_tests::{Server, tools};
 
-use super::arrived::{about, check, flame};
+use super::arrived::{Expect, about, flame};
 use super::{go_build, number, work};
 
 const SELECTOR: &str = r#"{service_name="compat.golang", version="1.4"}"#;
@@ -19,16 +19,14 @@ pub(super) fn workload(url: &str) -> Option<Command> {
     })
 }
 
-#[test]
-#[ignore = "needs Go"]
-fn the_go_sdk_sends_all_profile_types_and_tags() {
+fn check_sdk(expect: Expect) {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.golang", phase="spin"}"#;
-    check(&server, CPU, tagged, "spinForFlamestore", about(of("cpu_ns")));
+    expect.check(&server, CPU, tagged, "spinForFlamestore", about(of("cpu_ns")));
     let untagged = flame(&server, CPU, r#"{service_name="compat.golang", phase=""}"#);
     assert!(!untagged.totals.contains_key("main.spinForFlamestore"), "{untagged:?}");
 
@@ -46,6 +44,18 @@ fn the_go_sdk_sends_all_profile_types_and_tags() {
         ("block:contentions:count:contentions:count", "waitForFlamestore", about(of("waits"))),
         ("block:delay:nanoseconds:contentions:count", "waitForFlamestore", delay),
     ] {
-        check(&server, profile_type, SELECTOR, function, expected);
+        expect.check(&server, profile_type, SELECTOR, function, expected);
     }
+}
+
+#[test]
+#[ignore = "needs Go and the real time"]
+fn the_go_sdk_sends_all_profile_types_and_tags() {
+    check_sdk(Expect::Functions);
+}
+
+#[test]
+#[ignore = "measures the Go SDK"]
+fn the_go_sdk_sends_the_amounts_of_its_workload() {
+    check_sdk(Expect::Amounts);
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 use flamestore_tests::client::CPU;
 use flamestore_tests::{Server, tools};
 
-use super::arrived::{about, check, flame, running};
+use super::arrived::{Expect, about, flame, running};
 use super::{build, build_if_changed, built, number, sources, work};
 
 const SELECTOR: &str = r#"{service_name="compat.java", version="1.4"}"#;
@@ -55,16 +55,14 @@ pub(super) fn workload(url: &str) -> Option<Command> {
     Some(command)
 }
 
-#[test]
-#[ignore = "needs Java and Maven"]
-fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
+fn check_agent(expect: Expect) {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.java", phase="spin"}"#;
-    check(&server, CPU, tagged, "Compat.spinForFlamestore", running(&did));
+    expect.check(&server, CPU, tagged, "Compat.spinForFlamestore", running(&did));
     let untagged = flame(&server, CPU, r#"{service_name="compat.java", phase=""}"#);
     assert!(!untagged.totals.contains_key("Compat.spinForFlamestore"), "{untagged:?}");
 
@@ -75,6 +73,18 @@ fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
         ("mutex:contentions:count:mutex:count", "Compat.lockForFlamestore", about(of("lock_count"))),
         ("mutex:delay:nanoseconds:mutex:count", "Compat.lockForFlamestore", of("lock_ns") / 2..=of("lock_ns") * 3),
     ] {
-        check(&server, profile_type, SELECTOR, function, expected);
+        expect.check(&server, profile_type, SELECTOR, function, expected);
     }
+}
+
+#[test]
+#[ignore = "needs Java, Maven and the real time"]
+fn the_java_agent_sends_cpu_allocations_locks_and_labels() {
+    check_agent(Expect::Functions);
+}
+
+#[test]
+#[ignore = "measures the Java agent"]
+fn the_java_agent_sends_the_amounts_of_its_workload() {
+    check_agent(Expect::Amounts);
 }

@@ -6,7 +6,7 @@ use std::process::Command;
 
 use flamestore_tests::{Server, tools};
 
-use super::arrived::{about, check, running};
+use super::arrived::{Expect, about, running};
 use super::{build, build_if_changed, built, number, sources, work};
 
 const SELECTOR: &str = r#"{service_name="compat.nodejs", version="1.4"}"#;
@@ -34,21 +34,31 @@ pub(super) fn workload(url: &str) -> Option<Command> {
     Some(command)
 }
 
-#[test]
-#[ignore = "needs Node.js"]
-fn the_node_sdk_sends_wall_cpu_heap_and_labels() {
+fn check_sdk(expect: Expect) {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.nodejs", phase="spin"}"#;
-    check(&server, "wall:wall:nanoseconds:wall:nanoseconds", tagged, "spinForFlamestore", running(&did));
-    check(&server, "wall:cpu:nanoseconds:wall:nanoseconds", tagged, "spinForFlamestore", about(of("cpu_ns")));
+    expect.check(&server, "wall:wall:nanoseconds:wall:nanoseconds", tagged, "spinForFlamestore", running(&did));
+    expect.check(&server, "wall:cpu:nanoseconds:wall:nanoseconds", tagged, "spinForFlamestore", about(of("cpu_ns")));
     for (profile_type, expected) in [
         ("memory:inuse_space:bytes:inuse_space:bytes", of("inuse_bytes") / 2..=i64::MAX),
         ("memory:inuse_objects:count:inuse_space:bytes", of("inuse_count") / 2..=i64::MAX),
     ] {
-        check(&server, profile_type, SELECTOR, "allocateForFlamestore", expected);
+        expect.check(&server, profile_type, SELECTOR, "allocateForFlamestore", expected);
     }
+}
+
+#[test]
+#[ignore = "needs Node.js and the real time"]
+fn the_node_sdk_sends_wall_cpu_heap_and_labels() {
+    check_sdk(Expect::Functions);
+}
+
+#[test]
+#[ignore = "measures the Node SDK"]
+fn the_node_sdk_sends_the_amounts_of_its_workload() {
+    check_sdk(Expect::Amounts);
 }

@@ -62,7 +62,7 @@ pub(super) fn check_forwarded(client: &Client, did: &Value) {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds a client for each version; needs Go"]
 fn every_released_version_of_otlp_is_supported() {
     if !tools::have("go", "go", &["version"]) {
         return;
@@ -91,7 +91,7 @@ fn every_released_version_of_otlp_is_supported() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go and the real time"]
 fn exports_of_the_collector_keep_their_spans() {
     if !tools::have("go", "go", &["version"]) {
         return;
@@ -119,7 +119,7 @@ fn exports_of_the_collector_keep_their_spans() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the Collector; needs Go"]
 fn a_collector_with_the_configuration_of_the_manual_forwards_profiles() {
     if !tools::have("go", "go", &["version"]) {
         return;

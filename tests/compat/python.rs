@@ -8,7 +8,7 @@ use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::CPU;
 use flamestore_tests::{Server, tools};
 
-use super::arrived::{about, check, running};
+use super::arrived::{Expect, about, running};
 use super::{built, number, sources, work};
 
 /// Returns the command of the workload, or `None` if a tool is missing.
@@ -20,16 +20,14 @@ pub(super) fn workload(url: &str) -> Option<Command> {
     })
 }
 
-#[test]
-#[ignore = "needs Python"]
-fn the_python_sdk_sends_cpu_memory_and_tags() {
+fn check_sdk(expect: Expect) {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
     let of = |field| number(&did, field);
 
     let tagged = r#"{service_name="compat.python", phase="spin"}"#;
-    check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
+    expect.check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
     let selector = r#"{service_name="compat.python", version="1.4"}"#;
     // The leaf frame of an allocation has the same function name as its caller.
     let leaf = "allocate_for_flamestore.";
@@ -40,12 +38,24 @@ fn the_python_sdk_sends_cpu_memory_and_tags() {
         ("memory:inuse_space:bytes:space:bytes", of("alloc_bytes") / 2..=i64::MAX),
         ("memory:inuse_objects:count:space:bytes", of("alloc_count") / 2..=i64::MAX),
     ] {
-        check(&server, profile_type, selector, leaf, expected);
+        expect.check(&server, profile_type, selector, leaf, expected);
     }
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "needs Python and the real time"]
+fn the_python_sdk_sends_cpu_memory_and_tags() {
+    check_sdk(Expect::Functions);
+}
+
+#[test]
+#[ignore = "measures the Python SDK"]
+fn the_python_sdk_sends_the_amounts_of_its_workload() {
+    check_sdk(Expect::Amounts);
+}
+
+#[test]
+#[ignore = "measures py-spy"]
 fn speedscope_files_of_py_spy_are_accepted() {
     let python = tools::python();
     let beside = Path::new(&python).with_file_name("py-spy");
@@ -66,5 +76,5 @@ fn speedscope_files_of_py_spy_are_accepted() {
     let (status, answer) = server.client().post(&path, "application/json", &[], &recorded).expect("an answer");
     assert_eq!(status, 200, "{answer}");
     let selector = r#"{service_name="compat.pyspy", region="eu"}"#;
-    check(&server, CPU, selector, "spin_for_flamestore", running(&did));
+    Expect::Amounts.check(&server, CPU, selector, "spin_for_flamestore", running(&did));
 }

@@ -8,7 +8,7 @@ use flamestore_tests::run::run;
 use flamestore_tests::{Server, tools};
 use serde_json::Value;
 
-use super::arrived::{check, label_values};
+use super::arrived::{Expect, label_values};
 use super::{BUILD_LIMIT, java, node, sources};
 
 const WALL: &str = "wall:wall:nanoseconds:wall:nanoseconds";
@@ -27,7 +27,13 @@ fn follow(recipe: &str, sdk: Option<&Path>) -> Server {
 }
 
 fn check_function(server: &Server, profile_type: &str, function: &str) {
-    check(server, profile_type, r#"{service_name="checkout", version="1.4"}"#, function, LEAST_NANOS..=i64::MAX);
+    Expect::Amounts.check(
+        server,
+        profile_type,
+        r#"{service_name="checkout", version="1.4"}"#,
+        function,
+        LEAST_NANOS..=i64::MAX,
+    );
 }
 
 /// Checks that each worker is an instance, and has sent the function with this value of the label `task`.
@@ -36,20 +42,20 @@ fn check_workers(server: &Server, workers: usize, task: &str, function: &str) {
     assert_eq!(instances.len(), workers, "{instances:?}");
     for instance in instances {
         let selector = format!(r#"{{service_name="checkout", instance="{instance}", task="{task}"}}"#);
-        check(server, CPU, &selector, function, LEAST_NANOS..=i64::MAX);
+        Expect::Amounts.check(server, CPU, &selector, function, LEAST_NANOS..=i64::MAX);
     }
 }
 
 /// Checks that the function has the name of its span, and that the span is listed with an id.
 fn check_span(server: &Server, function: &str) {
-    check(server, CPU, r#"{span_name="GET /price"}"#, function, LEAST_NANOS..=i64::MAX);
+    Expect::Amounts.check(server, CPU, r#"{span_name="GET /price"}"#, function, LEAST_NANOS..=i64::MAX);
     let path = format!("/api/v1/spans?query={CPU}%7Bspan_name=%22GET%20/price%22%7D&from=now-1h&until=now");
     let spans: Value = serde_json::from_str(&server.client().get(&path).expect("the spans")).expect("JSON");
     assert_eq!(spans["rows"][0]["spanId"].as_str().map(str::len), Some(16), "{spans}");
 }
 
 #[test]
-#[ignore = "needs Python and curl"]
+#[ignore = "measures the Python SDK; needs curl"]
 fn each_worker_of_gunicorn_sends_profiles() {
     if tools::python_has("gunicorn") {
         check_workers(&follow("gunicorn", None), 2, "", "compute_price");
@@ -57,7 +63,7 @@ fn each_worker_of_gunicorn_sends_profiles() {
 }
 
 #[test]
-#[ignore = "long: installs FastAPI, Celery, RQ and Redis; needs Python, curl and micromamba"]
+#[ignore = "measures the Python SDK; needs curl, and micromamba to install FastAPI, Celery, RQ and Redis"]
 fn each_worker_of_fastapi_celery_and_rq_sends_profiles() {
     if !tools::python_has("pyroscope") || !tools::have("micromamba", "micromamba", &["--version"]) {
         return;
@@ -72,7 +78,7 @@ fn each_worker_of_fastapi_celery_and_rq_sends_profiles() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "measures the Python SDK"]
 fn python_sends_waiting_time_and_spans() {
     if tools::python_has("pyroscope.otel") {
         check_function(&follow("python_waiting", None), CPU, "fetch_price");
@@ -81,14 +87,14 @@ fn python_sends_waiting_time_and_spans() {
 }
 
 #[test]
-#[ignore = "needs Node.js and curl"]
+#[ignore = "measures the Node SDK; needs curl"]
 fn a_bundle_sends_waiting_time_with_the_lines_of_its_typescript() {
     let Some(sdk) = node::install() else { return };
     check_function(&follow("source_maps", Some(&sdk)), WALL, "shop.ts:fetchPrice:4");
 }
 
 #[test]
-#[ignore = "needs Java, Maven and curl"]
+#[ignore = "measures the Java agent; needs Maven and curl"]
 fn java_sends_waiting_time_beside_cpu_time() {
     let Some(sdk) = java::install() else { return };
     let server = follow("java_waiting", Some(&sdk));
@@ -97,7 +103,7 @@ fn java_sends_waiting_time_beside_cpu_time() {
 }
 
 #[test]
-#[ignore = "long: downloads and starts OpenTelemetry's agent; needs Java, Maven and curl"]
+#[ignore = "measures the Java agent with that of OpenTelemetry; needs Maven and curl"]
 fn java_sends_spans() {
     if tools::have("mvn", "mvn", &["--version"]) {
         check_span(&follow("java_spans", None), "Shop.computePrice");
@@ -105,7 +111,7 @@ fn java_sends_spans() {
 }
 
 #[test]
-#[ignore = "long: builds OpenTelemetry's SDK; needs Go"]
+#[ignore = "measures the Go SDK with that of OpenTelemetry"]
 fn go_sends_waiting_time_and_spans() {
     if tools::have("go", "go", &["version"]) {
         let server = follow("go", None);

@@ -30,7 +30,7 @@ fn figure(server: &Server, service: &str, kind: &str) -> f64 {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go and the real time"]
 fn a_scraped_service_has_the_figures_of_its_sdk_across_a_restart() {
     if !tools::have("go", "go", &["version"]) {
         return;

@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::CPU;
-use flamestore_tests::programs::built;
+use flamestore_tests::programs::{built, isolated};
 use flamestore_tests::run::run;
 use flamestore_tests::secured::{Secured, refusals, token};
 use flamestore_tests::{Client, tools, until};
@@ -153,8 +153,8 @@ fn check_flamectl(secured: &Secured) {
     let push = (secured.distributor(), ["push", "-", "--service", "checkout"], "writer");
     let query = (secured.frontend(), ["query", "checkout", "-o", "json"], "reader");
     let [_, answer] = [push, query].map(|(server, arguments, role)| {
-        let mut command = Command::new(built("flamectl"));
-        command.args(arguments).env_clear().env("FLAMESTORE_URL", format!("https://{}", server.http()));
+        let mut command = isolated(built("flamectl"));
+        command.args(arguments).env("FLAMESTORE_URL", format!("https://{}", server.http()));
         command.env("FLAMESTORE_TLS_CA", &secured.ca.path);
         let input = || File::open(stacks.path()).expect("the stacks");
         let before = refusals(server);
@@ -173,25 +173,25 @@ fn check_flamectl(secured: &Secured) {
 }
 
 #[test]
-#[ignore = "long: repeats the test of a cluster; needs the toolchains of all SDKs"]
+#[ignore = "long: takes a minute; needs the toolchains of all SDKs"]
 fn sdks_push_to_one_process() {
     check_sdks(&Secured::one_process(&[]));
 }
 
 #[test]
-#[ignore = "needs the toolchains of all SDKs"]
+#[ignore = "long: takes a minute; needs the toolchains of all SDKs"]
 fn sdks_push_to_a_cluster() {
     check_sdks(&Secured::cluster(&[]));
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the Collector; needs Go"]
 fn the_collector_exports_to_one_process() {
     check_collector(&Secured::one_process(&[]));
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the Collector; needs Go"]
 fn the_collector_exports_to_a_cluster() {
     check_collector(&Secured::cluster(&[]));
 }

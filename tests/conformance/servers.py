@@ -26,6 +26,8 @@ FLAGS = [
     "-memberlist.bind-addr=127.0.0.1",
     "-memberlist.bind-port=0",
     "-storage.backend=filesystem",
+    # A busy machine reaches the default of 5 s.
+    "-distributor.push.timeout=1m",
     # The defaults of Pyroscope.
     "-querier.max-query-length=24h",
     "-querier.max-query-lookback=7d",

@@ -17,7 +17,7 @@ const MAX_KILLS: usize = 100;
 const LOAD_MS: std::ops::Range<u64> = 300..1500;
 
 #[test]
-#[ignore = "needs versitygw"]
+#[ignore = "long: takes half a minute; needs versitygw"]
 fn acknowledged_profiles_count_once_with_a_failing_bucket() {
     let Some(store) = S3::start() else { return };
     let seed = SystemClock::default().now_nanos() as u64;

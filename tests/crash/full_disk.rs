@@ -10,6 +10,7 @@ use std::time::Duration;
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::client::Flame;
 use flamestore_tests::run::signal;
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::server::Server;
 use flamestore_tests::{files, tools, until};
 use serde_json::json;
@@ -74,11 +75,11 @@ pub(crate) fn stacks(push: usize, rng: &SeededRng) -> String {
 }
 
 #[test]
-#[ignore = "needs root, to mount a file system"]
+#[ignore = "long: takes half a minute; needs root, to mount a file system"]
 fn the_oldest_blocks_are_deleted_if_the_disk_is_full() {
     let dir = tempfile::tempdir().expect("a directory");
     let Some(disk) = SmallDisk::new(dir.path(), DISK_MIB) else { return };
-    let mut server = start_on(&disk, "0.5");
+    let mut server = start_with_flags(&disk, "0.5", &[DEFAULT_TIMEOUTS]);
     let client = server.client();
     let rng = SeededRng::new(9);
     let start = SystemClock::default().now_millis() / 1000;

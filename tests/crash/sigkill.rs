@@ -16,7 +16,6 @@ const MAX_KILLS: usize = 500;
 const LOAD_MS: std::ops::Range<u64> = 20..400;
 
 #[test]
-#[ignore = "needs more time than a quick test"]
 fn acknowledged_profiles_count_once_after_every_kill() {
     kill_repeatedly(20);
 }

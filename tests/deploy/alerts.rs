@@ -9,6 +9,7 @@ use std::time::Duration;
 use flamestore_clock::SeededRng;
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::{Server, files, preload, until};
 use serde_json::{Value, json};
 
@@ -83,7 +84,7 @@ fn push(cluster: &Monitored) {
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
+#[ignore = "long: takes half a minute; needs Prometheus"]
 fn service_alerts_name_the_services_whose_profiles_grew() {
     if !has("prometheus") {
         return;
@@ -115,7 +116,8 @@ fn health_alerts_fire_after_their_faults() {
         return;
     }
     let rules = quick_rules("health");
-    let mut cluster = Monitored::start(&["-ingester.max-head-age=3s", "-ring.heartbeat-timeout=20s"], &rules);
+    let flags = [DEFAULT_TIMEOUTS, "-ingester.max-head-age=3s", "-ring.heartbeat-timeout=20s"];
+    let mut cluster = Monitored::start(&flags, &rules);
     let healthy =
         "absent(ALERTS) and on () pyroscope_bucket_blocks_count > 1 and on () pyroscope_discarded_samples_total > 0";
     until_true(&cluster, healthy, || {

@@ -14,7 +14,7 @@ use super::installed::check_installation;
 const LIMIT: Duration = Duration::from_secs(600);
 
 #[test]
-#[ignore = "needs binutils and GNU tar"]
+#[ignore = "long: takes a minute; needs binutils and GNU tar"]
 fn the_archive_works_outside_of_the_repository() {
     let dir = tempfile::tempdir().unwrap();
     let out = dir.path().join("dist");

@@ -56,7 +56,7 @@ fn the_rendered_chart_has_not_changed() {
 }
 
 #[test]
-#[ignore = "needs Python"]
+#[ignore = "long: validates the chart for each version; needs Python"]
 fn all_supported_kubernetes_versions_accept_the_chart() {
     if !tools::python_has("kubernetes_validate") {
         return;
@@ -72,7 +72,7 @@ fn all_supported_kubernetes_versions_accept_the_chart() {
 
 /// Decodes custom resources with the types of their controllers, because the Kubernetes schemas do not include them.
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the types of the controllers; needs Go"]
 fn controllers_accept_the_custom_resources() {
     let rendered = cases().into_iter().map(|(_, rendered)| rendered);
     if let Some(found) = check("manifests", rendered) {
@@ -145,7 +145,7 @@ fn the_notes_name_namespaces_that_have_a_tenant_and_are_not_scraped() {
 }
 
 #[test]
-#[ignore = "needs Helm, kube-apiserver, etcd and Python"]
+#[ignore = "long: takes a minute; needs Helm, kube-apiserver, etcd and Python"]
 fn installations_and_upgrades_keep_replicas_volumes_and_rights() {
     if ["helm", "kube-apiserver", "etcd"].into_iter().all(has) && tools::python_has("yaml") {
         run(Command::new(tools::python()).arg(checkout("deploy/check/releases.py")), LIMIT);

@@ -156,7 +156,7 @@ fn all_panels_of_the_profiling_dashboard_have_data() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: builds the types of the dashboards; needs Go"]
 fn the_dashboards_have_no_unknown_or_missing_fields() {
     if let Some(panels) = check("dashboards", files("deploy/grafana/dashboards")) {
         let panels: Vec<usize> = panels.lines().map(|count| count.parse().expect("a number of panels")).collect();

@@ -25,7 +25,7 @@ fn push_deploy(server: &Server) {
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
+#[ignore = "needs Prometheus and the real time"]
 fn a_regression_fires_the_rule_and_fills_the_panel() {
     if !has("prometheus") {
         return;

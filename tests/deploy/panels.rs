@@ -119,7 +119,7 @@ fn expected(cluster: &Monitored) -> BTreeMap<&'static str, RangeInclusive<f64>> 
 }
 
 #[test]
-#[ignore = "needs Prometheus"]
+#[ignore = "needs Prometheus and the real time"]
 fn the_operations_dashboard_shows_what_the_cluster_did() {
     if !has("prometheus") {
         return;

@@ -18,7 +18,7 @@ fn has_promtool() -> bool {
 }
 
 #[test]
-#[ignore = "needs Prometheus and Python"]
+#[ignore = "long: evaluates every rule; needs Prometheus and Python"]
 fn the_unit_tests_of_the_rules_succeed() {
     if has_promtool() && tools::python_has("yaml") {
         run(Command::new("promtool").args(["check", "rules"]).args(files("deploy/prometheus/rules")), LIMIT);

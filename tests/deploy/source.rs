@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use flamestore_tests::programs::{binary, built};
 use flamestore_tests::run::{fetch, run};
+use flamestore_tests::tools;
 
 use super::checkout;
 use super::installed::check_installation;
@@ -49,14 +50,13 @@ fn git_has_all_source_files() {
 #[ignore = "compiles all dependencies again: .ci/run cargo-install"]
 fn cargo_install_works_with_a_git_url() {
     if std::env::var_os("FLAMESTORE_TEST_INSTALL").is_none() {
-        println!("skipped: FLAMESTORE_TEST_INSTALL is not set");
-        return;
+        return tools::skip("FLAMESTORE_TEST_INSTALL is not set");
     }
     let home = tempfile::tempdir().unwrap();
     let address = format!("file://{}", checkout("").canonicalize().unwrap().display());
     let mut install = Command::new("cargo");
     install.args(["install", "--debug", "--locked", "--git", &address, "--root"]).arg(home.path());
-    install.args(["flamestore", "flamectl"]).current_dir(home.path());
+    install.args(["flamestore", "flamectl"]).current_dir(home.path()).env_remove("RUSTC_WORKSPACE_WRAPPER");
     fetch(&mut install, BUILD_LIMIT);
     check_installation(home.path(), &checkout("deploy/systemd/flamestore.yaml").canonicalize().unwrap());
 }

@@ -93,7 +93,7 @@ fn server() -> Server {
 }
 
 #[test]
-#[ignore = "needs curl and jq"]
+#[ignore = "needs curl, jq and the real time"]
 fn documented_commands_succeed() {
     let server = server();
     let home = tempfile::tempdir().expect("a directory");

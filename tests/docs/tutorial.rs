@@ -139,7 +139,7 @@ fn has_py_spy() -> bool {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "measures py-spy"]
 fn the_tutorial_finds_the_slower_function_and_fails_the_build() {
     if !has_py_spy() {
         return;
@@ -150,7 +150,7 @@ fn the_tutorial_finds_the_slower_function_and_fails_the_build() {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "measures py-spy"]
 fn the_steps_of_the_readme_show_the_functions_of_a_program() {
     if has_py_spy() {
         check_recordings("README.md", &Terminal::open(&root(), &[]).with_python());

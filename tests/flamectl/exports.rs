@@ -77,7 +77,7 @@ fn query_writes_the_samples_as_arrow() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go and the real time"]
 fn the_go_compiler_inlines_the_hot_call_of_a_real_profile() {
     if !tools::have("go", "go", &["version"]) {
         return;

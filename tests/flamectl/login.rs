@@ -7,7 +7,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 
-use flamestore_tests::programs::built;
+use flamestore_tests::programs::{built, isolated};
 use flamestore_tests::{Client, Server};
 use serde_json::{Value, json};
 
@@ -15,8 +15,8 @@ const SECRET: &str = "the-secret-of-the-reader";
 
 /// Returns flamectl with its logins in `config_dir`.
 pub(crate) fn command(url: &str, config_dir: &Path) -> Command {
-    let mut command = Command::new(built("flamectl"));
-    command.env_clear().env("FLAMESTORE_URL", url).env("XDG_CONFIG_HOME", config_dir);
+    let mut command = isolated(built("flamectl"));
+    command.env("FLAMESTORE_URL", url).env("XDG_CONFIG_HOME", config_dir);
     command
 }
 

@@ -1,11 +1,11 @@
 //! Tests `flamectl regressions`.
 
 use std::io::{BufRead, BufReader};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use flamestore_tests::Server;
 use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL};
-use flamestore_tests::programs::built;
+use flamestore_tests::programs::{built, isolated};
 
 use crate::flamectl::fleet::words;
 use crate::flamectl::run;
@@ -47,9 +47,8 @@ fn regressions_wait_for_the_profiles_of_a_rollout() {
     let server = Server::start(&FLAGS);
     let past = Past::start();
     past.push(&server.client(), "app", "version=1", 140..200, USUAL);
-    let mut child = Command::new(built("flamectl"))
+    let mut child = isolated(built("flamectl"))
         .args(["regressions", "--fail", "--version", "2", "--min-duration", "1h", "--wait", "1m"])
-        .env_clear()
         .env("FLAMESTORE_URL", format!("http://{}", server.http()))
         .stdout(Stdio::null())
         .stderr(Stdio::piped())

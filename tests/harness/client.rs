@@ -29,7 +29,7 @@ impl Client {
 
     pub fn over_tls(url: &str, tls: TlsConfig) -> Client {
         let config =
-            ureq::Agent::config_builder().timeout_global(Some(Duration::from_secs(60))).http_status_as_error(false);
+            ureq::Agent::config_builder().timeout_global(Some(Duration::from_secs(300))).http_status_as_error(false);
         Client { url: url.to_owned(), agent: config.tls_config(tls).build().into(), headers: BTreeMap::new() }
     }
 

@@ -26,7 +26,10 @@ impl Member {
         let dir = tempfile::tempdir().expect("a directory");
         let file = format!("flamestore-{roles}");
         let program = dir.path().join(&file);
-        fs::hard_link(built(&file), &program).or_else(|_| fs::copy(built(&file), &program).map(drop)).expect("a copy");
+        if fs::hard_link(built(&file), &program).is_err() {
+            // A copy by this process could still be open in the child of another test, and could then not be started.
+            assert!(Command::new("cp").arg(built(&file)).arg(&program).status().expect("cp runs").success());
+        }
         Self::start_in(dir, program, name, flags.to_vec(), &[], others)
     }
 

@@ -4,21 +4,24 @@
 
 use std::collections::BTreeSet;
 use std::env;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::{LazyLock, Mutex};
 use std::time::Duration;
 
+use flamestore_clock::TEST_OFFSET_VARIABLE;
+
 use crate::run::run;
 
-/// `cargo xtask test` names the programs that it has just built in this variable, separated by spaces.
+/// A test runner lists the paths of the programs that it has just built in this variable, as in `PATH`.
 const ALREADY_BUILT: &str = "FLAMESTORE_BUILT_PROGRAMS";
 const BUILD_LIMIT: Duration = Duration::from_secs(3600);
 const ROLES: [&str; 6] = ["compactor", "distributor", "ingester", "querier", "query-frontend", "store-gateway"];
 
-static UP_TO_DATE: LazyLock<Mutex<BTreeSet<String>>> = LazyLock::new(|| {
-    let names = env::var(ALREADY_BUILT).unwrap_or_default();
-    Mutex::new(names.split_whitespace().map(str::to_owned).collect())
+static UP_TO_DATE: LazyLock<Mutex<BTreeSet<PathBuf>>> = LazyLock::new(|| {
+    let paths = env::var_os(ALREADY_BUILT).unwrap_or_default();
+    Mutex::new(env::split_paths(&paths).filter_map(|path| path.canonicalize().ok()).collect())
 });
 
 /// Returns the path of the server with all roles.
@@ -29,12 +32,20 @@ pub fn binary() -> PathBuf {
 /// Returns the path of a program of this workspace. It has the name of its package.
 pub fn built(name: &str) -> PathBuf {
     let folder = output_folder();
+    let program = folder.join(name);
     let mut up_to_date = UP_TO_DATE.lock().expect("no earlier build has failed");
-    if !up_to_date.contains(name) {
+    if !up_to_date.contains(&program) {
         build(name, &folder);
-        up_to_date.insert(name.to_owned());
+        up_to_date.insert(program.clone());
     }
-    folder.join(name)
+    program
+}
+
+/// Returns a command without environment variables, except for the one that gives it the clock of the test.
+pub fn isolated(program: impl AsRef<OsStr>) -> Command {
+    let mut command = Command::new(program);
+    command.env_clear().envs(env::vars_os().filter(|(name, _)| name == TEST_OFFSET_VARIABLE));
+    command
 }
 
 /// Returns the folder with all programs of a release.

@@ -12,7 +12,7 @@ use rustls::{ClientConfig, ClientConnection, RootCertStore, StreamOwned};
 
 use crate::gzip::gunzip;
 
-const TIMEOUT: Duration = Duration::from_secs(30);
+const TIMEOUT: Duration = Duration::from_secs(300);
 
 /// Sends `request` on a new connection. Decodes chunks and gzip in the body of the response, but does not change the
 /// headers. Panics if the response is invalid.

@@ -24,6 +24,19 @@ pub const LOOPBACK: [&str; 4] = [
     "-server.grpc-listen-port=0",
 ];
 
+/// Timeouts that a slow machine does not reach. They replace those of a configuration file, so a test of a timeout
+/// sets its flag.
+const LONG_TIMEOUTS: [&str; 5] = [
+    "-distributor.push.timeout=1m",
+    "-querier.timeout=5m",
+    "-server.http-read-header-timeout=5m",
+    "-server.http-read-timeout=5m",
+    "-server.http-write-timeout=5m",
+];
+/// With this among its flags, a server keeps the timeouts of the product. It is for tests of overload and of stalled
+/// processes, and does not reach the server.
+pub const DEFAULT_TIMEOUTS: &str = "-test.default-timeouts";
+
 /// Time limit for a server to report its address and to be ready: two minutes, for busy machines.
 const START_TRIES: u32 = 2400;
 const START_PAUSE: Duration = Duration::from_millis(50);
@@ -256,12 +269,15 @@ fn command(program: &Path, group: Option<&MemoryGroup>) -> Command {
 
 fn spawn(mut command: Command, dir: &Path, flags: &[String], environment: &[(String, String)], start: u32) -> Child {
     let log = File::create(log_path(dir, start)).expect("a log file");
+    if !flags.iter().any(|flag| flag == DEFAULT_TIMEOUTS) {
+        command.args(LONG_TIMEOUTS);
+    }
     command
         .args(LOOPBACK)
         .arg("-storage.backend=filesystem")
         .arg(format!("-storage.filesystem.dir={}", dir.join("bucket").display()))
         .arg(format!("-pyroscopedb.data-path={}", dir.join("local").display()))
-        .args(flags)
+        .args(flags.iter().filter(|flag| *flag != DEFAULT_TIMEOUTS))
         .envs(environment.iter().cloned())
         .stdin(Stdio::null())
         .stdout(log.try_clone().expect("a second handle of the log"))

@@ -1,5 +1,6 @@
 //! Finds the programs that tests need, and reports tests that cannot run.
 
+use std::io::{self, Write};
 use std::process::Command;
 
 /// Returns the Python interpreter with the packages of `tests/requirements.txt`.
@@ -21,7 +22,9 @@ pub fn have(tool: &str, program: &str, args: &[&str]) -> bool {
     found
 }
 
-/// Marks the running test as skipped. `cargo xtask test` lists it with the reason, and fails in CI.
+/// Marks the running test as skipped. If `CI` is set, the test fails instead.
 pub fn skip(reason: &str) {
-    println!("\nskipped: {reason}");
+    assert!(std::env::var_os("CI").is_none(), "{reason}, and CI skips no test: .ci/install installs the tools");
+    // `cargo test` would hide the output of `eprintln!`.
+    writeln!(io::stderr(), "\nskipped: {reason}").expect("the standard error can be written");
 }

@@ -70,7 +70,7 @@ impl Fleet {
 }
 
 #[test]
-#[ignore = "needs kube-apiserver, etcd, Helm and Go"]
+#[ignore = "long: takes a minute; needs kube-apiserver, etcd, Helm and Go"]
 fn allocations_count_once_through_the_events_of_a_cluster() {
     let Some(api) = ApiServer::start(&[]) else { return };
     let bucket = tempfile::tempdir().unwrap();

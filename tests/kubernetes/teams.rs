@@ -126,7 +126,7 @@ fn check_member(person: &Person, gitea: &Gitea, own: &Team, foreign: &Team) {
 }
 
 #[test]
-#[ignore = "needs kube-apiserver, etcd, Helm, Go and Gitea"]
+#[ignore = "long: starts a cluster and a login provider; needs kube-apiserver, etcd, Helm, Go and Gitea"]
 fn people_see_only_the_namespaces_of_their_teams() {
     let Some(api) = ApiServer::start(&[]) else { return };
     let Some(gitea) = Gitea::start() else { return };

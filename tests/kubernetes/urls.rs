@@ -8,7 +8,7 @@ use super::pods::Program;
 use super::{allocated, is_near, targets};
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "long: repeats a test of scraping in a cluster; needs Go"]
 fn a_url_is_scraped_by_one_of_the_distributors_that_have_it() {
     if !tools::have("go", "go", &["version"]) {
         return;

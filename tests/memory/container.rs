@@ -9,6 +9,7 @@ use std::thread;
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::client::{CPU, Client, Flame};
 use flamestore_tests::run::signal;
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::{MemoryGroup, Server, base64, until};
 use serde_json::{Value, json};
 
@@ -22,6 +23,7 @@ const HOUR: i64 = 3600;
 /// Time that the queries cover, up to the newest profile.
 const HOURS: i64 = 4;
 const FLAGS: &[&str] = &[
+    DEFAULT_TIMEOUTS,
     "-distributor.ingestion-rate-limit-mb=1000",
     "-distributor.ingestion-burst-size-mb=1000",
     // All profiles are some hours old.

@@ -28,7 +28,7 @@ const HEATMAP_TYPE: &str = "HEATMAP_QUERY_TYPE_INDIVIDUAL";
 const LATEST_KILL_MS: usize = 3000;
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: takes a minute"]
 fn a_container_of_128_mib_is_never_killed() {
     run_all(128);
 }

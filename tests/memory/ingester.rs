@@ -4,6 +4,7 @@ use std::thread;
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_tests::member::{Member, shared_directory};
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::{Server, until};
 
 use super::containers::USUAL;
@@ -18,7 +19,7 @@ const LARGE: Shape = Shape { stacks: 7000, ..USUAL };
 #[test]
 fn an_ingester_with_little_memory_accepts_large_profiles() {
     let dir = tempfile::tempdir().expect("a directory");
-    let shared = shared_directory(dir.path());
+    let shared = [shared_directory(dir.path()), vec![DEFAULT_TIMEOUTS.into()]].concat();
     let limited = [shared.clone(), vec![format!("-memory-limit={}", LIMIT_MIB * MIB)]].concat();
     let mut members = vec![Member::start("ingester-0", "ingester", &limited, &[])];
     let watch = Watch::start(members[0].server.pid());

@@ -5,6 +5,7 @@ use std::thread;
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
 use flamestore_tests::client::{CPU, Client, Flame};
+use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::{Server, until};
 use serde_json::json;
 
@@ -83,7 +84,7 @@ fn now() -> i64 {
 }
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: takes half a minute"]
 fn pushes_queries_and_a_restart_stay_within_the_limit() {
     check_limit(128);
 }
@@ -97,7 +98,7 @@ fn pushes_queries_and_a_restart_stay_within_larger_limits() {
 
 fn check_limit(mib: u64) {
     let limit = format!("-memory-limit={}", mib * MIB);
-    let mut server = Server::start(&[&limit, "-self-profiling.disable-push=true"]);
+    let mut server = Server::start(&[DEFAULT_TIMEOUTS, &limit, "-self-profiling.disable-push=true"]);
     let at = now();
     let watch = Watch::start(server.pid());
     push_many(&server, 6, 2, at);
@@ -116,7 +117,7 @@ fn check_limit(mib: u64) {
 }
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: takes half a minute"]
 fn a_log_larger_than_the_memory_can_be_replayed() {
     // Without flushes, all profiles are only in the log.
     let without_flushes = ["-ingester.max-head-bytes=2000000000", "-self-profiling.disable-push=true"];

@@ -72,19 +72,19 @@ fn gnu_ld_gives_no_wrong_name() {
 }
 
 #[test]
-#[ignore = "needs LLVM, dwz, elfutils and patchelf"]
+#[ignore = "long: repeats the test of GNU ld; needs LLVM, dwz, elfutils and patchelf"]
 fn gold_gives_no_wrong_name() {
     check("gold");
 }
 
 #[test]
-#[ignore = "needs lld, LLVM, dwz, elfutils and patchelf"]
+#[ignore = "long: repeats the test of GNU ld; needs lld, LLVM, dwz, elfutils and patchelf"]
 fn lld_gives_no_wrong_name() {
     check("lld");
 }
 
 #[test]
-#[ignore = "needs mold, LLVM, dwz, elfutils and patchelf"]
+#[ignore = "long: repeats the test of GNU ld; needs mold, LLVM, dwz, elfutils and patchelf"]
 fn mold_gives_no_wrong_name() {
     check("mold");
 }

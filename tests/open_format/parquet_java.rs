@@ -13,7 +13,7 @@ use super::{LIMIT, exported, folder};
 use crate::compat::{build, built};
 
 #[test]
-#[ignore = "needs Java and Maven"]
+#[ignore = "long: downloads Hadoop; needs Java and Maven"]
 fn parquet_java_reads_every_table() {
     let tools = [("java", "-version"), ("javac", "-version"), ("mvn", "--version")];
     if !tools.iter().all(|(tool, flag)| tools::have(tool, tool, &[flag])) {

@@ -65,7 +65,7 @@ fn mistakes_have_their_exit_codes() {
 }
 
 #[test]
-#[ignore = "needs perf and a C++ compiler"]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn a_file_has_all_children_of_a_script_and_needs_no_server() {
     if !has_perf() {
         return;
@@ -85,7 +85,7 @@ fn a_file_has_all_children_of_a_script_and_needs_no_server() {
 }
 
 #[test]
-#[ignore = "needs perf"]
+#[ignore = "measures perf"]
 fn processes_that_are_too_short_for_a_sample_are_in_the_total() {
     let dir = tempdir().unwrap();
     if has_perf() {
@@ -175,7 +175,7 @@ fn missing_callers_and_names_are_told_once() {
 }
 
 #[test]
-#[ignore = "needs perf and a C++ compiler"]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn profiles_wait_while_the_server_is_away() {
     if !has_perf() {
         return;

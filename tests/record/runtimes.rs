@@ -1,4 +1,4 @@
-//! An unchanged program of each runtime shows its known split and the CPU time of the kernel's account.
+//! An unchanged program of each runtime shows its functions, its known split and the CPU time of the kernel's account.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -12,13 +12,34 @@ use tempfile::{TempDir, tempdir};
 use super::{Running, WHOLE, cpu, has_perf, native, now_seconds, processes_with, record, source, total, written};
 use crate::compat::build;
 
-/// Records a command for some CPU seconds, in several intervals. `file` is its source.
-fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server {
-    let server = Server::start(&[]);
+const FUNCTIONS: [&str; 3] = ["half", "third", "fifth"];
+
+/// Starts to record a command that runs for some CPU seconds.
+fn start(server: &Server, dir: &TempDir, command: &[&OsStr], seconds: &str) -> Running {
     let mut flamectl = record(dir, &["--url", server.client().url(), "--service", "split", "--interval=2s"]);
     // With the default budget, py-spy takes fewer samples on a slow machine.
     flamectl.args(["--cpu-budget=100", "--"]);
-    let mut running = Running::program(flamectl.args(command).arg(seconds));
+    Running::program(flamectl.args(command).arg(seconds))
+}
+
+/// Records a command until all its functions have arrived. `file` is its source.
+fn check_functions(dir: &TempDir, command: &[&OsStr], file: &str) {
+    let server = Server::start(&[]);
+    let mut running = start(&server, dir, command, "120");
+    until("the functions", || {
+        let flame = cpu(&server, r#"{service_name="split"}"#);
+        let has_all = FUNCTIONS.iter().all(|function| total(&flame.totals, function) > 0);
+        if has_all { Ok(()) } else { Err(format!("{flame:?}\n{}", running.errors())) }
+    });
+    signal(running.pid(), "TERM");
+    running.wait();
+    check_lines(&server, file);
+}
+
+/// Records a command for some CPU seconds, in several intervals, and checks the shares and the total.
+fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server {
+    let server = Server::start(&[]);
+    let mut running = start(&server, dir, command, seconds);
     let account: f64 = running.line().parse().unwrap();
     assert!(running.wait().success(), "{}", running.errors());
     let errors = running.errors();
@@ -28,15 +49,19 @@ fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server
     );
 
     let flame = cpu(&server, r#"{service_name="split", host!="", instance!=""}"#);
-    let totals = ["half", "third", "fifth"].map(|function| total(&flame.totals, function) as f64);
+    let totals = FUNCTIONS.map(|function| total(&flame.totals, function) as f64);
     let shares = totals.map(|total| 100.0 * total / totals.iter().sum::<f64>());
     println!("{file}: {shares:.1?} %, {:.3} of the account", flame.total as f64 / account);
     assert!(shares.iter().zip([50.0, 30.0, 20.0]).all(|(share, known)| (share - known).abs() < 5.0), "{flame:?}");
     assert!((flame.total as f64 / account - 1.0).abs() < 0.1, "{account}: {flame:?}");
     assert!(totals.iter().sum::<f64>() > 0.8 * seconds.parse::<f64>().unwrap() * 1e9, "{flame:?}");
+    check_lines(&server, file);
+    server
+}
 
+fn check_lines(server: &Server, file: &str) {
     // The decoder of the flight recorder has lines, but no files.
-    let pprof = crate::flamectl::run(&server, &["query", "split", "-o", "pprof"]);
+    let pprof = crate::flamectl::run(server, &["query", "split", "-o", "pprof"]);
     let profile = flamestore_pprof::decode(pprof.bytes(), 0).unwrap();
     let text = fs::read_to_string(source(file)).unwrap();
     let is_in_half = |line: &&flamestore_pprof::Line| {
@@ -48,11 +73,44 @@ fn check(dir: &TempDir, command: &[&OsStr], seconds: &str, file: &str) -> Server
     let is_right =
         |line: &usize| ["half", "spin(5)"].iter().any(|code| text.lines().nth(line - 1).unwrap().contains(code));
     assert!(lines.iter().filter(|line| **line > 0).any(is_right), "{lines:?}");
-    server
 }
 
 #[test]
 #[ignore = "needs perf and a C++ compiler"]
+fn perf_gives_the_functions_of_cpp() {
+    let dir = tempdir().unwrap();
+    if has_perf() {
+        check_functions(&dir, &[native(&dir, WHOLE).as_ref()], "split.cpp");
+    }
+}
+
+#[test]
+#[ignore = "needs perf, Node.js and the real time"]
+fn perf_gives_the_functions_of_node() {
+    if has_perf() && tools::have("node", "node", &["--version"]) {
+        let script = source("split.js");
+        let command = ["node".as_ref(), "--no-turbo-inlining".as_ref(), script.as_ref()];
+        check_functions(&tempdir().unwrap(), &command, "split.js");
+    }
+}
+
+#[test]
+#[ignore = "needs py-spy"]
+fn py_spy_gives_the_functions_of_python() {
+    if has_py_spy() {
+        check_functions(&tempdir().unwrap(), &[tools::python().as_ref(), source("split.py").as_ref()], "split.py");
+    }
+}
+
+#[test]
+#[ignore = "needs a JDK and the real time"]
+fn the_flight_recorder_gives_the_functions_of_java() {
+    let Some(dir) = java() else { return };
+    check_functions(&dir, &["java".as_ref(), "Split".as_ref()], "Split.java");
+}
+
+#[test]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn cpp_has_its_split_and_its_time() {
     let dir = tempdir().unwrap();
     if has_perf() {
@@ -61,7 +119,7 @@ fn cpp_has_its_split_and_its_time() {
 }
 
 #[test]
-#[ignore = "needs perf"]
+#[ignore = "measures perf"]
 fn rust_has_its_split_and_its_time() {
     let dir = tempdir().unwrap();
     if has_perf() {
@@ -72,7 +130,7 @@ fn rust_has_its_split_and_its_time() {
 }
 
 #[test]
-#[ignore = "needs perf and Go"]
+#[ignore = "measures perf; needs Go"]
 fn go_has_its_split_and_its_time() {
     let dir = tempdir().unwrap();
     if has_perf() && tools::have("go", "go", &["version"]) {
@@ -82,7 +140,7 @@ fn go_has_its_split_and_its_time() {
 }
 
 #[test]
-#[ignore = "needs perf and Node.js"]
+#[ignore = "measures perf; needs Node.js"]
 fn node_has_its_split_and_its_time_and_leaves_no_file() {
     let dir = tempdir().unwrap();
     if has_perf() && tools::have("node", "node", &["--version"]) {
@@ -100,7 +158,7 @@ fn node_has_its_split_and_its_time_and_leaves_no_file() {
 
 /// The first profile converts the symbols of Node.js, which takes longer than the rest of the program.
 #[test]
-#[ignore = "needs perf and Node.js"]
+#[ignore = "measures perf; needs Node.js"]
 fn a_program_that_ends_while_a_profile_is_named_keeps_its_last_samples() {
     if !has_perf() || !tools::have("node", "node", &["--version"]) {
         return;
@@ -120,7 +178,7 @@ pub(super) fn has_py_spy() -> bool {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "measures py-spy"]
 fn python_below_a_shell_has_its_split_and_its_time() {
     if has_py_spy() {
         let python = tools::python();
@@ -132,7 +190,7 @@ fn python_below_a_shell_has_its_split_and_its_time() {
 }
 
 #[test]
-#[ignore = "needs perf, py-spy and a C++ compiler"]
+#[ignore = "measures perf and py-spy; needs a C++ compiler"]
 fn python_that_forks_and_executes_a_native_program_counts_once() {
     let dir = tempdir().unwrap();
     if !has_perf() || !has_py_spy() {
@@ -157,7 +215,7 @@ os.execv(sys.argv[1], [sys.argv[1], '1'])";
 }
 
 #[test]
-#[ignore = "needs perf and a C++ compiler"]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn a_native_program_counts_while_the_profiler_of_its_predecessor_ends() {
     let dir = tempdir().unwrap();
     if !has_perf() {
@@ -186,7 +244,7 @@ fn java() -> Option<TempDir> {
 }
 
 #[test]
-#[ignore = "needs a JDK"]
+#[ignore = "measures the flight recorder; needs a JDK"]
 fn java_has_its_split_its_time_and_its_allocations() {
     let Some(dir) = java() else { return };
     // The flight recorder misses the first seconds, which must be less than a fifth also on a slow machine.
@@ -223,7 +281,7 @@ fn perf_ends_after_sigkill_and_the_program_does_not() {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "long: repeats the test of perf; needs py-spy"]
 fn py_spy_ends_after_sigkill_and_the_program_does_not() {
     if has_py_spy() {
         survives_sigkill(&tempdir().unwrap(), Command::new(tools::python()).arg(source("split.py")), has_tool);
@@ -231,7 +289,7 @@ fn py_spy_ends_after_sigkill_and_the_program_does_not() {
 }
 
 #[test]
-#[ignore = "needs a JDK"]
+#[ignore = "long: repeats the test of perf; needs a JDK"]
 fn the_flight_recording_ends_after_sigkill_and_the_program_does_not() {
     let Some(dir) = java() else { return };
     let files = std::cell::RefCell::new(Vec::new());

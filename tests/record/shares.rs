@@ -43,7 +43,7 @@ fn record_to(server: &Server, dir: &TempDir, options: &[&str]) -> Command {
 }
 
 #[test]
-#[ignore = "needs perf and a C++ compiler"]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn a_stripped_daemon_has_whole_stacks_with_one_frame_for_each_function() {
     if !has_perf() {
         return;
@@ -61,7 +61,7 @@ fn a_stripped_daemon_has_whole_stacks_with_one_frame_for_each_function() {
 }
 
 #[test]
-#[ignore = "needs perf and a C++ compiler"]
+#[ignore = "measures perf; needs a C++ compiler"]
 fn the_workers_of_a_process_are_recorded_with_it() {
     if !has_perf() {
         return;
@@ -81,7 +81,7 @@ fn the_workers_of_a_process_are_recorded_with_it() {
 }
 
 #[test]
-#[ignore = "needs perf and py-spy"]
+#[ignore = "measures perf and py-spy"]
 fn python_in_a_container_has_no_time_on_sleeping_threads_and_none_of_native_work() {
     if !has_perf() || !has_py_spy() || !tools::have("PID namespaces", "unshare", &["-pf", "true"]) {
         return;
@@ -98,7 +98,7 @@ fn python_in_a_container_has_no_time_on_sleeping_threads_and_none_of_native_work
 }
 
 #[test]
-#[ignore = "needs perf"]
+#[ignore = "measures perf"]
 fn perf_has_a_python_that_py_spy_cannot_read() {
     if !has_perf() {
         return;
@@ -116,7 +116,7 @@ fn perf_has_a_python_that_py_spy_cannot_read() {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "measures py-spy"]
 fn python_that_executes_python_has_the_functions_of_both() {
     if !has_py_spy() {
         return;
@@ -165,7 +165,7 @@ fn pools() -> Option<TempDir> {
 }
 
 #[test]
-#[ignore = "needs perf and a JDK"]
+#[ignore = "measures perf and the flight recorder; needs a JDK"]
 fn java_has_its_pools_its_roots_and_none_of_the_time_of_native_code() {
     let Some(dir) = pools().filter(|_| has_perf()) else { return };
     let server = Server::start(&[]);
@@ -194,7 +194,7 @@ fn java_has_its_pools_its_roots_and_none_of_the_time_of_native_code() {
 }
 
 #[test]
-#[ignore = "needs a JDK"]
+#[ignore = "measures the flight recorder; needs a JDK"]
 fn a_pushed_flight_recording_has_pools_only_up_to_the_limit_of_its_tenant() {
     let Some(dir) = pools() else { return };
     let options = ["-XX:StartFlightRecording=filename=out.jfr,settings=profile", "Pools"];
@@ -229,12 +229,7 @@ fn the_link_of_a_distributor_leads_to_the_ui() {
     let ui = Server::start(&[]);
     let flags = [shared_directory(dir.path()), vec![format!("-api.external-url={}", ui.client().url())]].concat();
     let distributor = Member::start("d", "distributor,ingester", &flags, &[]);
-    let output = Command::new("curl")
-        .args(["--silent", "--output", "/dev/null", "--write-out", "%{redirect_url}"])
-        .arg(format!("{}/explore?query=a&from=1", distributor.server.client().url()))
-        .output();
-    assert_eq!(
-        String::from_utf8(output.unwrap().stdout).unwrap(),
-        format!("{}/explore?query=a&from=1", ui.client().url())
-    );
+    let agent = ureq::Agent::from(ureq::Agent::config_builder().max_redirects(0).build());
+    let answer = agent.get(format!("{}/explore?query=a&from=1", distributor.server.client().url())).call().unwrap();
+    assert_eq!(answer.headers()["location"], format!("{}/explore?query=a&from=1", ui.client().url()));
 }

@@ -38,7 +38,7 @@ fn check(command: &mut Command) -> Server {
 }
 
 #[test]
-#[ignore = "needs py-spy"]
+#[ignore = "measures py-spy"]
 fn python_has_its_wait() {
     if has_py_spy() {
         check(Command::new(tools::python()).arg(source("waits.py")));
@@ -63,7 +63,7 @@ fn cpu_time_and_wall_time_are_recorded_together() {
 }
 
 #[test]
-#[ignore = "needs a JDK"]
+#[ignore = "measures the flight recorder; needs a JDK"]
 fn java_has_its_wait_and_none_of_the_threads_of_the_jvm() {
     if tools::have("javac", "javac", &["-version"]) {
         let dir = tempdir().unwrap();

@@ -104,7 +104,7 @@ impl Site {
 }
 
 #[test]
-#[ignore = "needs Gitea"]
+#[ignore = "needs Gitea and the real time"]
 fn a_login_at_gitea_gives_a_session_and_each_failure_names_its_cause() {
     let Some(gitea) = Gitea::start() else { return };
     let application = json!({

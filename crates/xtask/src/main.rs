@@ -30,17 +30,17 @@ cargo xtask run --dev [flags]
                           the same with the unoptimised programs of the tests, which are rebuilt in seconds
 cargo xtask test [names]  run the tests that need only Rust, a C compiler and make (names: parts of test names)
     -p CRATE              build and run only the tests of one crate; `-p tests` has those of the real programs
-    --all                 also run the tests with SDKs, object stores and other tools (see .ci/install)
-    --long                run only the tests that build images or take minutes
+    --all                 also run the short tests with SDKs, object stores and other tools (see .ci/install)
+    --long                run only the long tests
+    --measure             run only the tests that bound the figures of live profilers, one at a time
     --skip NAME           leave out the tests with this part in their names
-cargo xtask build-tests   only build the programs and their tests
 cargo xtask conformance [flags]
                           compare the answers of one process and of a cluster with recorded answers of Pyroscope
                           (requires Python; --only REGEX, --show ID; --help lists all flags)
 cargo xtask upgrade-test REV
                           build a git revision, and move a cluster under load to it and back
 cargo xtask check         check format, dependencies, features, rust-version, type names, docs/WALK.md, lints and
-                          docs/reference
+                          docs/reference (--no-clippy leaves out the lints, which .ci/run has in its build)
 cargo xtask references    generate docs/reference, and the layers in docs/ARCHITECTURE.md
 cargo xtask bench SCENARIO [flags]
                           measure the release server under load (requires Go; scenarios: tests/bench/README.md)
@@ -63,10 +63,11 @@ fn main() -> ExitCode {
         ["run", "--dev", flags @ ..] => run(Profile::Dev, flags),
         ["run", flags @ ..] => run(Profile::Release, flags),
         ["test", args @ ..] => test_run::run(args),
-        ["build-tests"] => test_run::build(None).map(drop),
+        ["set-up-nextest"] => test_run::set_up_nextest(),
         ["conformance", flags @ ..] => conformance::run(flags),
         ["upgrade-test", revision] => upgrade::test(revision),
-        ["check"] => check(),
+        ["check"] => check(Clippy::Run),
+        ["check", "--no-clippy"] => check(Clippy::Skip),
         ["references"] => references::write(),
         ["bench", args @ ..] => bench::run(args),
         ["microbench"] => cargo(&["bench", "--workspace", "--benches"]),
@@ -78,7 +79,7 @@ fn main() -> ExitCode {
         },
         ["cache", "save", folder] => dependency_cache::save(Path::new(folder)),
         ["cache", "restore", folder] => dependency_cache::restore(Path::new(folder)),
-        ["ci"] => check().and_then(|()| test_run::run(&[])),
+        ["ci"] => check(Clippy::Run).and_then(|()| test_run::run(&[])),
         ["dist", flags @ ..] => dist::dist(flags),
         ["ui"] => ui::build(),
         ["ui-test", flags @ ..] => ui::test(flags),
@@ -114,13 +115,21 @@ fn run(profile: Profile, flags: &[&str]) -> Result<(), Failure> {
     shell::run(&programs.join("flamestore"), &all)
 }
 
-fn check() -> Result<(), Failure> {
+#[derive(PartialEq)]
+enum Clippy {
+    Run,
+    Skip,
+}
+
+fn check(clippy: Clippy) -> Result<(), Failure> {
     cargo(&["fmt", "--all", "--check"])?;
     edges::check()?;
     features::check()?;
     rust_version::check()?;
     names::check()?;
     walk::check()?;
-    cargo(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;
+    if clippy == Clippy::Run {
+        cargo(&["clippy", "--workspace", "--all-targets", "--", "-D", "warnings"])?;
+    }
     references::check()
 }

@@ -14,9 +14,18 @@ pub(crate) fn third_party() -> Result<Vec<Value>, Failure> {
 
 /// Returns the names of the packages of the workspace.
 pub(crate) fn members() -> Result<Vec<String>, Failure> {
+    members_where(|_| true)
+}
+
+/// Returns the names of the packages that have no `doctest = false`.
+pub(crate) fn members_with_doctests() -> Result<Vec<String>, Failure> {
+    members_where(|package| package["targets"].as_array().into_iter().flatten().any(|target| target["doctest"] == true))
+}
+
+fn members_where(is_wanted: impl Fn(&Value) -> bool) -> Result<Vec<String>, Failure> {
     let args = ["metadata", "--format-version=1", "--no-deps"];
     let metadata: Value = serde_json::from_str(&stdout(cargo_command().args(args))?)?;
-    let packages = metadata["packages"].as_array().into_iter().flatten();
+    let packages = metadata["packages"].as_array().into_iter().flatten().filter(|package| is_wanted(package));
     Ok(packages.map(|package| field(package, "name").to_owned()).collect())
 }
 

@@ -51,6 +51,8 @@ export async function start(flags: readonly string[], configuration = ''): Promi
       '-server.http-listen-port=0',
       '-server.grpc-listen-address=127.0.0.1',
       '-server.grpc-listen-port=0',
+      // A busy machine reaches the default of 5 s.
+      '-distributor.push.timeout=1m',
       '-storage.backend=filesystem',
       `-storage.filesystem.dir=${dir}/bucket`,
       `-pyroscopedb.data-path=${dir}/local`,

@@ -59,7 +59,7 @@ fn a_jfr_recording_has_lines_in_the_file_of_the_class() {
 }
 
 #[test]
-#[ignore = "needs Go"]
+#[ignore = "needs Go and the real time"]
 fn the_lines_of_a_real_go_profile_equal_those_of_pprof() {
     if !tools::have("go", "go", &["version"]) {
         return;

@@ -28,9 +28,34 @@ pub trait Clock: Send + Sync + fmt::Debug {
 }
 
 /// The machine's clock.
+///
+/// In a build with debug assertions, [`TEST_OFFSET_VARIABLE`] moves its time of day.
 #[derive(Debug)]
 pub struct SystemClock {
     start: Instant,
+}
+
+/// The environment variable with the milliseconds that tests add to the wall clock. A release build ignores it.
+pub const TEST_OFFSET_VARIABLE: &str = "FLAMESTORE_TEST_CLOCK_OFFSET_MS";
+
+impl SystemClock {
+    /// Converts the time of a file or an object to nanoseconds since the Unix epoch, as [`Clock::now_nanos`] has them.
+    pub fn nanos_at(time: SystemTime) -> i64 {
+        time.duration_since(UNIX_EPOCH).map_or(0, nanos).saturating_add(test_offset_nanos())
+    }
+}
+
+#[cfg(debug_assertions)]
+fn test_offset_nanos() -> i64 {
+    static OFFSET_MS: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| {
+        std::env::var(TEST_OFFSET_VARIABLE).map_or(0, |text| text.parse().expect("the clock offset is an integer"))
+    });
+    *OFFSET_MS * 1_000_000
+}
+
+#[cfg(not(debug_assertions))]
+fn test_offset_nanos() -> i64 {
+    0
 }
 
 impl Default for SystemClock {
@@ -43,7 +68,7 @@ impl Default for SystemClock {
 impl Clock for SystemClock {
     #[allow(clippy::disallowed_methods)]
     fn now_nanos(&self) -> i64 {
-        SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |d| i64::try_from(d.as_nanos()).unwrap_or(i64::MAX))
+        Self::nanos_at(SystemTime::now())
     }
 
     fn monotonic_nanos(&self) -> u64 {

@@ -242,6 +242,7 @@ async fn errors_name_the_invalid_setting() {
 async fn a_cluster_forms_on_either_address_family_without_a_bind_address() {
     for ip in ["127.0.0.1", "::1"] {
         if std::net::UdpSocket::bind((ip, 0)).is_err() {
+            assert!(std::env::var_os("CI").is_none(), "this machine has no address {ip}, and CI skips no test");
             return println!("skipped: this machine has no address {ip}");
         }
         let a = start_advertising(ip, 0, &[]).await;

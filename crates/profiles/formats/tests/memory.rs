@@ -433,7 +433,7 @@ fn pprofs() -> Vec<(&'static str, Vec<u8>)> {
 }
 
 #[test]
-#[ignore = "needs more time than a quick test"]
+#[ignore = "long: decodes large uploads"]
 fn malicious_uploads_need_limited_memory() {
     let mut results = Vec::new();
     let mut check = |format: &str, what: &str, body: Vec<u8>, decode: &dyn Fn(&Bytes)| {

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use flamestore_clock::Clock;
+use flamestore_clock::{Clock, SystemClock};
 use flamestore_model::Fault;
 use futures::future::BoxFuture;
 use object_store::list::PaginatedListStore;
@@ -355,7 +355,7 @@ impl Bucket {
     fn object(&self, meta: object_store::ObjectMeta) -> Object {
         let inside = meta.location.prefix_match(&self.prefix).map(|parts| parts.collect::<Path>());
         let key = inside.unwrap_or(meta.location).into();
-        Object { key, bytes: meta.size, modified_ms: meta.last_modified.timestamp_millis() }
+        Object { key, bytes: meta.size, modified_ms: SystemClock::nanos_at(meta.last_modified.into()) / 1_000_000 }
     }
 
     /// Syncs the object to a local disk before a put returns, even if another writer created it.

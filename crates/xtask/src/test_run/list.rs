@@ -12,23 +12,26 @@ use crate::shell::{Failure, cargo_command, output, stdout};
 /// The package with the tests of the real programs.
 const PROGRAM_TESTS: &str = "flamestore-tests";
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Tier {
     Quick,
     /// Needs more than Rust.
     Tools,
-    /// Builds images, or takes minutes.
+    /// Takes long, or repeats a feature of another test with more variants.
     Long,
-    /// Holds the reason of `#[ignore]`.
-    Manual(String),
+    /// Bounds the shares or seconds that a live profiler reports.
+    Measure,
+    /// Runs only by its name.
+    Manual,
 }
 
-/// An executable with tests.
+/// An executable of the workspace.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Program {
     pub(crate) path: PathBuf,
     /// The folder of the package, which is the working directory of its tests.
     pub(crate) package: PathBuf,
+    pub(crate) has_tests: bool,
 }
 
 #[derive(Debug)]
@@ -36,6 +39,15 @@ pub(crate) struct Test {
     pub(crate) program: Program,
     pub(crate) name: String,
     pub(crate) tier: Tier,
+    /// The text of `#[ignore]`, or an empty string.
+    pub(crate) reason: String,
+}
+
+impl Test {
+    /// Whether the test belongs to the package with the tests of the real programs.
+    pub(super) fn starts_programs(&self) -> bool {
+        self.program.package.file_name().is_some_and(|folder| folder == "tests")
+    }
 }
 
 impl fmt::Display for Test {
@@ -49,44 +61,41 @@ impl fmt::Display for Test {
 pub(crate) struct Suite {
     /// Those of `tests` come first, then `services`, then `crates`, so that slow ones start early.
     pub(crate) tests: Vec<Test>,
-    /// The names of the programs that were built with the tests, such as `flamectl`.
-    pub(crate) programs: Vec<String>,
+    /// The programs that were built with the tests, such as `target/debug/flamectl`.
+    pub(crate) programs: Vec<PathBuf>,
 }
 
 /// Builds and lists the tests of one crate, or of the workspace.
 pub(crate) fn build(only_crate: Option<&str>) -> Result<Suite, Failure> {
     let package = only_crate.map(package_name);
-    let mut messages = match &package {
+    let mut built = match &package {
         None => cargo_build(&["--workspace", "--bins", "--tests"])?,
         Some(package) => cargo_build(&["--package", package, "--tests"])?,
     };
     // Nearly all of these tests start the server. A test that needs another program builds it.
     if package.as_deref() == Some(PROGRAM_TESTS) {
-        messages += &cargo_build(&["--package", "flamestore"])?;
+        built.extend(cargo_build(&["--package", "flamestore"])?);
     }
-    let mut test_programs = Vec::new();
-    let mut programs = Vec::new();
-    for line in messages.lines() {
-        let message: Value = serde_json::from_str(line).unwrap_or_default();
-        let Some(program) = executable(&message) else { continue };
-        if message["profile"]["test"] == true {
-            test_programs.push(program);
-        } else {
-            programs.extend(message["target"]["name"].as_str().map(str::to_owned));
-        }
-    }
+    let (mut test_programs, programs): (Vec<Program>, Vec<Program>) =
+        built.into_iter().partition(|program| program.has_tests);
     test_programs.sort_by(|a, b| (&b.package, &b.path).cmp(&(&a.package, &a.path)));
     let mut tests = Vec::new();
     for program in test_programs {
         tests.extend(tests_of(&program)?);
     }
-    Ok(Suite { tests, programs })
+    Ok(Suite { tests, programs: programs.into_iter().map(|program| program.path).collect() })
 }
 
-/// Returns the JSON messages of Cargo.
-fn cargo_build(args: &[&str]) -> Result<String, Failure> {
+/// Builds all programs of the workspace, and returns their paths.
+pub(super) fn build_programs() -> Result<Vec<PathBuf>, Failure> {
+    Ok(cargo_build(&["--workspace", "--bins"])?.into_iter().map(|program| program.path).collect())
+}
+
+/// Returns the executables that Cargo has built or found up to date.
+fn cargo_build(args: &[&str]) -> Result<Vec<Program>, Failure> {
     let mut cargo = cargo_command();
-    stdout(cargo.args(["build", "--message-format=json-render-diagnostics"]).args(args).stderr(Stdio::inherit()))
+    cargo.args(["build", "--message-format=json-render-diagnostics"]).args(args).stderr(Stdio::inherit());
+    Ok(stdout(&mut cargo)?.lines().filter_map(|line| executable(&serde_json::from_str(line).ok()?)).collect())
 }
 
 /// Accepts the name of a crate with or without the prefix of its package.
@@ -98,20 +107,20 @@ fn package_name(name: &str) -> String {
 fn executable(message: &Value) -> Option<Program> {
     let path = message["executable"].as_str()?.into();
     let package = Path::new(message["manifest_path"].as_str()?).parent()?.into();
-    Some(Program { path, package })
+    Some(Program { path, package, has_tests: message["profile"]["test"] == true })
 }
 
 fn tests_of(program: &Program) -> Result<Vec<Test>, Failure> {
     let all = output(&program.path, &["--list"])?;
     let ignored = output(&program.path, &["--list", "--ignored"])?;
     let test = |name: &str| {
-        let tier = match names(&ignored).any(|other| other == name) {
+        let mut reason = String::new();
+        if names(&ignored).any(|other| other == name) {
             // A list has no reasons. The program prints them when it leaves a test out.
-            true => tier(&output(&program.path, &["--exact", name])?)
-                .ok_or_else(|| Failure(format!("the test {name} is ignored without a reason")))?,
-            false => Tier::Quick,
-        };
-        Ok(Test { program: program.clone(), name: name.to_owned(), tier })
+            reason = ignore_reason(&output(&program.path, &["--exact", name])?)
+                .ok_or_else(|| Failure(format!("the test {name} is ignored without a reason")))?;
+        }
+        Ok(Test { program: program.clone(), name: name.to_owned(), tier: tier(&reason), reason })
     };
     names(&all).map(test).collect()
 }
@@ -120,13 +129,19 @@ fn names(list: &str) -> impl Iterator<Item = &str> {
     list.lines().filter_map(|line| line.strip_suffix(": test"))
 }
 
-fn tier(output: &str) -> Option<Tier> {
+fn ignore_reason(output: &str) -> Option<String> {
     let (_, reason) = output.lines().find_map(|line| line.split_once(" ... ignored, "))?;
-    Some(match reason.split_once(' ') {
-        Some(("needs", _)) => Tier::Tools,
-        Some(("long:", _)) => Tier::Long,
-        _ => Tier::Manual(reason.to_owned()),
-    })
+    Some(reason.to_owned())
+}
+
+fn tier(reason: &str) -> Tier {
+    match reason.split_whitespace().next() {
+        None => Tier::Quick,
+        Some("needs") => Tier::Tools,
+        Some("long:") => Tier::Long,
+        Some("measures") => Tier::Measure,
+        Some(_) => Tier::Manual,
+    }
 }
 
 #[cfg(test)]
@@ -135,9 +150,11 @@ mod tests {
 
     #[test]
     fn the_reason_of_an_ignored_test_selects_its_tier() {
+        let tier = |output| ignore_reason(output).as_deref().map(tier);
         assert_eq!(tier("running 1 test\ntest a ... ignored, needs Go\n"), Some(Tier::Tools));
         assert_eq!(tier("test a ... ignored, long: builds an image\n"), Some(Tier::Long));
-        assert_eq!(tier("test a ... ignored, writes files\n"), Some(Tier::Manual("writes files".into())));
+        assert_eq!(tier("test a ... ignored, measures perf\n"), Some(Tier::Measure));
+        assert_eq!(tier("test a ... ignored, writes files\n"), Some(Tier::Manual));
         assert_eq!(tier("test a ... ignored\n"), None);
     }
 

@@ -5,7 +5,7 @@ use std::process::{Child, ExitStatus, Stdio};
 use std::thread;
 use std::time::{Duration, Instant};
 
-use super::{Test, Tier};
+use super::{Test, Tier, start_time};
 use crate::shell::command;
 
 /// Time limits that only a hanging test reaches.
@@ -42,6 +42,7 @@ fn execute(test: &Test, environment: &[(&str, &str)], start: Instant) -> io::Res
         .args(["--exact", &test.name, "--include-ignored", "--nocapture", "--quiet"])
         .current_dir(&test.program.package)
         .envs(environment.iter().copied())
+        .envs(start_time::variable(test))
         // Keeps flamectl away from the logins in the home folder.
         .env("FLAMESTORE_LOGINS", "/dev/null/logins")
         .stdin(Stdio::null())

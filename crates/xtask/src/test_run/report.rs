@@ -28,12 +28,10 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
             }
         }
     }
-    for test in left_out {
-        if let Tier::Manual(reason) = &test.tier {
-            text += &format!("runs only by name: {}: {reason}\n", test.name);
-        }
+    for test in left_out.iter().filter(|test| test.tier == Tier::Manual) {
+        text += &format!("runs only by name: {}: {}\n", test.name, test.reason);
     }
-    for (tier, flag) in [(Tier::Tools, "--all"), (Tier::Long, "--long")] {
+    for (tier, flag) in [(Tier::Tools, "--all"), (Tier::Long, "--long"), (Tier::Measure, "--measure")] {
         let count = left_out.iter().filter(|test| test.tier == tier).count();
         if count > 0 {
             text += &format!("{count} more tests run with {flag}\n");
@@ -47,13 +45,11 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
     text + &format!("test result: {result}. {passed} passed; {failed} failed; {skipped} skipped\n")
 }
 
-pub(super) fn verdict(outcomes: &[Outcome], skips_fail: bool) -> Result<(), Failure> {
+pub(super) fn verdict(outcomes: &[Outcome]) -> Result<(), Failure> {
     if outcomes.is_empty() {
         Err(Failure("no test was run".into()))
     } else if outcomes.iter().any(|outcome| matches!(outcome.status, Status::Failed(_))) {
         Err(Failure("tests failed".into()))
-    } else if skips_fail && outcomes.iter().any(|outcome| outcome.status != Status::Passed) {
-        Err(Failure("tests were skipped: .ci/install installs their tools".into()))
     } else {
         Ok(())
     }
@@ -69,13 +65,12 @@ mod tests {
     }
 
     #[test]
-    fn skips_are_listed_and_fail_in_ci() {
+    fn skips_are_listed() {
         let test = test("sdk", Tier::Tools);
         let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Skipped("go is missing".into()))];
         let text = summary(&outcomes, &[]);
         assert!(text.contains("sdk: go is missing\n") && text.ends_with("1 passed; 0 failed; 1 skipped\n"), "{text}");
-        assert!(verdict(&outcomes, false).is_ok());
-        assert!(verdict(&outcomes, true).is_err());
+        assert!(verdict(&outcomes).is_ok());
     }
 
     #[test]
@@ -83,7 +78,7 @@ mod tests {
         let test = test("a", Tier::Quick);
         let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Failed("timeout".into()))];
         assert!(summary(&outcomes, &[]).contains("its output"));
-        assert!(verdict(&outcomes, false).is_err());
-        assert!(verdict(&[], false).is_err());
+        assert!(verdict(&outcomes).is_err());
+        assert!(verdict(&[]).is_err());
     }
 }

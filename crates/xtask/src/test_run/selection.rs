@@ -8,6 +8,7 @@ pub(super) struct Selection<'a> {
     pub(super) only_crate: Option<&'a str>,
     all: bool,
     long: bool,
+    measure: bool,
     /// Parts of test names. If there are any, a test must contain one.
     names: Vec<&'a str>,
     skipped_names: Vec<&'a str>,
@@ -25,6 +26,7 @@ impl<'a> Selection<'a> {
             match arg {
                 "--all" => selection.all = true,
                 "--long" => selection.long = true,
+                "--measure" => selection.measure = true,
                 "--skip" => selection.skipped_names.push(value()?),
                 "-p" | "--package" if selection.only_crate.is_some() => {
                     return Err(Failure(format!("{arg} can name only one crate")));
@@ -32,7 +34,7 @@ impl<'a> Selection<'a> {
                 "-p" | "--package" => selection.only_crate = Some(value()?),
                 _ if arg.starts_with('-') => {
                     return Err(Failure(format!(
-                        "the flags of test are -p CRATE, --all, --long and --skip NAME, not {arg}"
+                        "the flags of test are -p CRATE, --all, --long, --measure and --skip NAME, not {arg}"
                     )));
                 }
                 _ => selection.names.push(arg),
@@ -58,7 +60,7 @@ impl<'a> Selection<'a> {
     /// Returns the tests to run, and the tests that match the names but belong to another tier.
     pub(super) fn split<'t>(&self, tests: &'t [Test]) -> (Vec<&'t Test>, Vec<&'t Test>) {
         let matching = tests.iter().filter(|test| self.matches(&test.to_string()));
-        matching.partition(|test| self.includes(&test.tier) || self.names.contains(&test.name.as_str()))
+        matching.partition(|test| self.includes(test.tier) || self.names.contains(&test.name.as_str()))
     }
 
     fn matches(&self, name: &str) -> bool {
@@ -66,12 +68,13 @@ impl<'a> Selection<'a> {
         is_named && !self.skipped_names.iter().any(|part| name.contains(part))
     }
 
-    fn includes(&self, tier: &Tier) -> bool {
+    fn includes(&self, tier: Tier) -> bool {
         match tier {
-            Tier::Quick => self.all || !self.long,
+            Tier::Quick => self.all || !(self.long || self.measure),
             Tier::Tools => self.all,
             Tier::Long => self.long,
-            Tier::Manual(_) => false,
+            Tier::Measure => self.measure,
+            Tier::Manual => false,
         }
     }
 }
@@ -86,7 +89,8 @@ mod tests {
             test("a::quick", Tier::Quick),
             test("b::tools", Tier::Tools),
             test("b::long", Tier::Long),
-            test("b::manual", Tier::Manual("writes files".into())),
+            test("b::measure", Tier::Measure),
+            test("b::manual", Tier::Manual),
         ];
         let (selected, _) = Selection::parse(args).unwrap().split(&tests);
         selected.iter().map(|test| test.name.clone()).collect()
@@ -97,6 +101,7 @@ mod tests {
         assert_eq!(selected(&[]), ["a::quick"]);
         assert_eq!(selected(&["--all"]), ["a::quick", "b::tools"]);
         assert_eq!(selected(&["--long"]), ["b::long"]);
+        assert_eq!(selected(&["--measure"]), ["b::measure"]);
         assert_eq!(selected(&["--all", "--long"]), ["a::quick", "b::tools", "b::long"]);
     }
 

@@ -228,7 +228,7 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
 
 /// `DETECT_RECORDINGS` names another folder, `DETECT_LIST` another list of its cases, and `DETECT_CORES` the load of a pod.
 #[test]
-#[ignore = "needs half a minute"]
+#[ignore = "long: replays all recordings"]
 fn real_regressions_are_found_and_harmless_upgrades_are_not() {
     let own = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../tests/recordings");
     let folder = std::env::var_os("DETECT_RECORDINGS").map_or(own, PathBuf::from);

@@ -14,7 +14,7 @@ const ROUND_TRIP: Duration = Duration::from_millis(50);
 
 /// The duration is proportional to the number of tenants.
 #[test]
-#[ignore = "measures: cargo test -p flamestore-engine --test engine many_tenants -- --ignored --nocapture"]
+#[ignore = "a benchmark: cargo test -p flamestore-engine --test engine many_tenants -- --ignored --nocapture"]
 fn a_start_with_many_tenants() {
     let _shared = shared_fail_points();
     runtime().block_on(async {

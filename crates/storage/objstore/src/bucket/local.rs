@@ -3,8 +3,9 @@
 use std::fs::File;
 use std::path::{Path as FsPath, PathBuf};
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+use std::time::Duration;
 
+use flamestore_clock::SystemClock;
 use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use object_store::ObjectStore;
@@ -92,8 +93,7 @@ impl Local {
                     dirs.push(entry.path());
                 } else if kind.is_file() && is_unfinished(&entry.file_name().to_string_lossy()) {
                     let Ok(meta) = entry.metadata() else { continue };
-                    let modified = meta.modified()?.duration_since(UNIX_EPOCH).unwrap_or_default();
-                    if i64::try_from(modified.as_millis()).is_ok_and(|ms| ms < oldest_in_use) {
+                    if SystemClock::nanos_at(meta.modified()?) / 1_000_000 < oldest_in_use {
                         std::fs::remove_file(entry.path())?;
                         bytes += meta.len();
                     }
@@ -194,7 +194,7 @@ mod tests {
             std::fs::write(folder.join(name), "left").unwrap();
         }
         let written = std::fs::metadata(folder.join("samples#1")).unwrap().modified().unwrap();
-        let written_ms = written.duration_since(UNIX_EPOCH).unwrap().as_millis() as i64;
+        let written_ms = SystemClock::nanos_at(written) / 1_000_000;
         assert_eq!(
             bucket.clear_unfinished(written_ms - 1000, written_ms).await.unwrap(),
             0,
