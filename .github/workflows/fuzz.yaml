@@ -18,6 +18,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: Swatinem/rust-cache@v2
+        with:
+          workspaces: tests/fuzz -> ../../target/fuzz
       - run: cargo xtask fuzz 240
       - uses: actions/upload-artifact@v4
         if: failure()

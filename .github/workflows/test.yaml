@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The nightly run also has the tests that build images or take minutes.
+  # The nightly run is `.ci/run full`.
   schedule:
     - cron: "47 2 * * *"
   workflow_dispatch:
@@ -29,6 +29,7 @@ jobs:
     steps:
       - uses: actions/checkout@v5
       - run: apt-get update && apt-get install --yes --no-install-recommends make
+      - uses: Swatinem/rust-cache@v2
       - run: cargo xtask test
 
   # The other tests need Linux.
@@ -45,6 +46,7 @@ jobs:
         with:
           node-version: 22
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - uses: Swatinem/rust-cache@v2
       # Builds the UI and both programs with the first command of the README.
       - run: cargo xtask run --dev -version
         env:
@@ -53,7 +55,9 @@ jobs:
 
   all:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 240
+    env:
+      STEPS: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'gate' || 'full' }}
     container:
       image: rust:1.95-bookworm
       # Tests mount file systems and start containers.
@@ -74,8 +78,20 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      - id: rust
+        run: echo "version=$RUST_VERSION" >>"$GITHUB_OUTPUT"
+      - uses: actions/cache@v4
+        with:
+          # The first folder has the tools and the compiled dependencies. `.ci/run` replaces what is outdated in it.
+          path: |
+            ~/.cache/flamestore
+            ~/.m2/repository
+            ~/.npm
+            /usr/local/cargo/registry/cache
+          key: ${{ env.STEPS }}-${{ steps.rust.outputs.version }}-${{ hashFiles('Cargo.*', '.cargo/*', '.ci/*', 'tests/requirements*.txt') }}
+          restore-keys: ${{ env.STEPS }}-
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: .ci/run
-        if: github.event_name == 'push' || github.event_name == 'pull_request'
+        if: env.STEPS == 'gate'
       - run: .ci/run full
-        if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        if: env.STEPS == 'full'
