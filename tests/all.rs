@@ -19,6 +19,7 @@ mod open_format;
 mod record;
 mod security;
 mod senders;
+mod skips;
 mod source;
 mod ui_build;
 mod uploads;

@@ -22,8 +22,8 @@ fn only_a_server_with_debug_assertions_moves_its_clock() {
 }
 
 #[test]
+#[ignore = "needs cargo xtask test as its runner"]
 fn cargo_xtask_test_starts_a_test_at_its_fixed_time() {
-    let is_run_by_xtask = env::var_os("FLAMESTORE_BUILT_PROGRAMS").is_some() && env::var_os("NEXTEST").is_none();
     let minute_of_day = SystemClock::default().now_millis() / 60_000 % (24 * 60);
-    assert!(!is_run_by_xtask || minute_of_day == 13 * 60 + 21, "{minute_of_day}");
+    assert_eq!(minute_of_day, 13 * 60 + 21);
 }

@@ -6,6 +6,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
+use flamestore_tests::programs::isolated;
 use flamestore_tests::run::run;
 use flamestore_tests::server::LOOPBACK;
 use flamestore_tests::until;
@@ -24,8 +25,8 @@ impl Drop for Installed {
 
 impl Installed {
     fn start(home: &Path, config: &Path, log: &Path) -> (Installed, String) {
-        let mut command = Command::new(home.join("bin/flamestore"));
-        command.arg("server").arg(format!("-config.file={}", config.display())).env_clear().current_dir(home);
+        let mut command = isolated(home.join("bin/flamestore"));
+        command.arg("server").arg(format!("-config.file={}", config.display())).current_dir(home);
         Installed::spawn(&mut command, log)
     }
 
@@ -59,8 +60,8 @@ impl Installed {
 /// Writes all files to `home`.
 pub(super) fn check_installation(home: &Path, config: &Path) {
     let flamectl = |url: &str, args: &[&str]| {
-        let mut command = Command::new(home.join("bin/flamectl"));
-        command.args(args).env_clear().env("FLAMESTORE_URL", url).current_dir(home);
+        let mut command = isolated(home.join("bin/flamectl"));
+        command.args(args).env("FLAMESTORE_URL", url).current_dir(home);
         command
     };
     let (server, url) = Installed::start(home, config, &home.join("log.1"));

@@ -8,7 +8,8 @@
 //! | `#[ignore = "measures …"]` | with `--measure`, while no other test runs |
 //! | `#[ignore = "…"]` | if its full name is given |
 //!
-//! A test that cannot run on a machine prints `skipped: REASON`. If `CI` is set, it fails instead.
+//! A test that cannot run on a machine calls `tools::skip` of the harness, which prints `skipped: REASON`, or fails if
+//! `CI` is set.
 
 mod list;
 mod process;
@@ -42,7 +43,7 @@ pub(crate) fn run(args: &[&str]) -> Result<(), Failure> {
     let examples = if selection.has_doc_examples() { run_doc_examples() } else { Ok(()) };
 
     let cores = thread::available_parallelism().map_or(1, usize::from);
-    let of = |tiers: &[Tier]| Vec::from_iter(selected.iter().copied().filter(|test| tiers.contains(&test.tier)));
+    let of = |tiers: &[Tier]| Vec::from_iter(selected.iter().copied().filter(|test| tiers.contains(&test.tier())));
     let programs = path_list(&suite.programs)?;
     let environment = [(BUILT_PROGRAMS, programs.as_str())];
     // Many short tests wait for a timer or the disk. Long ones run compilers and whole clusters.
@@ -62,7 +63,7 @@ fn run_doc_examples() -> Result<(), Failure> {
 /// The setup script of `.config/nextest.toml`. Without it, each test would call Cargo for the programs that it starts.
 pub(crate) fn set_up_nextest() -> Result<(), Failure> {
     let file = env::var_os("NEXTEST_ENV").ok_or_else(|| Failure("only `cargo nextest` runs this command".into()))?;
-    let programs = path_list(&list::build_programs()?)?;
+    let programs = path_list(&list::build_all_programs()?)?;
     Ok(writeln!(OpenOptions::new().append(true).open(file)?, "{BUILT_PROGRAMS}={programs}")?)
 }
 
@@ -111,7 +112,7 @@ fn run_concurrently<'a>(
 mod tests {
     use super::*;
 
-    pub(super) fn test(name: &str, tier: Tier) -> Test {
-        Test { program: Default::default(), name: name.into(), tier, reason: String::new() }
+    pub(super) fn test(name: &str, reason: &str) -> Test {
+        Test { program: Default::default(), name: name.into(), reason: reason.into() }
     }
 }

@@ -38,12 +38,21 @@ pub(crate) struct Program {
 pub(crate) struct Test {
     pub(crate) program: Program,
     pub(crate) name: String,
-    pub(crate) tier: Tier,
     /// The text of `#[ignore]`, or an empty string.
     pub(crate) reason: String,
 }
 
 impl Test {
+    pub(crate) fn tier(&self) -> Tier {
+        match self.reason.split_whitespace().next() {
+            None => Tier::Quick,
+            Some("needs") => Tier::Tools,
+            Some("long:") => Tier::Long,
+            Some("measures") => Tier::Measure,
+            Some(_) => Tier::Manual,
+        }
+    }
+
     /// Whether the test belongs to the package with the tests of the real programs.
     pub(super) fn starts_programs(&self) -> bool {
         self.program.package.file_name().is_some_and(|folder| folder == "tests")
@@ -87,7 +96,7 @@ pub(crate) fn build(only_crate: Option<&str>) -> Result<Suite, Failure> {
 }
 
 /// Builds all programs of the workspace, and returns their paths.
-pub(super) fn build_programs() -> Result<Vec<PathBuf>, Failure> {
+pub(super) fn build_all_programs() -> Result<Vec<PathBuf>, Failure> {
     Ok(cargo_build(&["--workspace", "--bins"])?.into_iter().map(|program| program.path).collect())
 }
 
@@ -120,7 +129,7 @@ fn tests_of(program: &Program) -> Result<Vec<Test>, Failure> {
             reason = ignore_reason(&output(&program.path, &["--exact", name])?)
                 .ok_or_else(|| Failure(format!("the test {name} is ignored without a reason")))?;
         }
-        Ok(Test { program: program.clone(), name: name.to_owned(), tier: tier(&reason), reason })
+        Ok(Test { program: program.clone(), name: name.to_owned(), reason })
     };
     names(&all).map(test).collect()
 }
@@ -134,23 +143,14 @@ fn ignore_reason(output: &str) -> Option<String> {
     Some(reason.to_owned())
 }
 
-fn tier(reason: &str) -> Tier {
-    match reason.split_whitespace().next() {
-        None => Tier::Quick,
-        Some("needs") => Tier::Tools,
-        Some("long:") => Tier::Long,
-        Some("measures") => Tier::Measure,
-        Some(_) => Tier::Manual,
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use super::super::tests::test;
     use super::*;
 
     #[test]
     fn the_reason_of_an_ignored_test_selects_its_tier() {
-        let tier = |output| ignore_reason(output).as_deref().map(tier);
+        let tier = |output| ignore_reason(output).map(|reason| test("a", &reason).tier());
         assert_eq!(tier("running 1 test\ntest a ... ignored, needs Go\n"), Some(Tier::Tools));
         assert_eq!(tier("test a ... ignored, long: builds an image\n"), Some(Tier::Long));
         assert_eq!(tier("test a ... ignored, measures perf\n"), Some(Tier::Measure));

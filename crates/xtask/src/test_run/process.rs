@@ -49,7 +49,7 @@ fn execute(test: &Test, environment: &[(&str, &str)], start: Instant) -> io::Res
         .stdout(file.try_clone()?)
         .stderr(file.try_clone()?)
         .spawn()?;
-    let exit = wait(&mut child, start, if test.tier == Tier::Quick { QUICK_LIMIT } else { LIMIT })?;
+    let exit = wait(&mut child, start, if test.tier() == Tier::Quick { QUICK_LIMIT } else { LIMIT })?;
     let mut bytes = Vec::new();
     file.rewind()?;
     file.read_to_end(&mut bytes)?;

@@ -28,11 +28,11 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
             }
         }
     }
-    for test in left_out.iter().filter(|test| test.tier == Tier::Manual) {
+    for test in left_out.iter().filter(|test| test.tier() == Tier::Manual) {
         text += &format!("runs only by name: {}: {}\n", test.name, test.reason);
     }
     for (tier, flag) in [(Tier::Tools, "--all"), (Tier::Long, "--long"), (Tier::Measure, "--measure")] {
-        let count = left_out.iter().filter(|test| test.tier == tier).count();
+        let count = left_out.iter().filter(|test| test.tier() == tier).count();
         if count > 0 {
             text += &format!("{count} more tests run with {flag}\n");
         }
@@ -66,7 +66,7 @@ mod tests {
 
     #[test]
     fn skips_are_listed() {
-        let test = test("sdk", Tier::Tools);
+        let test = test("sdk", "needs Go");
         let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Skipped("go is missing".into()))];
         let text = summary(&outcomes, &[]);
         assert!(text.contains("sdk: go is missing\n") && text.ends_with("1 passed; 0 failed; 1 skipped\n"), "{text}");
@@ -75,7 +75,7 @@ mod tests {
 
     #[test]
     fn one_failure_or_an_empty_run_fails() {
-        let test = test("a", Tier::Quick);
+        let test = test("a", "");
         let outcomes = [outcome(&test, Status::Passed), outcome(&test, Status::Failed("timeout".into()))];
         assert!(summary(&outcomes, &[]).contains("its output"));
         assert!(verdict(&outcomes).is_err());

@@ -60,7 +60,7 @@ impl<'a> Selection<'a> {
     /// Returns the tests to run, and the tests that match the names but belong to another tier.
     pub(super) fn split<'t>(&self, tests: &'t [Test]) -> (Vec<&'t Test>, Vec<&'t Test>) {
         let matching = tests.iter().filter(|test| self.matches(&test.to_string()));
-        matching.partition(|test| self.includes(test.tier) || self.names.contains(&test.name.as_str()))
+        matching.partition(|test| self.includes(test.tier()) || self.names.contains(&test.name.as_str()))
     }
 
     fn matches(&self, name: &str) -> bool {
@@ -86,11 +86,11 @@ mod tests {
 
     fn selected(args: &[&str]) -> Vec<String> {
         let tests = [
-            test("a::quick", Tier::Quick),
-            test("b::tools", Tier::Tools),
-            test("b::long", Tier::Long),
-            test("b::measure", Tier::Measure),
-            test("b::manual", Tier::Manual),
+            test("a::quick", ""),
+            test("b::tools", "needs Go"),
+            test("b::long", "long: builds an image"),
+            test("b::measure", "measures perf"),
+            test("b::manual", "writes files"),
         ];
         let (selected, _) = Selection::parse(args).unwrap().split(&tests);
         selected.iter().map(|test| test.name.clone()).collect()
@@ -120,7 +120,7 @@ mod tests {
 
     #[test]
     fn each_name_must_be_in_a_test() {
-        let tests = [test("a::quick", Tier::Quick)];
+        let tests = [test("a::quick", "")];
         let check = |args: &[&str]| Selection::parse(args).unwrap().check_names(&tests).map_err(|failure| failure.0);
         assert_eq!(check(&["quick"]), Ok(()));
         assert_eq!(check(&["quick", "gone"]), Err("none of the 1 tests has \"gone\" in its name".to_owned()));

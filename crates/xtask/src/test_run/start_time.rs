@@ -21,7 +21,7 @@ pub(super) fn variable(test: &Test) -> Option<(&'static str, String)> {
 }
 
 fn has_fixed_start(test: &Test) -> bool {
-    test.starts_programs() && matches!(test.tier, Tier::Quick | Tier::Tools) && !test.reason.contains(REAL_TIME)
+    test.starts_programs() && matches!(test.tier(), Tier::Quick | Tier::Tools) && !test.reason.contains(REAL_TIME)
 }
 
 /// The start is on the day before, so a test that mixes both clocks is wrong by hours in every run.
@@ -45,15 +45,15 @@ mod tests {
 
     #[test]
     fn only_the_gate_has_a_fixed_start_and_a_test_can_ask_for_the_real_time() {
-        let is_fixed = |package: &str, tier, reason: &str| {
-            let mut test = Test { reason: reason.into(), ..test("a", tier) };
+        let is_fixed = |package: &str, reason: &str| {
+            let mut test = test("a", reason);
             test.program.package = package.into();
             has_fixed_start(&test)
         };
-        assert!(is_fixed("flamestore/tests", Tier::Quick, ""));
-        assert!(is_fixed("flamestore/tests", Tier::Tools, "needs Helm"));
-        assert!(!is_fixed("flamestore/tests", Tier::Tools, "needs Go and the real time"));
-        assert!(!is_fixed("flamestore/tests", Tier::Long, "long: builds images"));
-        assert!(!is_fixed("flamestore/services/compactor", Tier::Quick, ""));
+        assert!(is_fixed("flamestore/tests", ""));
+        assert!(is_fixed("flamestore/tests", "needs Helm"));
+        assert!(!is_fixed("flamestore/tests", "needs Go and the real time"));
+        assert!(!is_fixed("flamestore/tests", "long: builds images"));
+        assert!(!is_fixed("flamestore/services/compactor", ""));
     }
 }
