@@ -3,14 +3,15 @@
 use std::collections::HashMap;
 use std::env;
 use std::ffi::OsString;
-use std::fs::{self, File};
+use std::fs::{self, File, Metadata};
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::ops::Range;
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
 use std::process::Command;
 use std::sync::Arc;
-use std::time::{Duration, UNIX_EPOCH};
+
+use flamestore_clock::SystemClock;
 
 use crate::process::{self, Process, Runtime, Stat, file_name, inner_pid, open_regular};
 use crate::stacks::Location;
@@ -61,9 +62,12 @@ pub(super) fn open(Owner { process, user }: Owner, now_nanos: i64) -> Option<Fil
     };
     let file = open_regular(path).ok()?;
     let metadata = file.metadata().ok()?;
-    let changed_nanos = i128::from(metadata.mtime()) * 1_000_000_000 + i128::from(metadata.mtime_nsec());
     // A server may have given up root after its start.
-    ([user, 0].contains(&metadata.uid()) && changed_nanos + SLACK_NANOS >= start_nanos).then_some(file)
+    ([user, 0].contains(&metadata.uid()) && has_changed_since(&metadata, start_nanos)).then_some(file)
+}
+
+fn has_changed_since(file: &Metadata, nanos: i128) -> bool {
+    file.modified().is_ok_and(|time| i128::from(SystemClock::nanos_at(time)) + SLACK_NANOS >= nanos)
 }
 
 /// Removes the map that [`NODE_OPTIONS`] has caused, if the process has ended.
@@ -120,13 +124,11 @@ fn location(name: &str) -> Arc<Location> {
 /// Removes what the options made processes leave that have run in `dir` since a time and have ended: a log of V8 there, and the
 /// map.
 pub fn remove_node_files(dir: &Path, since_nanos: i64) {
-    // The times of files are coarser than the clock.
-    let since = UNIX_EPOCH + Duration::from_nanos(since_nanos.unsigned_abs()).saturating_sub(Duration::from_millis(20));
     for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         let middle = name.strip_prefix("isolate-0x").and_then(|rest| rest.strip_suffix("-v8.log"));
         let Some(pid) = middle.and_then(|middle| middle.split_once('-')?.1.parse().ok()) else { continue };
-        let is_new = entry.metadata().and_then(|metadata| metadata.modified()).is_ok_and(|time| time >= since);
+        let is_new = entry.metadata().is_ok_and(|metadata| has_changed_since(&metadata, since_nanos.into()));
         // With `--prof`, the user has asked for the log.
         let has_ticks = || {
             let lines = open_regular(entry.path()).into_iter().flat_map(|file| BufReader::new(file).split(b'\n'));
@@ -141,7 +143,7 @@ pub fn remove_node_files(dir: &Path, since_nanos: i64) {
 
 #[cfg(test)]
 mod tests {
-    use flamestore_clock::{Clock, SystemClock};
+    use flamestore_clock::Clock;
 
     use super::*;
 
