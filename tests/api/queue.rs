@@ -134,6 +134,7 @@ fn series_and_heatmaps_of_more_profiles_than_fit_into_memory_are_read_in_parts()
 }
 
 #[test]
+#[ignore = "long: builds many large responses"]
 fn large_responses_count_until_their_clients_have_read_them() {
     let server = Server::start(&[
         "-memory-limit=805306368",

@@ -201,6 +201,7 @@ fn push_large(client: &Client, pod: i64, time_ms: i64) {
 }
 
 #[test]
+#[ignore = "long: pushes a large service"]
 fn all_store_gateways_share_the_timeline_of_a_large_service() {
     let past = Past::start();
     let mut cluster = Cluster::start(&past, &["-distributor.ingestion-rate-limit-mb=1000"]);

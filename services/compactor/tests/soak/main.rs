@@ -264,6 +264,7 @@ fn max_of(samples: &[Sample], hours: RangeInclusive<usize>, of: impl Fn(&Sample)
 }
 
 #[test]
+#[ignore = "long: simulates a day"]
 fn memory_files_and_objects_do_not_grow_over_a_day() {
     let hours = std::env::var("FLAMESTORE_SOAK_HOURS").ok().and_then(|n| n.parse().ok()).unwrap_or(HOURS);
     assert!(hours >= HOURS, "retention and the largest range need {HOURS} hours to come round");

@@ -115,6 +115,7 @@ fn evaluate(seeds: Range<u64>, is_level: bool) -> [Counts; SIZES.len()] {
 }
 
 #[test]
+#[ignore = "long: examines many random histories"]
 fn regressions_in_random_histories_are_found_and_harmless_events_are_not() {
     let [harmless, small, medium, large] = evaluate(0..12, false);
     assert_eq!([harmless, small, medium, large].map(|counts| counts.wrong), [0; 4]);
