@@ -4,6 +4,9 @@ use super::process::{Outcome, Status};
 use super::{Test, Tier};
 use crate::shell::Failure;
 
+/// Maximum number of tests that an empty run suggests.
+const MAX_LISTED: usize = 10;
+
 pub(super) fn line(outcome: &Outcome) -> String {
     let word = match outcome.status {
         Status::Passed => "ok",
@@ -26,6 +29,11 @@ pub(super) fn summary(outcomes: &[Outcome], left_out: &[&Test]) -> String {
                 text += &format!("---- {test} ----\n{output}\n");
                 failed.push(format!("FAILED: {test}: {reason}\n"));
             }
+        }
+    }
+    if outcomes.is_empty() {
+        for test in left_out.iter().take(MAX_LISTED) {
+            text += &format!("matches, but needs its full name or other flags: {test}\n");
         }
     }
     for test in left_out.iter().filter(|test| test.tier() == Tier::Manual) {
@@ -80,5 +88,6 @@ mod tests {
         assert!(summary(&outcomes, &[]).contains("its output"));
         assert!(verdict(&outcomes).is_err());
         assert!(verdict(&[]).is_err());
+        assert!(summary(&[], &[&test]).contains(&format!("needs its full name or other flags: {test}\n")));
     }
 }

@@ -60,7 +60,12 @@ impl<'a> Selection<'a> {
     /// Returns the tests to run, and the tests that match the names but belong to another tier.
     pub(super) fn split<'t>(&self, tests: &'t [Test]) -> (Vec<&'t Test>, Vec<&'t Test>) {
         let matching = tests.iter().filter(|test| self.matches(&test.to_string()));
-        matching.partition(|test| self.includes(test.tier()) || self.names.contains(&test.name.as_str()))
+        matching.partition(|test| self.includes(test.tier()) || self.has_full_name_of(test))
+    }
+
+    /// Accepts the name with its package too, as the report prints it.
+    fn has_full_name_of(&self, test: &Test) -> bool {
+        self.names.iter().any(|name| *name == test.name || *name == test.to_string())
     }
 
     fn matches(&self, name: &str) -> bool {
@@ -109,6 +114,7 @@ mod tests {
     fn a_test_of_another_tier_runs_only_by_its_full_name() {
         assert_eq!(selected(&["--all", "b::"]), ["b::tools"]);
         assert_eq!(selected(&["b::tools", "b::manual"]), ["b::tools", "b::manual"]);
+        assert_eq!(selected(&[&test("b::long", "").to_string()]), ["b::long"]);
     }
 
     #[test]
