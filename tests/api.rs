@@ -27,6 +27,7 @@ mod metrics;
 mod native;
 mod otel_variables;
 mod otlp;
+mod own_code;
 mod protocols;
 mod quantities;
 mod queue;

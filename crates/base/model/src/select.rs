@@ -66,12 +66,22 @@ pub struct TreeQuery {
     pub timed: bool,
     /// Results and names of functions are not cached. This is for scans, which would evict what users read again.
     pub uncached: bool,
+    /// A tree has the origin of each frame in its names, for `Tree::with_origins`. That needs all symbols.
+    #[serde(default)]
+    pub origins: bool,
 }
 
 impl TreeQuery {
     /// All stacks of what is selected.
     pub fn whole(select: Select) -> Self {
-        TreeQuery { select, stacks: StackFilter::default(), group_by: None, timed: false, uncached: false }
+        TreeQuery {
+            select,
+            stacks: StackFilter::default(),
+            group_by: None,
+            timed: false,
+            uncached: false,
+            origins: false,
+        }
     }
 
     /// Whether the totals of profiles depend on their samples, so that the stored totals cannot be used.

@@ -75,6 +75,7 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     let patterns = query.stacks.frames.patterns().clone();
     message.call_site = query.stacks.call_site.clone();
     message.uncached = query.uncached;
+    message.origins = query.origins;
     message.some_labels = query.group_by.is_some();
     message.label_names = query.group_by.clone().unwrap_or_default();
     message.include = patterns.include;
@@ -92,6 +93,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let more_points = query.more_points.take();
     let kind = query.kind();
     let uncached = query.uncached;
+    let origins = query.origins;
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
@@ -103,6 +105,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             group_by: some_labels.then_some(label_names),
             timed: matches!(kind, Kind::TimedPoints | Kind::Quantities),
             uncached,
+            origins,
         })
     };
     Ok(match kind {
@@ -256,6 +259,7 @@ mod tests {
             group_by: Some(vec!["pod".into()]),
             timed: false,
             uncached: true,
+            origins: true,
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }

@@ -16,6 +16,7 @@ pub mod diff;
 pub mod function_diff;
 pub mod functions;
 pub mod levels;
+pub mod origins;
 pub mod runs;
 pub mod samples;
 pub mod sandwich;
@@ -38,9 +39,8 @@ pub use function_diff::{FunctionDiffRow, FunctionTableDiff};
 pub use functions::{FunctionTable, FunctionTableRow};
 pub use levels::Flamegraph;
 pub use merge::TreeMerger;
-pub use profile_merge::{
-    BinaryLines, CodeCost, FileLines, FrameTree, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode,
-};
+pub use origins::{FrameOrigin, LibraryTotals, NamesWithOrigins};
+pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};
 pub use shared::{SharedStacks, SharedSums, SharedTree};

@@ -252,7 +252,7 @@ impl Index {
 }
 
 /// Returns for each node whether it or a node below it has a value.
-fn with_value(parent: &[u32], own: &[i64]) -> Vec<bool> {
+pub(crate) fn with_value(parent: &[u32], own: &[i64]) -> Vec<bool> {
     with_ancestors(parent, own.iter().map(|value| *value != 0).collect())
 }
 
@@ -267,7 +267,7 @@ fn with_ancestors(parent: &[u32], mut is_marked: Vec<bool>) -> Vec<bool> {
 /// [`flamestore_stacks::StackTree::fn_node`].
 // With `vec!`, the allocator gets new pages from the system, which costs more than clearing used ones.
 #[allow(clippy::slow_vector_initialization)]
-fn fold(stack_values: &[i64], fn_node: &[u32], nodes: usize) -> Vec<i64> {
+pub(crate) fn fold(stack_values: &[i64], fn_node: &[u32], nodes: usize) -> Vec<i64> {
     let mut sums = Vec::new();
     sums.resize(nodes, 0i64);
     for (value, node) in stack_values.iter().zip(fn_node) {

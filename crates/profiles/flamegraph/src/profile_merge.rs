@@ -19,7 +19,6 @@ use flamestore_stacks::tables::{NO_MAPPING, ROOT};
 use flamestore_stacks::{Location, Symbols};
 use hashbrown::HashSet;
 
-pub use costs::FrameTree;
 pub use lines::{BinaryLines, FileLines};
 pub use marks::CodeCost;
 pub use pgo::GoPgo;

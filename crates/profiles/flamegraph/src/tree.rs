@@ -7,6 +7,8 @@ use flamestore_stacks::tables::{ROOT, push, reserve};
 use flamestore_stacks::{ChildIndex, Strings};
 use hashbrown::HashMap;
 
+use crate::origins::Origins;
+
 /// The name of nodes that stand for truncated siblings. User interfaces check for this exact name. A function may have
 /// the same name; use [`Tree::is_cut`] to distinguish them.
 pub const OTHER: &str = "other";
@@ -31,6 +33,8 @@ pub struct Tree {
     /// Whether the tree has only the nodes with the largest totals, because the whole tree did not fit into memory. See
     /// [`crate::runs`].
     pub(crate) is_pruned: bool,
+    /// See [`Tree::with_origins`]. Renaming keeps them; merges, truncation and transfers do not.
+    pub(crate) origins: Origins,
 }
 
 impl Default for Tree {
@@ -43,6 +47,7 @@ impl Default for Tree {
             cut_name: None,
             cuts: 0,
             is_pruned: false,
+            origins: Origins::default(),
         }
     }
 }
@@ -143,6 +148,7 @@ impl Tree {
             let sum = &mut tree.self_values[nodes[node] as usize];
             *sum = sum.saturating_add(self.self_values[node]);
         }
+        tree.origins = self.joined_origins(&nodes, tree.parent.len());
         Some(tree)
     }
 
@@ -188,7 +194,8 @@ impl Tree {
 
     /// Heap memory in bytes, for memory budgets.
     pub fn bytes(&self) -> usize {
-        (self.parent.capacity() + self.name.capacity()) * 4 + self.self_values.capacity() * 8 + self.names.bytes()
+        let columns = (self.parent.capacity() + self.name.capacity()) * 4 + self.self_values.capacity() * 8;
+        columns + self.names.bytes() + self.origins.bytes()
     }
 }
 

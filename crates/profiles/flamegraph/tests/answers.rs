@@ -10,6 +10,8 @@ mod decode;
 mod grids;
 #[path = "answers/laws.rs"]
 mod laws;
+#[path = "answers/origins.rs"]
+mod origins;
 #[path = "answers/profiles.rs"]
 mod profiles;
 #[path = "answers/quantities.rs"]

@@ -202,7 +202,7 @@ pub struct FnTree {
 
 impl FnTree {
     /// Adds a node and returns its id.
-    pub(crate) fn push(&mut self, parent: u32, name: u32) -> u32 {
+    pub fn push(&mut self, parent: u32, name: u32) -> u32 {
         push(&mut self.parent, parent);
         push(&mut self.name, name);
         self.parent.len() as u32 - 1

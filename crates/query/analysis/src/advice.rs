@@ -10,22 +10,22 @@ mod stacks;
 use std::collections::BTreeMap;
 
 use flamestore_contract::Query;
-use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
-use flamestore_model::frame::OwnCode;
+use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
+use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TreeQuery, TypeWanted};
 use flamestore_report::advice::{Advice, AdviceReport};
 use flamestore_report::costs::{CostRow, RowCost};
 use flamestore_report::regressions::CORES;
 use flamestore_tasks::blocking;
+use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::costs::CostsRequest;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
-use crate::session::Session;
+use crate::session::{MAX_MERGES, Session};
 use crate::types::TypesRequest;
 use rules::{GARBAGE_COLLECTION, RULES, UNKNOWN_CODE, WITHOUT_CODE};
 pub(crate) use rules::{has_rules, rule_of};
@@ -105,12 +105,20 @@ impl Session {
 
         let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
         let without_code = rows_of(WITHOUT_CODE, &waste.rows);
-        for (place, service) in suspects(&waste.rows, &without_code, &services).into_iter().enumerate() {
-            let Some(range) = range.filter(|_| place < MAX_SUSPECTS) else {
+        let suspects = suspects(&waste.rows, &without_code, &services);
+        let mut reads = Vec::new();
+        if let Some(range) = range {
+            for service in suspects.iter().take(MAX_SUSPECTS) {
+                reads.push(self.advice_for(service, &request.costs, range).boxed());
+            }
+        }
+        let mut answers = futures::stream::iter(reads).buffered(MAX_MERGES);
+        for service in suspects {
+            let Some(answer) = answers.next().await else {
                 report.skipped.push(service.name.clone());
                 continue;
             };
-            match self.advice_for(service, &request.costs, range).await {
+            match answer {
                 Ok(Some(items)) => report.advice.extend(items),
                 Ok(None) => report.not_judged.push(service.name.clone()),
                 Err(fault) if fault.id == FaultId::MergeTooLarge => report.skipped.push(service.name.clone()),
@@ -159,7 +167,7 @@ impl Session {
         let data = finished(self.read(Query::Quantities(data)).await?).await?.total.summary;
         let ranges = slices(&data);
         let mut slices = Vec::new();
-        self.each_profile(&wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
+        self.each_tree(&wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
         let Some(found) = lasting_waste(&slices, unit_seconds) else { return Ok(None) };
 
         let is_sampled = readable != range || data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS;
@@ -206,7 +214,7 @@ impl Session {
         let wanted = self.select_type(TypeWanted::Short("alloc_space".to_owned()), selector, *last).await?;
         let mut allocator = None;
         if matches!(Gauge::of_type(&wanted.profile_type), Gauge::Rate(Measure::Bytes(_))) {
-            self.each_profile(&wanted, &[*last], service, largest_own_code, |found| allocator = found).await?;
+            self.each_tree(&wanted, &[*last], service, largest_own_code, |found| allocator = found).await?;
         }
         Ok(allocator)
     }
@@ -222,22 +230,21 @@ impl Session {
         Ok(CheckedSelect { type_parts: chosen.parts, ..CheckedSelect::new(chosen.profile_type, selector.clone()) })
     }
 
-    /// Merges the profiles of each range, and reduces them at once.
-    async fn each_profile<T: Send + 'static>(
+    /// Reads the tree of each range with its origins, and reduces it at once.
+    async fn each_tree<T: Send + 'static>(
         &self,
         wanted: &CheckedSelect,
         ranges: &[TimeRange],
         service: &str,
-        reduce: fn(&ProfileMerge, OwnCode<'_>) -> T,
+        reduce: fn(Tree) -> T,
         mut each: impl FnMut(T),
     ) -> Result<(), Fault> {
-        let queries: Vec<Query> = ranges.iter().map(|range| Query::Profile(wanted.over(*range))).collect();
-        let mut profiles = self.read_all(&queries);
+        let query = |range: &TimeRange| Query::Tree(TreeQuery { origins: true, ..wanted.over(*range) });
+        let queries: Vec<Query> = ranges.iter().map(query).collect();
+        let mut trees = self.read_all(&queries);
         for _ in ranges {
-            let profile = profiles.next().await?.profile()?.value;
-            let limits = self.limits.clone();
-            let service = service.to_owned();
-            each(blocking(move || reduce(&profile, OwnCode { prefixes: &limits.own_code, service: &service })).await?);
+            let tree = self.with_origins(trees.next().await?.tree()?.value, service, LibraryTotals::default()).await?;
+            each(blocking(move || reduce(tree)).await?);
         }
         Ok(())
     }

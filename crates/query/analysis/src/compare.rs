@@ -2,14 +2,12 @@
 
 mod parts;
 
-use std::collections::BTreeMap;
-
 use flamestore_compare::{Comparer, Runs, Setting, Side, Sides};
 use flamestore_contract::Query;
-use flamestore_detect::{MAX_WARM_UP_MS, Ownership};
+use flamestore_detect::MAX_WARM_UP_MS;
+use flamestore_flamegraph::LibraryTotals;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::Fault;
-use flamestore_model::frame::OwnCode;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
@@ -60,7 +58,7 @@ impl CompareRequest {
 }
 
 impl Session {
-    /// Reads the labels of both sides, their quantities, the trees of all their parts, and some of their source files.
+    /// Reads the labels of both sides, their quantities, and the trees of all their parts.
     pub(crate) async fn compare(&self, request: CompareRequest) -> Result<Report, Fault> {
         let sides = self.parts_of_sides([&request.left, &request.right]).await?;
         // The sides take turns, so that neither uses up the memory alone.
@@ -75,7 +73,10 @@ impl Session {
         let mut sums = [0.0; 2];
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
-            let tree = trees.next().await?.tree()?.value;
+            let mut tree = trees.next().await?.tree()?.value;
+            if part.query.origins {
+                tree = self.with_origins(tree, &sides[side as usize].labels.service, LibraryTotals::default()).await?;
+            }
             let cost = part.cost;
             let is_slice = part.is_slice;
             let add = move || {
@@ -94,18 +95,8 @@ impl Session {
             };
             (comparer, sums) = blocking(add).await?;
         }
-        let mut by_file = BTreeMap::new();
-        for side in &sides {
-            if let Some(query) = side.files_query() {
-                by_file.extend(self.owners(query, &side.labels.service).await?);
-            }
-        }
-        let prefixes = self.limits.own_code.clone();
-        let explain = move || {
-            let ownership = Ownership::new(OwnCode { prefixes: &prefixes, service: &sides[1].labels.service }, by_file);
-            comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
-            (report(comparer, sums, &sides, &request), sides, request)
-        };
+        drop(trees);
+        let explain = move || (report(comparer, sums, &sides, &request), sides, request);
         let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         self.confine_first_cause(&mut report, &sides, &request).await?;

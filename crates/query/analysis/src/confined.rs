@@ -3,11 +3,10 @@
 use flamestore_compare::{Side, Sides};
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
-use flamestore_model::{Fault, FrameFilter, LabelSet, TimeRange, value_of};
+use flamestore_model::{Fault, FrameFilter, Kind, LabelSet, TimeRange, value_of};
 use flamestore_report::spans::SPAN_NAME;
 
 use crate::instances::splits_processes;
-use crate::owners::unless_refused;
 use crate::quantities::{finished, quantity_query};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -84,6 +83,17 @@ impl Session {
         };
         unless_refused("labels of a function", read.await)
     }
+}
+
+/// A verdict stands without a detail whose read exceeds a limit. Other faults may be temporary, so they fail the request.
+pub(crate) fn unless_refused<T: Default>(detail: &str, result: Result<T, Fault>) -> Result<T, Fault> {
+    result.or_else(|fault| {
+        if fault.kind != Kind::Invalid {
+            return Err(fault);
+        }
+        tracing::warn!(%fault, "cannot read the {detail} for a verdict");
+        Ok(T::default())
+    })
 }
 
 /// Returns the ratio of the largest instance to the mean of all.

@@ -20,7 +20,6 @@ mod limits;
 pub mod lines;
 pub mod metadata;
 pub mod missing_names;
-mod owners;
 pub mod quantities;
 pub mod regressions;
 mod request;

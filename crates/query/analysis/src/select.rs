@@ -93,6 +93,7 @@ impl CheckedSelect {
             group_by: None,
             timed: false,
             uncached: false,
+            origins: false,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),
                 selector: self.selector.clone(),

@@ -21,7 +21,7 @@ use crate::request::{AnyRequest, AnyResponse};
 /// Maximum number of tenants that one query reads concurrently.
 const MAX_FAN_OUT: usize = 16;
 /// The same limit for queries whose answers may each use the whole memory limit of a query.
-const MAX_MERGES: usize = 4;
+pub(crate) const MAX_MERGES: usize = 4;
 /// A range that ends at most this long ago ends now.
 const PRESENT_MS: i64 = 10_000;
 

@@ -22,14 +22,10 @@ pub struct CallSite {
 }
 
 /// Returns the site of the stacks that end in each node of a tree.
-pub fn call_sites(tree: &Tree, is_own: impl Fn(&str) -> bool) -> Vec<CallSite> {
-    let mut known = vec![None; tree.name_count()];
-    let mut own_nodes = vec![false];
-    for (node, name) in (0..).zip(tree.name_ids()).skip(1) {
-        own_nodes.push(*known[*name as usize].get_or_insert_with(|| is_own(tree.name_of(node))));
-    }
+pub fn call_sites(tree: &Tree) -> Vec<CallSite> {
+    let is_own = (0..=tree.len() as u32).map(|node| node > 0 && tree.is_own_code(node) == Some(true)).collect();
     let values = tree.self_values().iter().map(|value| *value as f64).collect();
-    CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own: own_nodes, values }.call_sites()
+    CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, values }.call_sites()
 }
 
 /// A call tree. The columns have one entry for each node, and parents precede their children.

@@ -191,14 +191,7 @@ struct Search<'a> {
 }
 
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
-pub(crate) fn find(
-    stacks: &Stacks,
-    names: &[Arc<str>],
-    is_own: &[bool],
-    keys: &mut Keys,
-    noise: &Noise,
-    expected_scale: f64,
-) -> Causes {
+pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
     let layout = keys.layout(stacks);
     let own: Vec<Sums> = stacks.own.iter().map(|own| Sums::of(*own)).collect();
     let sums = layout.sums(keys, stacks, &own);
@@ -207,7 +200,7 @@ pub(crate) fn find(
         names,
         keys,
         layout: &layout,
-        locator: Locator::new(stacks, &layout, names, is_own),
+        locator: Locator::new(stacks, &layout, names),
         noise,
         expected_scale,
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),

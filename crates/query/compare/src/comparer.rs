@@ -37,8 +37,6 @@ pub struct Comparer {
     quantity: QuantityKind,
     stacks: Stacks,
     names: Vec<Arc<str>>,
-    /// By function.
-    is_own: Vec<bool>,
     functions: HashMap<Arc<str>, u32>,
     keys: Keys,
     layout: Layout,
@@ -58,7 +56,6 @@ impl Comparer {
             quantity,
             stacks: Stacks::default(),
             names: vec!["".into()],
-            is_own: vec![false],
             functions: HashMap::default(),
             keys: Keys::default(),
             layout: Layout::default(),
@@ -90,17 +87,15 @@ impl Comparer {
         self.instances[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
-    /// Tells which of the functions that were added are own code. Otherwise none is.
-    pub fn mark_own_code(&mut self, is_own: impl Fn(&str) -> bool) {
-        for (marked, name) in self.is_own.iter_mut().zip(&self.names).skip(1) {
-            *marked = is_own(name);
-        }
+    /// Treats no function that was added as own code. Otherwise the origins of the trees decide.
+    pub fn forget_own_code(&mut self) {
+        self.stacks.own_code_votes.fill(0);
     }
 
     /// Leads from each of some functions to the own code that has its change. `scale` is the ratio between the sides in
     /// unchanged stacks.
     pub fn locate(&self, functions: &[Sides<Arc<str>>], scale: f64) -> Vec<Located> {
-        let locator = Locator::new(&self.stacks, &self.layout, &self.names, &self.is_own);
+        let locator = Locator::new(&self.stacks, &self.layout, &self.names);
         let name = |function: u32| self.names[function as usize].clone();
         let locate = |names: &Sides<Arc<str>>| {
             let function = names.as_ref().map(|name| self.functions.get(name).copied().unwrap_or(ROOT));
@@ -130,7 +125,7 @@ impl Comparer {
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
         let heap = heap_sample.map(|sample| HeapSampling::new(sample, &setting));
         let noise = Noise::new(&stacks, &sums, weight, heap, splits, self.quantity, setting.is_waiting);
-        let mut comparison = Comparison::new(stacks, names, &self.is_own, keys, sums, &noise, &setting);
+        let mut comparison = Comparison::new(stacks, names, keys, sums, &noise, &setting);
         comparison.is_truncated = is_truncated;
         comparison
     }
@@ -163,6 +158,9 @@ impl Comparer {
             };
             next = child.map_or(next, |child| child as usize + 1);
             self.is_truncated |= child.is_none();
+            if let Some((child, is_own)) = child.zip(tree.is_own_code(node as u32)) {
+                self.stacks.vote_for_own_code(child, if is_own { 1 } else { -1 });
+            }
             nodes[node] = (child.unwrap_or(parent), child.is_none());
         }
         let mut own = vec![0.0; self.stacks.len()];
@@ -187,7 +185,6 @@ impl Comparer {
         let function = *known.get_or_insert_with(|| {
             let (name, function) = (Arc::<str>::from(name), self.names.len() as u32);
             self.names.push(name.clone());
-            self.is_own.push(false);
             self.functions.insert(name, function);
             function
         });

@@ -88,7 +88,6 @@ impl Comparison {
     pub(crate) fn new(
         stacks: Stacks,
         names: Vec<Arc<str>>,
-        is_own: &[bool],
         keys: Keys,
         sums: Vec<Sides<f64>>,
         noise: &Noise,
@@ -114,10 +113,10 @@ impl Comparison {
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
             this.change = Some(whole.ratio() / profiled.ratio() - 1.0);
             this.noise = noise.of_cost;
-            this.is_of_runs = setting.runs != Runs::No && this.are_runs(setting.runs, &stacks, is_own, noise);
+            this.is_of_runs = setting.runs != Runs::No && this.are_runs(setting.runs, &stacks, noise);
             let expected = this.expected_scale();
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
-            let causes = causes::find(&moves.stacks, &this.names, is_own, &mut this.keys, noise, expected);
+            let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
             this.find_load(&causes, noise);
             this.is_warming_up = setting.may_warm_up
                 && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
@@ -143,13 +142,12 @@ impl Comparison {
     }
 
     /// Tells runs that end from recordings of a service that have different lengths.
-    fn are_runs(&mut self, runs: Runs, stacks: &Stacks, is_own: &[bool], noise: &Noise) -> bool {
+    fn are_runs(&mut self, runs: Runs, stacks: &Stacks, noise: &Noise) -> bool {
         let lengths = self.profiled.ratio();
         let rate_change = |scale: f64| (scale / lengths).ln().abs();
         let steady = noise.of_cost.max(STEADY_COST);
         let has_other_cost = rate_change(self.total(ROOT).ratio()) > steady;
-        let mut scale_of_rest =
-            |expected| causes::find(stacks, &self.names, is_own, &mut self.keys, noise, expected).scale;
+        let mut scale_of_rest = |expected| causes::find(stacks, &self.names, &mut self.keys, noise, expected).scale;
         // A slower service needs more in each second, and its other functions keep their rates. A slower run takes longer.
         if has_other_cost && rate_change(scale_of_rest(lengths)) <= steady {
             return false;

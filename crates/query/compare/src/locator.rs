@@ -52,19 +52,19 @@ pub(crate) struct Locator<'a> {
     layout: &'a Layout,
     names: &'a [Arc<str>],
     program: CallTree<'a>,
-    /// By function.
-    is_own: &'a [bool],
+    /// By function: whether most of its stacks have it as own code. Functions of different files can share a name.
+    is_own: Vec<bool>,
     /// By node.
     sites: Vec<CallSite>,
     works: Vec<Option<RuntimeWork>>,
 }
 
 impl<'a> Locator<'a> {
-    pub(crate) fn new(stacks: &'a Stacks, layout: &'a Layout, names: &'a [Arc<str>], is_own: &'a [bool]) -> Self {
+    pub(crate) fn new(stacks: &'a Stacks, layout: &'a Layout, names: &'a [Arc<str>]) -> Self {
         let program = CallTree {
             parents: &stacks.parent,
             functions: &stacks.function,
-            is_own: stacks.function.iter().map(|function| is_own[*function as usize]).collect(),
+            is_own: stacks.own_code_votes.iter().map(|votes| *votes > 0).collect(),
             values: stacks.own.iter().map(|own| own.sum()).collect(),
         };
         let of_functions: Vec<Option<RuntimeWork>> = names.iter().map(|name| RuntimeWork::of(name)).collect();
@@ -72,6 +72,11 @@ impl<'a> Locator<'a> {
         for node in 1..stacks.len() {
             works[node] = works[stacks.parent[node] as usize].or(of_functions[stacks.function[node] as usize]);
         }
+        let mut own_excess = vec![0.0; names.len()];
+        for (node, total) in stacks.totals(&program.values).into_iter().enumerate().skip(1) {
+            own_excess[stacks.function[node] as usize] += if program.is_own[node] { total } else { -total };
+        }
+        let is_own = own_excess.into_iter().map(|excess| excess > 0.0).collect();
         Locator { stacks, layout, names, sites: program.call_sites(), program, is_own, works }
     }
 
@@ -133,7 +138,8 @@ impl<'a> Locator<'a> {
         let work = largest(nodes().map(|node| (self.works[node], parts[node])));
         let parent = largest(entries().map(|node| (self.function_at(self.stacks.parent[node]), totals[node])));
         let function = changed.function.after;
-        let caller = if self.is_own(function) || work.is_some() {
+        let is_own = largest(entries().map(|node| (Some(self.program.is_own[node]), totals[node])));
+        let caller = if is_own == Some(true) || work.is_some() {
             None
         } else {
             largest(entries().map(|node| (self.owner(node), totals[node])))

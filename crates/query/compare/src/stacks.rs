@@ -16,12 +16,20 @@ pub(crate) struct Stacks {
     pub(crate) function: Vec<u32>,
     /// The value of the stacks that end in the node.
     pub(crate) own: Vec<Sides<f64>>,
+    /// The number of trees in which the node is own code, less those in which it is known not to be.
+    pub(crate) own_code_votes: Vec<i16>,
     index: ChildIndex,
 }
 
 impl Default for Stacks {
     fn default() -> Self {
-        Stacks { parent: vec![ROOT], function: vec![ROOT], own: vec![Sides::ZERO], index: ChildIndex::default() }
+        Stacks {
+            parent: vec![ROOT],
+            function: vec![ROOT],
+            own: vec![Sides::ZERO],
+            own_code_votes: vec![0],
+            index: ChildIndex::default(),
+        }
     }
 }
 
@@ -46,9 +54,15 @@ impl Stacks {
             self.parent.push(parent);
             self.function.push(function);
             self.own.push(Sides::ZERO);
+            self.own_code_votes.push(0);
             self.index.insert(&self.parent, &self.function, node);
             node
         })
+    }
+
+    pub(crate) fn vote_for_own_code(&mut self, node: u32, votes: i16) {
+        let sum = &mut self.own_code_votes[node as usize];
+        *sum = sum.saturating_add(votes);
     }
 
     /// Converts the self values of the nodes to totals.
@@ -87,6 +101,9 @@ impl Stacks {
         for node in 1..self.len() {
             let parent = new_nodes[self.parent[node] as usize];
             new_nodes[node] = function_of(node).map_or(parent, |function| new.child(parent, function));
+            if new_nodes[node] != parent {
+                new.vote_for_own_code(new_nodes[node], self.own_code_votes[node]);
+            }
             new.own[new_nodes[node] as usize] += self.own[node];
         }
         new

@@ -2,11 +2,11 @@
 
 use flamestore_compare::{Located, Sides};
 
-use crate::contrast::{explain, locate};
+use crate::contrast::{OwnCodeUse, explain, locate};
 use crate::detection::Detected;
 use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
-use crate::place::{Ownership, Place};
+use crate::place::Place;
 use crate::reader::Reader;
 
 /// A function explains the collections if the allocations grew by this part of their relative growth.
@@ -36,7 +36,7 @@ pub async fn allocator<H: History>(
         *profiled /= fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).per_instance().max(1e-9);
     }
     let trees = Sides { before: &left, after: &right };
-    let explanation = explain(&reader, trees, profiled.into(), None);
+    let explanation = explain(&reader, trees, profiled.into(), OwnCodeUse::Ignored);
     let changes = explanation
         .causes
         .iter()
@@ -44,9 +44,8 @@ pub async fn allocator<H: History>(
     let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
     let Some((cause, change)) = largest else { return Ok(None) };
-    let ownership = Ownership::read(history, sides[1]).await?;
     let Located { inner, site, .. } =
-        locate(trees, std::slice::from_ref(&cause.names), explanation.scale, &ownership, reader.max_bytes).remove(0);
+        locate(trees, std::slice::from_ref(&cause.names), explanation.scale, reader.max_bytes).remove(0);
     let function = inner.as_ref().unwrap_or(&cause.names.after).to_string();
-    Ok(Some(Allocator { caller: Place::of(trees, &function, site, &ownership).caller, function, change }))
+    Ok(Some(Allocator { caller: Place::of(trees, &function, site).caller, function, change }))
 }

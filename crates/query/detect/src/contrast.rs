@@ -16,7 +16,7 @@ use crate::affected::affected_part;
 use crate::cell::{Cell, Key};
 use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
-use crate::place::{Ownership, Place, callers_of_new_code, compiling, lost_share};
+use crate::place::{Place, callers_of_new_code, compiling, lost_share};
 use crate::reader::Reader;
 use crate::statistics::{MIN_DIFFERENCES, Share, excess_variance, variance_within};
 use crate::window::Window;
@@ -119,12 +119,19 @@ pub(crate) struct Contrast {
     pub(crate) moved: Vec<(Key, Option<Key>)>,
 }
 
+/// Whether a search for causes knows the own code.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OwnCodeUse {
+    Ignored,
+    Followed,
+}
+
 /// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
 pub(crate) fn explain<H: History>(
     reader: &Reader<'_, H>,
     trees: Sides<&Tree>,
     profiled: Sides<f64>,
-    ownership: Option<&Ownership<'_>>,
+    own_code: OwnCodeUse,
 ) -> Explanation {
     let ValueMeaning { unit_seconds, unit_bytes, .. } = reader.measure;
     let setting = Setting {
@@ -134,7 +141,11 @@ pub(crate) fn explain<H: History>(
         unit_bytes,
         ..Setting::default()
     };
-    let comparison = joined(trees, ownership, reader.max_bytes).finish(setting);
+    let mut comparer = joined(trees, reader.max_bytes);
+    if own_code == OwnCodeUse::Ignored {
+        comparer.forget_own_code();
+    }
+    let comparison = comparer.finish(setting);
     if comparison.is_truncated {
         reader.history.note_truncation();
     }
@@ -142,24 +153,15 @@ pub(crate) fn explain<H: History>(
 }
 
 /// Leads from each of some functions to the own code that has its change.
-pub(crate) fn locate(
-    trees: Sides<&Tree>,
-    functions: &[Sides<Arc<str>>],
-    scale: f64,
-    ownership: &Ownership<'_>,
-    max_bytes: usize,
-) -> Vec<Located> {
-    joined(trees, Some(ownership), max_bytes).locate(functions, scale)
+pub(crate) fn locate(trees: Sides<&Tree>, functions: &[Sides<Arc<str>>], scale: f64, max_bytes: usize) -> Vec<Located> {
+    joined(trees, max_bytes).locate(functions, scale)
 }
 
 /// The time of a slice matters only beside other slices.
-fn joined(trees: Sides<&Tree>, ownership: Option<&Ownership<'_>>, max_bytes: usize) -> Comparer {
+fn joined(trees: Sides<&Tree>, max_bytes: usize) -> Comparer {
     let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
     comparer.add_slice(Side::Left, trees.before, 1.0);
     comparer.add_slice(Side::Right, trees.after, 1.0);
-    if let Some(ownership) = ownership {
-        comparer.mark_own_code(|name| ownership.is_own(name) == Some(true));
-    }
     comparer
 }
 
@@ -248,20 +250,19 @@ impl Contrast {
         }
         // Profiles may cover only a part of the time, so the costs come from the timeline.
         let profiled = Sides::from_fn(|side| this.cells[side].total / this.windows[side].load.per_instance().max(1e-9));
-        let mut explanation = explain(reader, trees, profiled, None);
+        let mut explanation = explain(reader, trees, profiled, OwnCodeUse::Ignored);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells.before.share(&[*old]).value > 0.0).collect();
         let mut trials = this.trials(trees, &explanation, grid);
         if !trials.is_empty() {
-            let ownership = Ownership::read(reader.history, &this.windows.after.scope).await?;
             let locate_all = |trials: &[Trial], scale: f64| {
                 let functions = Vec::from_iter(trials.iter().map(|trial| trial.names.clone()));
-                locate(trees, &functions, scale, &ownership, reader.max_bytes)
+                locate(trees, &functions, scale, reader.max_bytes)
             };
             let mut all = locate_all(&trials, explanation.scale);
             // Only a search that knows the own code can tell more requests from slower ones.
             if all.iter().any(|located| located.wraps_all_requests) {
-                explanation = explain(reader, trees, profiled, Some(&ownership));
+                explanation = explain(reader, trees, profiled, OwnCodeUse::Followed);
                 trials = this.trials(trees, &explanation, grid);
                 all = locate_all(&trials, explanation.scale);
             }
@@ -272,7 +273,7 @@ impl Contrast {
                         *function = vec![Key::total(&inner)];
                         suspect.function = inner;
                     }
-                    suspect.place = Place::of(trees, &suspect.function, site, &ownership);
+                    suspect.place = Place::of(trees, &suspect.function, site);
                 }
                 if let Some(key) = this.small_caller(suspect) {
                     let Sides { before, after } = this.shares(&[key]);

@@ -23,7 +23,7 @@ pub(crate) struct Extent {
 pub(crate) async fn extent<H: History>(
     history: &H,
     ranked: &[Instance],
-    process: &Process<'_>,
+    process: &Process,
     leak: &Leak,
 ) -> Result<Extent, H::Error> {
     let peers = peers(ranked, process, leak);
@@ -51,7 +51,7 @@ pub(crate) async fn extent<H: History>(
 }
 
 /// Returns the other instances that ran for at least half of the time of a leak, each during that time.
-fn peers(ranked: &[Instance], process: &Process<'_>, leak: &Leak) -> Vec<HistoryScope> {
+fn peers(ranked: &[Instance], process: &Process, leak: &Leak) -> Vec<HistoryScope> {
     let from_ms = leak.before.scope.from_ms;
     let until_ms = leak.after.scope.until_ms;
     let life = &process.life;
@@ -66,11 +66,11 @@ fn peers(ranked: &[Instance], process: &Process<'_>, leak: &Leak) -> Vec<History
 async fn has_leak<H: History>(
     history: &H,
     scope: &HistoryScope,
-    process: &Process<'_>,
+    process: &Process,
     leak: &Leak,
 ) -> Result<bool, H::Error> {
     let Some(timeline) = Fleet::read(history, scope).await? else { return Ok(false) };
-    let thirds = Levels::read_parts(history, &process.owners, &timeline, &scope.parts(3)).await?;
+    let thirds = Levels::read_parts(history, process.common_caller.as_deref(), &timeline, &scope.parts(3)).await?;
     let readings: Vec<Reading> = thirds.0.iter().map(|level| Reading::of(level, &leak.function)).collect();
     Ok(readings.windows(2).any(|pair| has_gained(&pair[0], &pair[1], leak)))
 }

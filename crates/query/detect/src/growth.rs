@@ -25,7 +25,7 @@ pub(crate) async fn regressions<H: History>(
     let history = reader.history;
     let ranker = Ranker { history, measure: reader.measure, fleet, demands: Demands::FINDING };
     let ranked = ranker.rank().await?;
-    let mut processes: Vec<Process<'_>> = Vec::new();
+    let mut processes: Vec<Process> = Vec::new();
     let mut functions: BTreeSet<String> = BTreeSet::new();
     for life in ranker.choose(&ranked).await? {
         if let Some((process, _)) = Process::read(&ranker, life).await? {
@@ -33,7 +33,7 @@ pub(crate) async fn regressions<H: History>(
             processes.push(process);
         }
     }
-    let is_caller = |function: &String| processes.iter().any(|it| it.owners.common_caller.as_ref() == Some(function));
+    let is_caller = |function: &String| processes.iter().any(|it| it.common_caller.as_ref() == Some(function));
     let (callers, others): (Vec<String>, Vec<String>) = functions.into_iter().partition(is_caller);
     let mut found: Vec<Detected> = Vec::new();
     for function in callers.iter().chain(&others) {
@@ -61,8 +61,8 @@ pub(crate) async fn regressions<H: History>(
 }
 
 /// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.
-fn is_part_of(leak: &Leak, caller: &Detected, processes: &[Process<'_>]) -> bool {
-    let mut with_caller = processes.iter().filter(|it| it.owners.common_caller.as_ref() == Some(&caller.function));
+fn is_part_of(leak: &Leak, caller: &Detected, processes: &[Process]) -> bool {
+    let mut with_caller = processes.iter().filter(|it| it.common_caller.as_ref() == Some(&caller.function));
     leak.ramp.growth() <= 2.0 * caller.cost && with_caller.any(|process| process.parts.contains(&leak.function))
 }
 
@@ -70,12 +70,12 @@ fn is_part_of(leak: &Leak, caller: &Detected, processes: &[Process<'_>]) -> bool
 async fn drop_those_of_load<H: History>(
     history: &H,
     fleet: &Fleet,
-    leaks: &mut Vec<(&Process<'_>, &Leak)>,
+    leaks: &mut Vec<(&Process, &Leak)>,
 ) -> Result<(), H::Error> {
     let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
     let brief = leaks.iter().copied().find(|(process, _)| process.life.scope.length() + HOUR < whole.length());
     if let Some((process, _)) = brief {
-        let service = Levels::read(history, &process.owners, fleet, &whole).await?;
+        let service = Levels::read(history, process.common_caller.as_deref(), fleet, &whole).await?;
         leaks.retain(|(_, leak)| !leak.is_given_back(&service));
     }
     Ok(())
@@ -91,14 +91,14 @@ fn is_rolled_back(fleet: &Fleet, first: &Run, last: &Run) -> bool {
 /// still too small to be found in it.
 async fn time_of_fix<H: History>(
     history: &H,
-    processes: &[Process<'_>],
-    last: &Process<'_>,
+    processes: &[Process],
+    last: &Process,
     leak: &Leak,
 ) -> Result<Option<i64>, H::Error> {
     let mut until_ms = last.life.scope.until_ms;
     for Process { life, .. } in processes {
         if life.scope.from_ms + HOUR >= until_ms && life.scope.until_ms > until_ms {
-            match onset(history, &last.owners, life, leak, life.scope.until_ms).await? {
+            match onset(history, last.common_caller.as_deref(), life, leak, life.scope.until_ms).await? {
                 Some(Onset::Absent) => return Ok(Some(until_ms)),
                 Some(_) => until_ms = life.scope.until_ms,
                 None => {}
@@ -112,14 +112,14 @@ async fn time_of_fix<H: History>(
 async fn trace_back<H: History>(
     reader: &mut Reader<'_, H>,
     ranker: &Ranker<'_, H>,
-    Process { life, owners, .. }: &Process<'_>,
+    Process { life, common_caller, .. }: &Process,
     leak: &Leak,
     detected: &mut Detected,
 ) -> Result<(), H::Error> {
     let fleet = ranker.fleet;
     let ramp = leak.ramp;
     detected.since_ms = ramp.start_ms as i64;
-    match onset(ranker.history, owners, life, leak, detected.since_ms).await? {
+    match onset(ranker.history, common_caller.as_deref(), life, leak, detected.since_ms).await? {
         Some(Onset::At(time_ms)) => {
             detected.since_ms = time_ms;
             return Ok(());
@@ -133,7 +133,7 @@ async fn trace_back<H: History>(
         let Some(earlier) = ranker.previous(&later).await? else {
             return blame(reader, fleet, &fleet.runs[run], detected).await;
         };
-        match onset(ranker.history, owners, &earlier, leak, earlier.scope.until_ms).await? {
+        match onset(ranker.history, common_caller.as_deref(), &earlier, leak, earlier.scope.until_ms).await? {
             Some(Onset::Earlier) => (run, detected.since_ms) = (earlier.run, earlier.scope.from_ms),
             Some(Onset::At(time_ms)) => {
                 detected.since_ms = time_ms;

@@ -91,7 +91,7 @@ fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &Levels) {
     }
 }
 
-fn row(function: String, course: Course, processes: &[Process<'_>]) -> GrowthRow {
+fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
     let leaks = leaking(processes, &function);
     let mut row = GrowthRow {
         name: function,
@@ -115,7 +115,7 @@ fn row(function: String, course: Course, processes: &[Process<'_>]) -> GrowthRow
     row
 }
 
-fn summarise(ranked: &[Instance], processes: &[Process<'_>], rows: Vec<GrowthRow>) -> GrowthReport {
+fn summarise(ranked: &[Instance], processes: &[Process], rows: Vec<GrowthRow>) -> GrowthReport {
     let all: BTreeSet<&String> = ranked.iter().filter_map(|instance| instance.scope.instance.as_ref()).collect();
     let read: BTreeSet<&String> = processes.iter().filter_map(|process| process.life.scope.instance.as_ref()).collect();
     let mut trend = Trend::default();

@@ -11,17 +11,8 @@ use serde::{Deserialize, Serialize};
 pub trait History: Sync {
     type Error: Send;
 
-    fn own_code(&self) -> OwnCode<'_> {
-        OwnCode::default()
-    }
-
     /// Two trees did not fit into the memory of a comparison, so a regression may be missed.
     fn note_truncation(&self) {}
-
-    /// Returns for the functions with a source file whether they are own code. Trees have only names, which often do not tell.
-    fn owners(&self, _: &HistoryScope) -> impl Future<Output = Result<BTreeMap<String, bool>, Self::Error>> + Send {
-        async { Ok(BTreeMap::new()) }
-    }
 
     /// Returns the rate or level of each version, in at most 2,000 steps of whole minutes. Profiles without a version
     /// have the empty one. A step without data has no point.
@@ -63,6 +54,15 @@ pub trait History: Sync {
         scopes: &[HistoryScope],
         each: impl FnMut(Tree) + Send,
     ) -> impl Future<Output = Result<(), Self::Error>> + Send;
+
+    /// Like [`History::trees`], with the origins of the frames, which cost more to read. By default, the names decide them.
+    fn trees_with_origins(
+        &self,
+        scopes: &[HistoryScope],
+        mut each: impl FnMut(Tree) + Send,
+    ) -> impl Future<Output = Result<(), Self::Error>> + Send {
+        self.trees(scopes, move |tree| each(tree.with_origins(OwnCode::default())))
+    }
 }
 
 pub type InstanceTimelines = Vec<(String, Vec<VersionSeries>)>;

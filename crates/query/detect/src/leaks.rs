@@ -3,7 +3,7 @@
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::holders::{Neighbour, Owners};
+use crate::holders::Neighbour;
 use crate::levels::{Level, Levels};
 use crate::lives::{Demands, Life, MIN_FAST_LIFE, MIN_LIFE, Ranker, ends, fast_growth};
 use crate::ramp::{Ramp, gives_back};
@@ -22,9 +22,10 @@ const MIN_FLAT_CELLS: usize = 3;
 const MIN_PART: f64 = 0.1;
 
 /// A life whose stacks were read.
-pub(crate) struct Process<'a> {
+pub(crate) struct Process {
     pub(crate) life: Life,
-    pub(crate) owners: Owners<'a>,
+    /// This function holds all stacks that pass through it.
+    pub(crate) common_caller: Option<String>,
     pub(crate) leaks: Vec<Leak>,
     /// The functions whose growth counts as that of their common caller.
     pub(crate) parts: Vec<String>,
@@ -56,43 +57,43 @@ impl Reading {
     }
 }
 
-impl<'a> Process<'a> {
+impl Process {
     /// Also returns the levels of the whole life. Returns `None` if it has too few profiles.
     pub(crate) async fn read<H: History>(
-        ranker: &Ranker<'a, H>,
+        ranker: &Ranker<'_, H>,
         life: Life,
-    ) -> Result<Option<(Process<'a>, Levels)>, H::Error> {
-        let mut owners = Owners::read(ranker.history, &life.scope).await?;
-        let mut whole = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
+    ) -> Result<Option<(Process, Levels)>, H::Error> {
+        let mut whole = Levels::read(ranker.history, None, &life.timeline, &life.scope).await?;
         if !Ramp::has_enough(whole.0.len()) {
             return Ok(None);
         }
-        let mut leaks = leaks_of_life(ranker, &owners, &life, &whole).await?;
+        let mut leaks = leaks_of_life(ranker, None, &life, &whole).await?;
         let min_spread = leaks.iter().map(|leak| leak.ramp.growth()).fold(0.0, f64::max) / MOST;
         let lowest = whole.0.iter().map(|level| level.value).fold(f64::INFINITY, f64::min);
         let last = &whole.0[whole.0.len() - 1];
+        let mut candidate = None;
         if last.value - lowest > min_spread.max(ranker.demands.min_growth * lowest) {
             let scopes = [whole.0[0].scope.clone(), last.scope.clone()];
-            let caller = common_caller(ranker.history, &owners, scopes, ranker.demands.min_growth / 2.0).await?;
+            let caller = common_caller(ranker.history, scopes, ranker.demands.min_growth / 2.0).await?;
             // Leaks in several own functions say more than the framework above them.
-            let has_own_holder = leaks.iter().any(|leak| owners.is_own(&leak.function));
-            owners.common_caller = caller.filter(|it| it.is_own || !has_own_holder).map(|it| it.function);
+            let has_own_holder = leaks.iter().any(|leak| last.holders.is_own_code(&leak.function));
+            candidate = caller.filter(|it| it.is_own || !has_own_holder).map(|it| it.function);
         }
         let mut parts = Vec::new();
-        if let Some(caller) = owners.common_caller.clone() {
-            let joined = Levels::read(ranker.history, &owners, &life.timeline, &life.scope).await?;
-            let found = leaks_of_life(ranker, &owners, &life, &joined).await?;
+        let mut common_caller = None;
+        if let Some(caller) = candidate {
+            let joined = Levels::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
+            let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
             if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
                 parts.extend(leaks.into_iter().map(|leak| leak.function));
                 parts.extend(joined_holders(&whole, &joined, MIN_PART * spread.ramp.growth()));
                 parts.retain(|part| found.iter().all(|leak| leak.function != *part));
                 leaks = found;
                 whole = joined;
-            } else {
-                owners.common_caller = None;
+                common_caller = Some(caller);
             }
         }
-        Ok(Some((Process { life, owners, leaks, parts }, whole)))
+        Ok(Some((Process { life, common_caller, leaks, parts }, whole)))
     }
 }
 
@@ -113,7 +114,7 @@ fn joined_holders(apart: &Levels, joined: &Levels, min_gain: f64) -> Vec<String>
 }
 
 /// Returns the processes in which a function leaks, each with that leak.
-pub(crate) fn leaking<'p, 'a>(processes: &'p [Process<'a>], function: &str) -> Vec<(&'p Process<'a>, &'p Leak)> {
+pub(crate) fn leaking<'p>(processes: &'p [Process], function: &str) -> Vec<(&'p Process, &'p Leak)> {
     let mut found = Vec::new();
     for process in processes {
         if let Some(leak) = process.leaks.iter().find(|leak| leak.function == function) {
@@ -126,7 +127,7 @@ pub(crate) fn leaking<'p, 'a>(processes: &'p [Process<'a>], function: &str) -> V
 /// Searches a whole life, and then its last parts.
 async fn leaks_of_life<H: History>(
     ranker: &Ranker<'_, H>,
-    owners: &Owners<'_>,
+    common_caller: Option<&str>,
     life: &Life,
     whole: &Levels,
 ) -> Result<Vec<Leak>, H::Error> {
@@ -136,7 +137,7 @@ async fn leaks_of_life<H: History>(
         if !leaks.is_empty() || recent.is_empty() {
             break;
         }
-        let end = Levels::read(ranker.history, owners, &life.timeline, &scope).await?;
+        let end = Levels::read(ranker.history, common_caller, &life.timeline, &scope).await?;
         leaks = leaks_in(&end, ranker.measure, ranker.demands);
         leaks.retain(|leak| {
             leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(whole)

@@ -5,7 +5,7 @@ use flamestore_flamegraph::Tree;
 use crate::MINUTE;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::holders::{Holders, Owners};
+use crate::holders::Holders;
 use crate::reader::by_function;
 
 /// Maximum number of cells that a time is divided into.
@@ -33,7 +33,7 @@ pub(crate) fn resolution(timeline: &Fleet) -> i64 {
 impl Levels {
     pub(crate) async fn read<H: History>(
         history: &H,
-        owners: &Owners<'_>,
+        common_caller: Option<&str>,
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<Levels, H::Error> {
@@ -42,19 +42,23 @@ impl Levels {
         let count = steps.min(CELLS);
         let limit = |n: i64| scope.from_ms + steps * n / count * step;
         let parts: Vec<HistoryScope> = (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect();
-        Levels::read_parts(history, owners, timeline, &parts).await
+        Levels::read_parts(history, common_caller, timeline, &parts).await
     }
 
     pub(crate) async fn read_parts<H: History>(
         history: &H,
-        owners: &Owners<'_>,
+        common_caller: Option<&str>,
         timeline: &Fleet,
         parts: &[HistoryScope],
     ) -> Result<Levels, H::Error> {
         let mut levels: Vec<Level> = Vec::new();
-        let mut scopes = parts.iter();
-        let add = |tree: Tree| levels.extend(scopes.next().and_then(|scope| Level::of(tree, owners, timeline, scope)));
-        history.trees(parts, add).await?;
+        // The first tree decides the main package, and a leaking one may be the largest only at the end.
+        let latest_first = Vec::from_iter(parts.iter().rev().cloned());
+        let mut scopes = latest_first.iter();
+        let add =
+            |tree: Tree| levels.extend(scopes.next().and_then(|scope| Level::of(tree, common_caller, timeline, scope)));
+        history.trees_with_origins(&latest_first, add).await?;
+        levels.reverse();
         Ok(Levels(levels))
     }
 
@@ -71,7 +75,7 @@ impl Levels {
 }
 
 impl Level {
-    fn of(tree: Tree, owners: &Owners<'_>, timeline: &Fleet, scope: &HistoryScope) -> Option<Level> {
+    fn of(tree: Tree, common_caller: Option<&str>, timeline: &Fleet, scope: &HistoryScope) -> Option<Level> {
         let load = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms);
         let value = load.per_instance();
         if value <= 0.0 || tree.total() <= 0 {
@@ -81,7 +85,7 @@ impl Level {
         let is_complete = load.covered_ms >= scope.length() as f64;
         let centre_ms = if is_complete { (scope.from_ms + scope.until_ms) as f64 / 2.0 } else { load.centre_ms };
         let tree = by_function(tree);
-        let holders = Holders::of(&tree, tree.self_values(), value, owners);
+        let holders = Holders::of(&tree, tree.self_values(), value, common_caller);
         Some(Level { scope: scope.clone(), holders, value, centre_ms })
     }
 }

@@ -52,7 +52,6 @@ pub use flamestore_report::regressions::ShareEstimate;
 pub use fleet::{Rollout, rollouts};
 pub use growth_report::growth_report;
 pub use history::{History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning, VersionSeries};
-pub use place::{FILES_MS, Ownership};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
 

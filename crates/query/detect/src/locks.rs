@@ -10,7 +10,7 @@ use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning, highest};
-use crate::holders::{Holders, Owners};
+use crate::holders::Holders;
 use crate::reader::{Reader, by_function};
 use crate::statistics::quantile;
 use crate::{DAY, HOUR, MINUTE};
@@ -70,11 +70,10 @@ pub(crate) async fn still_waits<H: History>(
     waiting: Waiting,
 ) -> Result<bool, H::Error> {
     let scope = run.scope(run.from_ms, run.until_ms);
-    let owners = Owners::read(history, &scope).await?;
     let amount = fleet.load(run, scope.from_ms, scope.until_ms).per_instance();
     let mut held = 0.0;
-    let note = |tree: Tree| held = holders(&by_function(tree), amount, &owners).amount(&known.function);
-    history.trees(std::slice::from_ref(&scope), note).await?;
+    let note = |tree: Tree| held = holders(&by_function(tree), amount).amount(&known.function);
+    history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
     Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
 }
 
@@ -140,11 +139,10 @@ async fn causes<H: History>(
     rise: &Rise<'_>,
 ) -> Result<Vec<Detected>, H::Error> {
     let [(old_tree, old_cell), (new_tree, new_cell)] = reader.sides([&rise.before, &rise.after]).await?;
-    let owners = Owners::read(reader.history, &rise.after).await?;
     let old_load = fleet.load(rise.replaced.unwrap_or(rise.run), rise.before.from_ms, rise.before.until_ms);
     let new_load = fleet.load(rise.run, rise.after.from_ms, rise.after.until_ms);
-    let old = holders(&old_tree, old_load.per_instance(), &owners);
-    let new = holders(&new_tree, new_load.per_instance(), &owners);
+    let old = holders(&old_tree, old_load.per_instance());
+    let new = holders(&new_tree, new_load.per_instance());
     let ended_ms = end_of(fleet, rise);
     // A rollout may have gone on since the rise.
     let until_ms = ended_ms.unwrap_or(i64::MAX).min(rise.run.until_ms);
@@ -192,7 +190,7 @@ fn end_of(fleet: &Fleet, rise: &Rise<'_>) -> Option<i64> {
 }
 
 /// A JVM also parks idle threads. Only those that acquire a lock count.
-fn holders(tree: &Tree, amount: f64, owners: &Owners<'_>) -> Holders {
+fn holders(tree: &Tree, amount: f64) -> Holders {
     let mut values = tree.self_values().to_vec();
     let mut acquires = vec![false; values.len()];
     for (node, value) in values.iter_mut().enumerate().skip(1) {
@@ -203,5 +201,5 @@ fn holders(tree: &Tree, amount: f64, owners: &Owners<'_>) -> Holders {
             *value = 0;
         }
     }
-    Holders::of(tree, &values, amount, owners)
+    Holders::of(tree, &values, amount, None)
 }

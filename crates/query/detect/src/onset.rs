@@ -5,7 +5,6 @@
 //! too short or too small to be a finding itself.
 
 use crate::history::History;
-use crate::holders::Owners;
 use crate::leaks::Leak;
 use crate::levels::Levels;
 use crate::lives::Life;
@@ -39,7 +38,7 @@ pub(crate) enum Onset {
 /// there is too little data.
 pub(crate) async fn onset<H: History>(
     history: &H,
-    owners: &Owners<'_>,
+    common_caller: Option<&str>,
     life: &Life,
     leak: &Leak,
     around_ms: i64,
@@ -49,7 +48,7 @@ pub(crate) async fn onset<H: History>(
     let mut from_ms = (around_ms - length / 2).min(scope.until_ms - length).max(scope.from_ms);
     for _ in 0..MAX_WINDOWS {
         let window = scope.during(from_ms, scope.until_ms.min(from_ms + length));
-        let levels = Levels::read(history, owners, &life.timeline, &window).await?;
+        let levels = Levels::read(history, common_caller, &life.timeline, &window).await?;
         match fit(&levels.of(&leak.function), &levels.without(&[leak.function.as_str()]), leak.ramp.slope) {
             Some(Onset::Earlier) if from_ms > scope.from_ms => growing_ms = Some(from_ms),
             Some(Onset::Absent) | None if growing_ms.is_some() => return Ok(growing_ms.map(Onset::At)),

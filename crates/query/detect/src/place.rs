@@ -5,43 +5,8 @@ use std::sync::Arc;
 
 use flamestore_compare::{CauseSite, Sides};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, is_defer_wrapper};
+use flamestore_model::frame::RuntimeWork;
 use foldhash::HashSet;
-
-use crate::history::{History, HistoryScope};
-
-/// Source files are read from this time at the end of a side.
-pub const FILES_MS: i64 = 15 * crate::MINUTE;
-
-/// Tells the own code of a service from its libraries.
-#[derive(Debug, Default)]
-pub struct Ownership<'a> {
-    by_name: OwnCode<'a>,
-    by_file: BTreeMap<String, bool>,
-}
-
-impl<'a> Ownership<'a> {
-    /// `by_file` is as [`History::owners`] returns it.
-    pub fn new(by_name: OwnCode<'a>, by_file: BTreeMap<String, bool>) -> Self {
-        Ownership { by_name, by_file }
-    }
-
-    pub(crate) async fn read<H: History>(history: &'a H, side: &HistoryScope) -> Result<Self, H::Error> {
-        let end = side.during(side.from_ms.max(side.until_ms - FILES_MS), side.until_ms);
-        Ok(Ownership { by_name: history.own_code(), by_file: history.owners(&end).await? })
-    }
-
-    /// Returns `None` if neither the name nor the file of a function tells.
-    pub fn is_own(&self, name: &str) -> Option<bool> {
-        if is_defer_wrapper(name) {
-            return Some(false);
-        }
-        self.by_file.get(name).copied().or_else(|| {
-            let origin = Frame { name, ..Frame::default() }.origin(self.by_name);
-            (!origin.library.is_empty()).then_some(origin.kind == CodeKind::Own)
-        })
-    }
-}
 
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Place {
@@ -57,15 +22,11 @@ pub(crate) struct Place {
 }
 
 impl Place {
-    pub(crate) fn of(
-        trees: Sides<&Tree>,
-        function: &str,
-        site: CauseSite<Arc<str>>,
-        ownership: &Ownership<'_>,
-    ) -> Place {
-        let itself = ownership.is_own(function);
+    pub(crate) fn of(trees: Sides<&Tree>, function: &str, site: CauseSite<Arc<str>>) -> Place {
+        let itself = is_own_code(trees.after, function);
         let needs_caller = itself != Some(true) && site.work.is_none();
-        let parent = site.parent.filter(|parent| needs_caller && itself.and(ownership.is_own(parent)).is_none());
+        let parent =
+            site.parent.filter(|parent| needs_caller && itself.and(is_own_code(trees.after, parent)).is_none());
         Place {
             caller: site.caller.or(parent).map(|name| name.to_string()),
             call: site.call.map(|name| name.to_string()),
@@ -73,6 +34,12 @@ impl Place {
             new_share: unknown_share(trees.after, function, &functions(trees.before)),
         }
     }
+}
+
+/// Returns whether the largest node of a function is own code, or `None` if that is unknown.
+fn is_own_code(tree: &Tree, function: &str) -> Option<bool> {
+    let nodes = (0..).zip(tree.totals()).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
+    tree.is_own_code(nodes.max_by_key(|(_, total)| *total)?.0)
 }
 
 fn functions(tree: &Tree) -> HashSet<&str> {
@@ -137,15 +104,4 @@ pub(crate) fn compiling(tree: &Tree) -> f64 {
         }
     }
     sum / (tree.total() as f64).max(1.0)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn the_wrapper_of_a_deferred_call_leaves_the_cause_to_its_function() {
-        let is_own = ["main.charge", "main.charge.deferwrap1"].map(|name| Ownership::default().is_own(name));
-        assert_eq!(is_own, [Some(true), Some(false)]);
-    }
 }

@@ -25,10 +25,10 @@ impl<'a, H: History> Reader<'a, H> {
         Reader { history, measure, max_bytes, cells: HashMap::default(), bytes: 0 }
     }
 
-    /// Returns the trees of two sides with their cells.
+    /// Returns the trees of two sides, with origins, and their cells.
     pub(crate) async fn sides(&mut self, scopes: [&HistoryScope; 2]) -> Result<[(Tree, Arc<Cell>); 2], H::Error> {
         let mut trees = Vec::new();
-        self.history.trees(&scopes.map(Clone::clone), |tree| trees.push(by_function(tree))).await?;
+        self.history.trees_with_origins(&scopes.map(Clone::clone), |tree| trees.push(by_function(tree))).await?;
         let mut trees = trees.into_iter();
         Ok(scopes.map(|scope| {
             let tree = trees.next().unwrap_or_default();

@@ -7,7 +7,6 @@ use flamestore_flamegraph::Tree;
 
 use crate::cell::{Cell, Key};
 use crate::history::{History, HistoryScope};
-use crate::holders::Owners;
 use crate::reader::by_function;
 
 /// A function has a growth if it has this part of it.
@@ -24,22 +23,21 @@ pub(crate) struct CommonCaller {
 /// The gain is one of shares, so neither load nor a wrapper of all stacks has any.
 pub(crate) async fn common_caller<H: History>(
     history: &H,
-    owners: &Owners<'_>,
     scopes: [HistoryScope; 2],
     min_gain: f64,
 ) -> Result<Option<CommonCaller>, H::Error> {
     let mut trees: Vec<Tree> = Vec::new();
-    history.trees(&scopes, |tree: Tree| trees.push(by_function(tree))).await?;
+    history.trees_with_origins(&scopes, |tree: Tree| trees.push(by_function(tree))).await?;
     let [before, after] = &trees[..] else { return Ok(None) };
-    Ok(innermost(before, after, min_gain, |name| owners.is_own(name)))
+    Ok(innermost(before, after, min_gain))
 }
 
-fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -> bool) -> Option<CommonCaller> {
+fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller> {
     let old = Cell::of(before, None);
     let new = Cell::of(after, None);
     let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
     let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
-    let sites = call_sites(after, &is_own);
+    let sites = call_sites(after);
     // The stacks below a wrapper of all requests have no own function at first.
     let mut wraps = vec![false; sites.len()];
     for (node, parent) in after.parents().iter().enumerate().skip(1).rev() {
@@ -54,7 +52,8 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -
         if gain(Key::total(name)) >= min_gain.max(MOST * largest) {
             // Recursion makes a caller deep too, but it has more stacks than its callee.
             let size = (new.share(&[Key::total(name)]).value * new.total) as i64;
-            best = best.max(Some((is_own(name) && !wraps[node], Reverse(size), depth, name)));
+            let is_own = after.is_own_code(node as u32) == Some(true) && !wraps[node];
+            best = best.max(Some((is_own, Reverse(size), depth, name)));
         }
     }
     best.map(|(is_own, .., name)| CommonCaller { function: name.to_owned(), is_own })
@@ -62,9 +61,17 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64, is_own: impl Fn(&str) -
 
 #[cfg(test)]
 mod tests {
-    use flamestore_flamegraph::TreeMerger;
+    use flamestore_flamegraph::{FrameOrigin, TreeMerger};
+    use flamestore_model::frame::CodeKind;
 
     use super::*;
+
+    fn with_own_code(tree: Tree, is_own: impl Fn(&str) -> bool) -> Tree {
+        tree.with_origins_by(|name| {
+            let kind = if is_own(name) { CodeKind::Own } else { CodeKind::Dependency };
+            FrameOrigin { kind, library: String::new(), file: String::new() }
+        })
+    }
 
     fn heap(rest: i64, leaf: i64) -> Tree {
         let mut merger = TreeMerger::default();
@@ -86,20 +93,21 @@ mod tests {
             let router = merger.add_child(middleware, "route", 0);
             merger.add_child(router, "my.cart", leak);
             merger.add_child(router, "my.login", leak);
-            merger.finish()
+            with_own_code(merger.finish(), |name| name.starts_with("my."))
         };
-        let caller = innermost(&heap(10), &heap(500), 0.025, |name| name.starts_with("my."));
+        let caller = innermost(&heap(10), &heap(500), 0.025);
         assert_eq!(caller, Some(CommonCaller { function: "route".into(), is_own: false }));
     }
 
     #[test]
     fn a_spread_growth_has_a_common_caller_and_load_has_none() {
         for is_own in [true, false] {
+            let heap = |rest, leaf| with_own_code(heap(rest, leaf), |_| is_own);
             assert_eq!(
-                innermost(&heap(1024, 1), &heap(1024, 39), 0.025, |_| is_own),
+                innermost(&heap(1024, 1), &heap(1024, 39), 0.025),
                 Some(CommonCaller { function: "keep".into(), is_own })
             );
-            assert_eq!(innermost(&heap(1024, 10), &heap(2048, 20), 0.025, |_| is_own), None);
+            assert_eq!(innermost(&heap(1024, 10), &heap(2048, 20), 0.025), None);
         }
     }
 }

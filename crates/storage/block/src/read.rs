@@ -282,9 +282,10 @@ impl Block {
         let filter = &Filter::new(&query.select);
         let block = Block { by_function: true, ..self.clone() };
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let load: Load<StackNames> = match query.uncached {
-                true => |block, batch| block.uncached_names_of(batch).boxed(),
-                false => |block, batch| block.names_of(batch).boxed(),
+            let load: Load<StackNames> = match (query.origins, query.uncached) {
+                (true, _) => |block, batch| block.names_with_origins_of(batch).boxed(),
+                (false, true) => |block, batch| block.uncached_names_of(batch).boxed(),
+                (false, false) => |block, batch| block.names_of(batch).boxed(),
             };
             let batch = block.sums_with(&batch, filter, place, load).await?;
             let mut merger = std::mem::take(into);
@@ -295,6 +296,7 @@ impl Block {
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         StackNames::Shared(names) => sums.add(&names, &values),
+                        StackNames::WithOrigins(names) => merger.add_with_origins(&names, &values, &stacks),
                     }
                 }
                 Ok((merger, sums))

@@ -149,7 +149,10 @@ impl DatasetHead {
 
     /// Adds the matching samples to `into`, merged by function name.
     pub fn add_tree(&self, query: &TreeQuery, into: &mut TreeMerger) {
-        if let Some(sums) = self.sums(&query.select) {
+        let Some(sums) = self.sums(&query.select) else { return };
+        if query.origins {
+            into.find_origins_and_add(self.symbols(), self.service(), &sums, &query.stacks);
+        } else {
             into.add_stacks(self.symbols(), sums, &query.stacks);
         }
     }

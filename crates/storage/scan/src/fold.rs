@@ -16,6 +16,7 @@ use flamestore_model::{TenantId, TreeQuery};
 
 use crate::block_reads::BlockReads;
 use crate::read_context::ReadContext;
+use crate::select::memory::QueryMemory;
 pub(crate) use instances::ListedInstances;
 
 /// The reads of one query.
@@ -24,10 +25,17 @@ pub(crate) struct RowScan<'a> {
     pub(crate) reads: Arc<BlockReads>,
     query: Arc<TreeQuery>,
     ids: ProfileIds,
+    memory: QueryMemory,
 }
 
 impl<'a> RowScan<'a> {
     pub(crate) fn new(context: &'a ReadContext, tenant: &TenantId, query: &TreeQuery, ids: ProfileIds) -> Self {
-        RowScan { context, reads: Arc::new(BlockReads::new(context, tenant)), query: Arc::new(query.clone()), ids }
+        RowScan {
+            context,
+            reads: Arc::new(BlockReads::new(context, tenant)),
+            query: Arc::new(query.clone()),
+            ids,
+            memory: QueryMemory::new(context.memory.clone()),
+        }
     }
 }

@@ -269,7 +269,10 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
     let profile_type = profile_type.as_ref().map(ToString::to_string);
     let call_site = &query.stacks.call_site;
     let frames = query.stacks.frames.patterns();
-    Some(format!("{kind} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"))
+    let origins = query.origins;
+    Some(format!(
+        "{kind} {origins} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"
+    ))
 }
 
 /// Computes the memory of an entry in bytes.

@@ -38,7 +38,9 @@ pub(crate) trait Gather: Send + Sized + 'static {
     /// The cacheable result for some blocks.
     type Part: Send + Sync + 'static;
     /// Estimated memory for computing a result.
-    const COSTS: Costs = Costs::NONE;
+    fn costs(_: &Self::Query) -> Costs {
+        Costs::NONE
+    }
 
     fn select(query: &Self::Query) -> &Select;
     /// The canonical text of the query without its time range. `None` if its results are not cached.
@@ -46,7 +48,7 @@ pub(crate) trait Gather: Send + Sized + 'static {
         None
     }
 
-    /// Restricts a query to a part of its range. Results whose [`Gather::COSTS`] count profiles must implement it.
+    /// Restricts a query to a part of its range. Results whose [`Gather::costs`] count profiles must implement it.
     fn during(query: &Self::Query, _: TimeRange) -> Self::Query {
         query.clone()
     }
@@ -99,13 +101,32 @@ impl ReadContext {
         query: &TreeQuery,
         place: Option<(Arc<TreeBatch>, usize)>,
     ) -> Result<Answer<Tree>, Fault> {
-        let found: Answer<TreeSum> = self.gather(tenant, snapshot, &PlacedTree { query: query.clone(), place }).await?;
-        let (sum, mut rest) = found.split();
+        let (sum, mut rest) =
+            self.tree_sum(tenant, snapshot, PlacedTree { query: query.clone(), place }).await?.split();
         let bounds = self.bounds.clone();
         let tree =
             if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
         rest.completeness.add_if(tree.has_cut_nodes(), Missing::Stacks);
         Ok(rest.map(|()| tree))
+    }
+
+    /// Leaves the origins out if all symbols of a service do not fit into memory. The names alone then decide them.
+    async fn tree_sum(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        mut placed: PlacedTree,
+    ) -> Result<Answer<TreeSum>, Fault> {
+        if placed.query.origins {
+            match Box::pin(self.gather(tenant, snapshot.clone(), &placed)).await {
+                Err(fault) if fault.id == FaultId::MergeTooLarge => {
+                    tracing::warn!(%tenant, %fault, "cannot read the source files of a tree");
+                    placed.query.origins = false;
+                }
+                answer => return answer,
+            }
+        }
+        self.gather(tenant, snapshot, &placed).await
     }
 
     pub(crate) async fn profile(
@@ -131,7 +152,10 @@ impl ReadContext {
 impl Gather for ProfileMerge {
     type Query = TreeQuery;
     type Part = Self;
-    const COSTS: Costs = Costs::OF_EXPORTS;
+
+    fn costs(_: &Self::Query) -> Costs {
+        Costs::OF_EXPORTS
+    }
 
     fn select(query: &TreeQuery) -> &Select {
         &query.select

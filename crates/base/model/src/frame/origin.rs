@@ -12,7 +12,7 @@ use super::position::{NamedPosition, is_interpreter_frame, unnamed_binary, with_
 use super::program::ProfiledProgram;
 use super::{synthetic, without_signature};
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum CodeKind {
     /// The runtime of a language, or the kernel.

@@ -2,21 +2,12 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, ProfiledProgram};
+use flamestore_model::frame::{CodeKind, CodeOrigin, Frame};
 use hashbrown::HashMap;
 
+use crate::origins::profiled_program;
 use crate::profile_merge::ProfileMerge;
 use crate::profile_merge::marks::{CodeCost, Mark};
-
-/// The stacks of a profile with one node for each frame. Node 0 is the root, and parents precede their children.
-#[derive(Debug)]
-pub struct FrameTree<G> {
-    pub parents: Vec<u32>,
-    /// The key in `groups` of each node but the root.
-    pub keys: Vec<u32>,
-    pub self_values: Vec<f64>,
-    pub groups: BTreeMap<u32, G>,
-}
 
 impl ProfileMerge {
     /// Returns the total of each library whose frames look like own code, for
@@ -36,43 +27,6 @@ impl ProfileMerge {
         groups.into_iter().map(|(group, key)| (group, costs[key])).filter(|(_, cost)| cost.total != 0).collect()
     }
 
-    /// Returns the stacks with the group of each frame.
-    pub fn frame_tree<G: Ord>(&self, mut group_of: impl FnMut(Frame<'_>) -> G) -> FrameTree<G> {
-        let (marks, keys) = self.marks_of_groups(|frame| Some(group_of(frame)));
-        let groups = keys.into_iter().map(|(group, key)| (key as u32, group)).collect();
-        let mut tree = FrameTree { parents: vec![0], keys: vec![0], self_values: vec![0.0], groups };
-        let mut innermost = vec![0; self.values.len()];
-        for (node, value) in self.values.iter().enumerate().skip(1) {
-            let location = self.tables.location[node];
-            let first = marks.partition_point(|mark| mark.location < location);
-            let end = marks.partition_point(|mark| mark.location <= location);
-            innermost[node] = innermost[self.tables.parent[node] as usize];
-            // The first frame of a location is its innermost one.
-            for mark in marks[first..end].iter().rev() {
-                tree.parents.push(innermost[node]);
-                innermost[node] = tree.keys.len() as u32;
-                tree.keys.push(mark.key as u32);
-                tree.self_values.push(0.0);
-            }
-            tree.self_values[innermost[node] as usize] += (*value).max(0) as f64;
-        }
-        tree
-    }
-
-    fn program(&self) -> ProfiledProgram {
-        let tables = &self.tables;
-        let mut lines = Vec::from_iter(tables.functions.iter().map(|function| function.start_line));
-        for line in tables.lines.iter().filter(|line| line.line > 0) {
-            lines[line.function as usize] = line.line;
-        }
-        let frames = tables.functions.iter().map(|function| Frame {
-            name: tables.strings.get(function.name),
-            file: tables.strings.get(function.filename),
-            ..Frame::default()
-        });
-        ProfiledProgram::of(frames.zip(lines))
-    }
-
     /// Returns the marks of all frames that have a group, and the key of each group.
     fn marks_of_groups<G: Ord>(
         &self,
@@ -80,7 +34,7 @@ impl ProfileMerge {
     ) -> (Vec<Mark>, BTreeMap<G, usize>) {
         let tables = &self.tables;
         let mut groups = BTreeMap::new();
-        let program = self.program();
+        let program = profiled_program(&tables.strings, &tables.functions, &tables.lines);
         let program = Some(&program);
         let mut key_of = |frame: Frame<'_>| {
             let new_key = groups.len();

@@ -10,7 +10,7 @@ use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 /// A frame. Equal frames use the same location.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Frame {
-    /// Innermost call first. Empty if the frame has no symbols.
+    /// Innermost call first. Empty if the frame has no symbols. A name can end with `@` and its file.
     pub(crate) lines: Vec<(String, i64)>,
     pub(crate) address: u64,
     /// Start, limit and file name.
@@ -54,7 +54,7 @@ impl Dataset {
     fn stack(&mut self, parent: u32, location: u32, frame: &Frame) -> u32 {
         let mut fn_node = self.symbols.stacks.fn_node[parent as usize];
         for (name, _) in frame.lines.iter().rev() {
-            let name = self.string(name);
+            let name = self.string(name_and_file(name).0);
             let tree = &mut self.symbols.fn_tree;
             fn_node = *self.fn_nodes.entry((fn_node, name)).or_insert_with(|| {
                 tree.parent.push(fn_node);
@@ -92,8 +92,9 @@ impl Dataset {
         };
         let first_line = self.symbols.lines.len() as u32;
         for (name, line) in &frame.lines {
-            let name = self.string(name);
-            let row = Function { name, system_name: name, filename: 0, start_line: 0 };
+            let (name, file) = name_and_file(name);
+            let [name, filename] = [name, file].map(|text| self.string(text));
+            let row = Function { name, system_name: name, filename, start_line: 0 };
             let function = position_or_push(&mut self.symbols.functions, row);
             self.symbols.lines.push(Line { function, line: *line });
         }
@@ -135,6 +136,10 @@ impl Dataset {
         self.add_to(&mut merger, filter);
         merger.finish()
     }
+}
+
+fn name_and_file(text: &str) -> (&str, &str) {
+    text.split_once('@').unwrap_or((text, ""))
 }
 
 fn position_or_push<T: PartialEq>(rows: &mut Vec<T>, row: T) -> u32 {

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::{CallSite, CallTree};
-use flamestore_flamegraph::{FrameTree, ProfileMerge};
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, function_of, is_defer_wrapper};
+use flamestore_flamegraph::{FrameOrigin, Tree};
+use foldhash::HashMap;
 
 use super::rules::{
     GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule,
@@ -50,7 +50,7 @@ pub(super) struct Waste {
 }
 
 /// The meaning of a frame.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Role {
     StartUp,
     Profiler,
@@ -60,32 +60,20 @@ enum Role {
     Other,
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Function {
-    role: Role,
-    name: String,
-}
-
-impl Function {
-    /// `foreign` are the libraries that only look like own code.
-    fn of(frame: Frame<'_>, own: OwnCode<'_>, foreign: &BTreeSet<&str>) -> Function {
-        let origin = frame.origin(own);
-        let name = function_of(frame.name).into_owned();
-        let file = frame.file_beside_name();
+impl Role {
+    fn of_node(tree: &Tree, node: u32) -> Role {
+        let Some(FrameOrigin { library, file, .. }) = tree.origin(node) else { return Role::Other };
+        let name = tree.name_of(node);
         // Generated code has no library, and nobody can edit it. A bundle has own code too.
-        let is_own = matches!(origin.kind, CodeKind::Own | CodeKind::Unknown)
-            && !origin.library.is_empty()
-            && !is_defer_wrapper(&name)
-            && !foreign.contains(&*origin.library);
-        let role = match number_of_rule(&name, &origin.library, file) {
-            _ if is_start_up(&name, &origin.library, file) => Role::StartUp,
-            _ if is_without_code(&name, &origin.library) => Role::WithoutCode,
-            _ if is_profiler(&origin.library) => Role::Profiler,
+        let is_own = tree.is_own_code(node).unwrap_or(!library.is_empty());
+        match number_of_rule(name, library, file) {
+            _ if is_start_up(name, library, file) => Role::StartUp,
+            _ if is_without_code(name, library) => Role::WithoutCode,
+            _ if is_profiler(library) => Role::Profiler,
             Some(rule) => Role::Waste { rule },
             None if is_own => Role::Own,
             None => Role::Other,
-        };
-        Function { role, name }
+        }
     }
 }
 
@@ -120,32 +108,33 @@ impl Path {
     }
 }
 
-/// The stacks of a profile, with the own code that is responsible for each.
+/// The stacks of a slice, with the own code that is responsible for each.
 struct Stacks {
-    tree: FrameTree<Function>,
+    tree: Tree,
+    /// By node.
+    roles: Vec<Role>,
     sites: Vec<CallSite>,
 }
 
 impl Stacks {
-    fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Stacks {
-        let totals = profile.own_totals(|frame| frame.origin(own));
-        let foreign = own.foreign(&totals);
-        let tree = profile.frame_tree(|frame| Function::of(frame, own, &foreign));
-        let is_own = (0..).zip(&tree.keys).map(|(node, key)| node > 0 && tree.groups[key].role == Role::Own).collect();
-        let calls =
-            CallTree { parents: &tree.parents, functions: &tree.keys, is_own, values: tree.self_values.clone() };
-        Stacks { sites: calls.call_sites(), tree }
-    }
-
-    fn function(&self, node: u32) -> &Function {
-        &self.tree.groups[&self.tree.keys[node as usize]]
+    fn of(tree: Tree) -> Stacks {
+        let tree = tree.by_function().unwrap_or(tree);
+        let mut known = HashMap::default();
+        let mut roles = vec![Role::Other];
+        for (node, name) in (0..).zip(tree.name_ids()).skip(1) {
+            roles.push(*known.entry((name, tree.origin(node))).or_insert_with(|| Role::of_node(&tree, node)));
+        }
+        let is_own = roles.iter().map(|role| *role == Role::Own).collect();
+        let values = tree.self_values().iter().map(|value| *value as f64).collect();
+        let sites = CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, values }.call_sites();
+        Stacks { tree, roles, sites }
     }
 
     /// Returns the own functions of a stack, from the innermost one.
-    fn owners(&self, node: u32) -> impl Iterator<Item = &String> {
-        let outer = |own: &u32| Some(self.sites[self.tree.parents[*own as usize] as usize].own);
+    fn owners(&self, node: u32) -> impl Iterator<Item = &str> {
+        let outer = |own: &u32| Some(self.sites[self.tree.parents()[*own as usize] as usize].own);
         let nodes = std::iter::successors(Some(self.sites[node as usize].own), outer).take_while(|own| *own != 0);
-        nodes.map(|own| &self.function(own).name)
+        nodes.map(|own| self.tree.name_of(own))
     }
 
     fn place(&self, Found { rule, node }: Found) -> Place {
@@ -155,25 +144,26 @@ impl Stacks {
             STACK_TRACE => self.owners(node).find(|name| !name.contains(".<init>")),
             _ => self.owners(node).next(),
         };
-        Place { rule, caller: caller.cloned(), function: self.function(node).name.clone() }
+        Place { rule, caller: caller.map(str::to_owned), function: self.tree.name_of(node).to_owned() }
     }
 }
 
 impl Slice {
-    pub(super) fn of(profile: &ProfileMerge, own: OwnCode<'_>) -> Slice {
-        let stacks = Stacks::of(profile, own);
+    pub(super) fn of(tree: Tree) -> Slice {
+        let stacks = Stacks::of(tree);
         let mut paths = vec![Path::default()];
         let mut without_code = 0.0;
         let mut sums = BTreeMap::<Found, f64>::new();
-        for (node, value) in (0..).zip(&stacks.tree.self_values).skip(1) {
-            let path = paths[stacks.tree.parents[node as usize] as usize].with(stacks.function(node).role, node);
+        for (node, value) in (0..).zip(stacks.tree.self_values()).skip(1) {
+            let value = *value as f64;
+            let path = paths[stacks.tree.parents()[node as usize] as usize].with(stacks.roles[node as usize], node);
             paths.push(path);
             if path.is_without_code {
                 without_code += value;
             }
             if let Some(found) = path.found
                 && !path.is_start_up
-                && *value > 0.0
+                && value > 0.0
             {
                 *sums.entry(found).or_default() += value;
             }
@@ -182,15 +172,15 @@ impl Slice {
         for (found, value) in sums {
             *waste.entry(stacks.place(found)).or_default() += value;
         }
-        Slice { total: profile.total() as f64, without_code, waste }
+        Slice { total: stacks.tree.total() as f64, without_code, waste }
     }
 }
 
 /// Returns the own function that is responsible for most stacks.
-pub(super) fn largest_own_code(profile: &ProfileMerge, own: OwnCode<'_>) -> Option<String> {
-    let stacks = Stacks::of(profile, own);
-    let values = (0..).zip(&stacks.tree.self_values).filter(|(_, value)| **value > 0.0);
-    largest(values.filter_map(|(node, value)| Some((stacks.owners(node).next()?, *value)))).cloned()
+pub(super) fn largest_own_code(tree: Tree) -> Option<String> {
+    let stacks = Stacks::of(tree);
+    let values = (0..).zip(stacks.tree.self_values()).filter(|(_, value)| **value > 0);
+    largest(values.filter_map(|(node, value)| Some((stacks.owners(node).next()?, *value as f64)))).map(str::to_owned)
 }
 
 /// Returns an item for each caller that has enough waste of a rule, and one for the other callers if they have it together.
@@ -245,20 +235,22 @@ struct Part<'a> {
 }
 
 fn describe(rule: &'static Rule, parts: &[Part<'_>], share: f64) -> Waste {
-    let callers = || parts.iter().filter_map(|part| Some((part.place.caller.as_ref()?, part.value)));
+    let callers = || parts.iter().filter_map(|part| Some((part.place.caller.as_deref()?, part.value)));
     Waste {
         rule,
-        function: largest(parts.iter().map(|part| (&part.place.function, part.value))).cloned().unwrap_or_default(),
+        function: largest(parts.iter().map(|part| (&*part.place.function, part.value)))
+            .map(str::to_owned)
+            .unwrap_or_default(),
         pattern: pattern_of(parts),
-        caller: largest(callers()).cloned(),
+        caller: largest(callers()).map(str::to_owned),
         other_callers: BTreeSet::from_iter(parts.iter().map(|part| &part.place.caller)).len().saturating_sub(1),
         share,
     }
 }
 
 fn pattern_of(parts: &[Part<'_>]) -> Option<String> {
-    let functions = ranked(parts.iter().map(|part| (&part.place.function, part.value)));
-    let patterns = Vec::from_iter(functions.take(MAX_LINKED_FUNCTIONS).map(|function| frame_pattern(function)));
+    let functions = ranked(parts.iter().map(|part| (&*part.place.function, part.value)));
+    let patterns = Vec::from_iter(functions.take(MAX_LINKED_FUNCTIONS).map(frame_pattern));
     (patterns.len() > 1).then(|| format!(r"^(?:{})(?:$|[:)]|_\[)", patterns.join("|")))
 }
 
@@ -268,13 +260,13 @@ fn frame_pattern(function: &str) -> String {
 }
 
 /// Returns the name with the largest sum.
-fn largest<'a>(values: impl Iterator<Item = (&'a String, f64)>) -> Option<&'a String> {
+fn largest<'a>(values: impl Iterator<Item = (&'a str, f64)>) -> Option<&'a str> {
     ranked(values).next()
 }
 
 /// Returns each name once, that with the largest sum first.
-fn ranked<'a>(values: impl Iterator<Item = (&'a String, f64)>) -> impl Iterator<Item = &'a String> {
-    let mut sums = BTreeMap::<&String, f64>::new();
+fn ranked<'a>(values: impl Iterator<Item = (&'a str, f64)>) -> impl Iterator<Item = &'a str> {
+    let mut sums = BTreeMap::<&str, f64>::new();
     values.for_each(|(name, value)| *sums.entry(name).or_default() += value);
     let mut sums = Vec::from_iter(sums);
     sums.sort_by(|a, b| a.1.total_cmp(&b.1));

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use flamestore_contract::Query;
-use flamestore_detect::FILES_MS;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, TimeRange, TreeQuery, value_of};
@@ -23,8 +22,6 @@ const MIN_INNER_SLICES: usize = 3;
 const STEPS: i64 = 600;
 /// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
 const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
-/// The source files of many instances are read from a shorter time, but at least from this.
-const MIN_FILES_MS: i64 = 90_000;
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -136,16 +133,6 @@ impl Parts {
         limits.is_some_and(|[start_ms, end_ms]| start_ms < self.summary.first_ms && self.summary.last_ms < end_ms)
     }
 
-    /// Returns the query for source files. They are expensive, so it has only the end of the slice with the highest cost.
-    pub(super) fn files_query(&self) -> Option<TreeQuery> {
-        let slice = self.parts.iter().filter(|part| part.is_slice).max_by(|a, b| a.cost.total_cmp(&b.cost))?;
-        let until_ms = limits_ms(slice.query.select.range)[1].min(self.summary.last_ms);
-        let length_ms = (FILES_MS * INSTANCES as i64 / self.instances.max(1.0) as i64).clamp(MIN_FILES_MS, FILES_MS);
-        let mut query = slice.query.clone();
-        query.select.range = self.range?.cut(TimeRange::from_millis(until_ms - length_ms, until_ms));
-        Some(query)
-    }
-
     fn new(side: &MergeRequest, range: TimeRange, labels: SideLabels, quantities: &Quantities) -> Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
@@ -157,7 +144,7 @@ impl Parts {
             let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
             let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
             let cost = if instances > 0.0 { value / instances } else { 0.0 };
-            Part { query: query(limits[0], limits[1]), cost, is_slice: true }
+            Part { query: TreeQuery { origins: true, ..query(limits[0], limits[1]) }, cost, is_slice: true }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
         let groups = instances(quantities);

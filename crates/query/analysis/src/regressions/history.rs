@@ -9,9 +9,8 @@ use flamestore_detect::{
     Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning,
     VersionSeries,
 };
-use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
-use flamestore_model::frame::OwnCode;
+use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
@@ -28,10 +27,9 @@ use flamestore_tasks::blocking;
 use super::digests::{Digests, Images, images_by_version};
 use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject, workloads};
-use crate::confined::has_endpoints;
+use crate::confined::{has_endpoints, unless_refused};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
-use crate::owners::unless_refused;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -74,6 +72,7 @@ pub(super) struct StoredHistory<'a> {
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
     loaded: Option<LoadedPoints>,
+    library_totals: LibraryTotals,
 }
 
 impl Session {
@@ -153,6 +152,7 @@ impl Session {
             misses_leaks: false,
             mixes_workloads: false,
             oldest_ms: 0,
+            library_totals: LibraryTotals::default(),
             loaded: None,
         }
     }
@@ -300,18 +300,8 @@ impl StoredHistory<'_> {
 impl History for StoredHistory<'_> {
     type Error = Fault;
 
-    fn own_code(&self) -> OwnCode<'_> {
-        OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service }
-    }
-
     fn note_truncation(&self) {
         self.session.note_truncation(true);
-    }
-
-    async fn owners(&self, scope: &HistoryScope) -> Result<BTreeMap<String, bool>, Fault> {
-        self.session
-            .owners(self.wanted(scope).within(self.readable(scope).map(without_end)), &self.subject.service)
-            .await
     }
 
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Fault> {
@@ -360,6 +350,23 @@ impl History for StoredHistory<'_> {
         let mut trees = self.session.read_all(&queries);
         for _ in scopes {
             each(trees.next().await?.tree()?.value);
+        }
+        Ok(())
+    }
+
+    async fn trees_with_origins(
+        &self,
+        scopes: &[HistoryScope],
+        mut each: impl FnMut(Tree) + Send,
+    ) -> Result<(), Fault> {
+        let query = |scope: &HistoryScope| {
+            Query::Tree(TreeQuery { origins: true, ..self.wanted(scope).within(self.readable(scope).map(without_end)) })
+        };
+        let queries: Vec<Query> = scopes.iter().map(query).collect();
+        let mut trees = self.session.read_all(&queries);
+        for _ in scopes {
+            let tree = trees.next().await?.tree()?.value;
+            each(self.session.with_origins(tree, &self.subject.service, self.library_totals.clone()).await?);
         }
         Ok(())
     }

@@ -2,15 +2,16 @@
 
 use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
 use flamestore_model::QuantityKind;
+use flamestore_model::frame::OwnCode;
 use flamestore_report::{Conclusion, Row};
 
 use crate::by_hand::{SETTING, findings, tree};
 
 fn compare(setting: Setting, left: &str, right: &str) -> Comparison {
+    let own = OwnCode { prefixes: &["my".to_owned()], service: "shop" };
     let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
-    comparer.add_slice(Side::Left, &tree(left), setting.profiled[0]);
-    comparer.add_slice(Side::Right, &tree(right), setting.profiled[1]);
-    comparer.mark_own_code(|name| name.starts_with("my."));
+    comparer.add_slice(Side::Left, &tree(left).with_origins(own), setting.profiled[0]);
+    comparer.add_slice(Side::Right, &tree(right).with_origins(own), setting.profiled[1]);
     comparer.finish(setting)
 }
 

@@ -10,7 +10,8 @@ use std::task::{Context, Poll, Waker};
 use flamestore_detect::{
     Detection, History, HistoryScope, InstanceSpan, LoadPoint, QuantityKind, ValueMeaning, VersionSeries,
 };
-use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_flamegraph::{FrameOrigin, Tree, TreeMerger};
+use flamestore_model::frame::{CodeKind, Frame};
 
 use crate::programs::Program;
 use crate::random::Random;
@@ -190,10 +191,6 @@ impl Service {
 impl History for Service {
     type Error = Infallible;
 
-    async fn owners(&self, _: &HistoryScope) -> Result<BTreeMap<String, bool>, Infallible> {
-        Ok(self.own_function.iter().flat_map(|name| [(name.clone(), true), (format!("moved/{name}"), true)]).collect())
-    }
-
     async fn timeline(&self, scope: &HistoryScope, step_ms: i64) -> Result<Vec<VersionSeries>, Infallible> {
         assert!(scope.from_ms % step_ms == 0 && (scope.until_ms - scope.from_ms) / step_ms < 2_000);
         let totals: Vec<f64> = self.extras.iter().map(|extra| extra.costs.iter().map(|(_, cost)| cost).sum()).collect();
@@ -236,6 +233,19 @@ impl History for Service {
             .map(|scope| if scope.from_ms < scope.until_ms { self.tree(scope) } else { Tree::default() })
             .for_each(each);
         Ok(())
+    }
+
+    async fn trees_with_origins(
+        &self,
+        scopes: &[HistoryScope],
+        mut each: impl FnMut(Tree) + Send,
+    ) -> Result<(), Infallible> {
+        let origin_of = |name: &str| {
+            let origin = FrameOrigin::from_frame(Frame { name, ..Frame::default() }, "");
+            let is_own = self.own_function.as_deref() == Some(name.strip_prefix("moved/").unwrap_or(name));
+            if is_own { FrameOrigin { kind: CodeKind::Own, ..origin } } else { origin }
+        };
+        self.trees(scopes, |tree| each(tree.with_origins_by(origin_of))).await
     }
 }
 

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
 use flamestore_flamegraph::summary::{Section, SectionScope};
-use flamestore_flamegraph::{SharedStacks, SharedTree};
+use flamestore_flamegraph::{NamesWithOrigins, SharedStacks, SharedTree};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Account, DiskCache};
@@ -72,6 +72,8 @@ pub(crate) enum CachedItem {
     Names(u32),
     /// The same for a small dataset. Its functions are in a shared tree if there was room.
     SharedNames(u32),
+    /// The names with their origins.
+    NamesWithOrigins(u32),
     Symbols(u32),
     RollUp(Resolution, u32),
 }
@@ -86,13 +88,17 @@ pub(crate) enum Entry {
     Names(Arc<Symbols>, NameSources),
     Symbols(Arc<AllSymbols>, NameSources),
     SharedNames(Arc<SharedStacks>, NameSources),
+    NamesWithOrigins(Arc<NamesWithOrigins>, NameSources),
     RollUp(Arc<Buckets>),
 }
 
 impl Entry {
     pub(crate) fn sources(&self) -> Option<&NameSources> {
         match self {
-            Entry::Names(_, sources) | Entry::Symbols(_, sources) | Entry::SharedNames(_, sources) => Some(sources),
+            Entry::Names(_, sources)
+            | Entry::Symbols(_, sources)
+            | Entry::SharedNames(_, sources)
+            | Entry::NamesWithOrigins(_, sources) => Some(sources),
             _ => None,
         }
     }
@@ -124,6 +130,7 @@ impl Weighter<Key, Entry> for Bytes {
             Entry::Names(s, _) => s.bytes(),
             Entry::Symbols(s, _) => s.bytes(),
             Entry::SharedNames(s, _) => s.bytes(),
+            Entry::NamesWithOrigins(s, _) => s.bytes(),
             Entry::RollUp(b) => b.bytes(),
         };
         ENTRY_BYTES + (content + entry.sources().map_or(0, |sources| sources.tables.bytes())) as u64

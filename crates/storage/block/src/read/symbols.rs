@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::SharedStacks;
+use flamestore_flamegraph::{NamesWithOrigins, SharedStacks};
 use flamestore_model::{BuildId, Fault};
 use flamestore_stacks::native::{UsedTables, may_have_addresses, unnamed_locations};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT};
@@ -36,6 +36,7 @@ const MAX_SHARED_NODES: u64 = 32 << 10;
 pub(crate) enum StackNames {
     Own(Arc<Symbols>),
     Shared(Arc<SharedStacks>),
+    WithOrigins(Arc<NamesWithOrigins>),
 }
 
 /// All symbols of a dataset.
@@ -67,6 +68,15 @@ impl AllSymbols {
     pub(crate) fn translate(&self, values: Vec<i64>) -> Vec<i64> {
         let Some(ids) = &self.stack_ids else { return values };
         sum_by_id(ids.iter().copied(), &values, self.symbols.stacks.parent.len())
+    }
+
+    /// Returns the names with their origins, by stack of the block.
+    fn names_with_origins(&self, service: &str) -> NamesWithOrigins {
+        let names = NamesWithOrigins::new(&self.symbols, service);
+        match &self.stack_ids {
+            Some(ids) => names.renumbered(ids),
+            None => names,
+        }
     }
 
     /// Keeps what flame graphs need, by stack of the block.
@@ -121,6 +131,23 @@ impl Block {
         let entries =
             self.cached_symbols(datasets, |i| CachedItem::Names(i as u32), |missing| Box::pin(load(missing))).await?;
         contents(entries, |entry| if let Entry::Names(names, _) = entry { Some(names) } else { None })
+    }
+
+    /// Returns the names of each dataset with their origins.
+    pub(crate) async fn names_with_origins_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
+        let load = async |missing: Vec<usize>| {
+            let symbols = self.load_all(&missing, std::convert::identity).await?;
+            let meta = self.meta.clone();
+            let entry = move |(dataset, (all, sources)): (usize, (AllSymbols, NameSources))| {
+                Entry::NamesWithOrigins(Arc::new(all.names_with_origins(&meta.datasets[dataset].service_name)), sources)
+            };
+            blocking(move || missing.into_iter().zip(symbols).map(entry).collect()).await
+        };
+        let item = |dataset: usize| CachedItem::NamesWithOrigins(dataset as u32);
+        contents(self.cached_symbols(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
+            Entry::NamesWithOrigins(names, _) => Some(StackNames::WithOrigins(names)),
+            _ => None,
+        })
     }
 
     pub(crate) async fn symbols_of(&self, datasets: &[usize]) -> Result<Vec<Arc<AllSymbols>>, Fault> {

@@ -13,7 +13,7 @@ use futures::{StreamExt, TryStreamExt};
 use super::RowScan;
 use crate::block_reads::{BlockReads, spawned};
 use crate::naming::BlockNaming;
-use crate::select::memory::{Costs, reserve};
+use crate::select::memory::Costs;
 
 /// The pages of a row take up to this much, and a row whose samples are summed this much.
 const ENCODED_ROW_BYTES: usize = 8;
@@ -85,12 +85,13 @@ impl RowScan<'_> {
         let reads = self.reads.clone();
         let query = self.query.clone();
         let ids = self.ids;
-        let memory = self.context.memory.clone();
+        let memory = self.memory.clone();
         let block = block.clone();
         spawned(async move {
             // Sums of samples wait for each other, like other reads of samples.
             let bytes = if query.reads_samples() { fetch.rows as usize * SUMMED_ROW_BYTES } else { 0 };
-            let naming = BlockNaming::new(reads.tables.clone(), Costs::NONE, reserve(&memory, bytes).await?);
+            let (_turn, reservation) = memory.reserve(bytes).await?;
+            let naming = BlockNaming::new(reads.tables.clone(), Costs::NONE, reservation);
             let starts = &starts;
             let query = &query;
             let read = |block: Block| async move { block.fetch_rows(starts.clone(), query, ids).await };

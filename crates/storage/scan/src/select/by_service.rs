@@ -19,7 +19,10 @@ pub(crate) struct ProfilesByService(pub(crate) BTreeMap<String, ProfileMerge>);
 impl Gather for ProfilesByService {
     type Query = TreeQuery;
     type Part = Self;
-    const COSTS: Costs = Costs::OF_EXPORTS;
+
+    fn costs(_: &Self::Query) -> Costs {
+        Costs::OF_EXPORTS
+    }
 
     fn select(query: &TreeQuery) -> &Select {
         &query.select

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use flamestore_block::Block;
 use flamestore_contract::Answer;
-use flamestore_memory::{Budget, Reservation};
+use flamestore_memory::Reservation;
 use flamestore_model::{Fault, Missing, TenantId, TimeRange};
 use flamestore_stacks::native::{AddedNames, UsedTables};
 use flamestore_tasks::blocking;
@@ -21,7 +21,7 @@ use crate::read_context::ReadContext;
 use crate::results::{CachedOrCompute, CachedPart, Key, PartCache};
 use crate::select::Gather;
 use crate::select::groups::{BlockGroup, groups, singles};
-use crate::select::memory::{Bounds, reserve, steps};
+use crate::select::memory::{Bounds, QueryMemory, steps};
 use crate::snapshot::Heads;
 use crate::snapshot::ReadSnapshot;
 
@@ -59,7 +59,8 @@ impl ReadContext {
         let mut completeness = snapshot.completeness();
         let block_query = Arc::new(BlockQuery::<G>::new(self, tenant, query, &snapshot.blocks, bounds.clone()));
         let tables = block_query.reads.tables.clone();
-        let heads = gather_heads::<G>(snapshot.heads, query.clone(), tables, bounds.clone(), self.memory.clone());
+        let heads =
+            gather_heads::<G>(snapshot.heads, query.clone(), tables, bounds.clone(), block_query.memory.clone());
         let gathered = futures::try_join!(heads, block_query.clone().run());
         let of_blocks = block_query.reads.finish(self);
         let (of_heads, Sum { value, tables, mut reservation, .. }) = gathered?;
@@ -91,7 +92,7 @@ struct BlockQuery<G: Gather> {
     now_nanos: i64,
     results: Arc<PartCache>,
     bounds: Arc<Bounds>,
-    memory: Budget,
+    memory: QueryMemory,
     parallel: usize,
     /// Limits the number of blocks that are read concurrently.
     permits: Semaphore,
@@ -139,7 +140,7 @@ impl<G: Gather> BlockQuery<G> {
             now_nanos: context.clock.now_nanos(),
             results: context.results.clone(),
             bounds,
-            memory: context.memory.clone(),
+            memory: QueryMemory::new(context.memory.clone()),
             parallel,
             permits: Semaphore::new(parallel),
         }
@@ -266,9 +267,10 @@ impl<G: Gather> BlockQuery<G> {
         let permit = self.permits.acquire().await;
         let _permit = permit.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
         let mut sum = Sum::new(None, &self.bounds);
-        for step in steps(block, G::select(&self.query), G::COSTS, self.memory.max_bytes()).await {
-            let memory = reserve(&self.memory, step.bytes).await?;
-            let naming = BlockNaming::new(self.reads.tables.clone(), G::COSTS, memory);
+        let costs = G::costs(&self.query);
+        for step in steps(block, G::select(&self.query), costs, self.memory.budget.max_bytes()).await {
+            let (_turn, memory) = self.memory.reserve(step.bytes).await?;
+            let naming = BlockNaming::new(self.reads.tables.clone(), costs, memory);
             let query = &step.during.map_or_else(|| self.query.clone(), |range| G::during(&self.query, range));
             let block = block.with_datasets(step.datasets).named_by(naming.clone());
             let read = |block| async move { G::of_block(query, &block).await };
@@ -329,7 +331,7 @@ async fn gather_heads<G: Gather>(
     query: G::Query,
     tables: Arc<QueryTables>,
     bounds: Arc<Bounds>,
-    memory: Budget,
+    memory: QueryMemory,
 ) -> Result<G, Fault> {
     let cancelled = CancelOnDrop::default();
     let flag = cancelled.0.clone();
@@ -344,9 +346,10 @@ async fn gather_heads<G: Gather>(
             let needs = {
                 let head = dataset.read();
                 let added = names.as_ref().map(|names| AddedNames::between(head.symbols(), names.symbols()));
-                G::COSTS.of_head(&head).saturating_add(G::COSTS.of_added(added.unwrap_or_default()))
+                let costs = G::costs(&query);
+                costs.of_head(&head).saturating_add(costs.of_added(added.unwrap_or_default()))
             };
-            let _memory = Handle::current().block_on(reserve(&memory, needs))?;
+            let (_turn, _memory) = Handle::current().block_on(memory.reserve(needs))?;
             match names {
                 Some(names) => sum.add_named_head(&query, &dataset, &names),
                 None => sum.add_head(&query, &dataset.read()),

@@ -187,7 +187,10 @@ impl List for PointTable {
 impl Gather for PointTable {
     type Query = TreeQuery;
     type Part = Self;
-    const COSTS: Costs = Costs::OF_PROFILES;
+
+    fn costs(_: &Self::Query) -> Costs {
+        Costs::OF_PROFILES
+    }
 
     fn select(query: &TreeQuery) -> &Select {
         &query.select
@@ -298,7 +301,10 @@ impl List for SpanTable {
 impl Gather for SpanTable {
     type Query = Select;
     type Part = Self;
-    const COSTS: Costs = Costs::OF_PROFILES;
+
+    fn costs(_: &Self::Query) -> Costs {
+        Costs::OF_PROFILES
+    }
 
     fn select(query: &Select) -> &Select {
         query

@@ -2,6 +2,7 @@
 //! reserved before the read. The memory of results is counted until the response is sent.
 
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_block::Block;
@@ -13,7 +14,7 @@ use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, FaultId, Select, TimeRange};
 use flamestore_stacks::native::AddedNames;
-use tokio::sync::mpsc;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 /// Maximum number of parts into which the time range of one service of one block is divided.
 const MAX_PERIODS: usize = 256;
@@ -47,6 +48,9 @@ impl Costs {
     /// Each stack needs its sum and its node, and each function node its entry in the merged tree.
     pub(super) const OF_FLAME_GRAPHS: Costs =
         Costs { per_stack: 12, per_function_node: 52, per_function: 256, ..Costs::NONE };
+    /// Origins need all symbols, and a second tree with longer names.
+    pub(super) const OF_ORIGINS: Costs =
+        Costs { per_stack: 48, per_function_node: 76, per_function: 512, ..Costs::NONE };
     /// Exports merge all symbols by stack.
     pub(super) const OF_EXPORTS: Costs =
         Costs { per_stack: 112, per_function_node: 16, per_function: 256, ..Costs::NONE };
@@ -188,6 +192,30 @@ fn divide(bytes: impl Iterator<Item = usize>, max_bytes: usize) -> Vec<Step> {
     steps
 }
 
+/// The memory of the concurrent reads of one query. They wait for each other without a time limit before they begin.
+#[derive(Debug, Clone)]
+pub(crate) struct QueryMemory {
+    pub(super) budget: Budget,
+    /// A permit for each KiB of the budget.
+    turns: Arc<Semaphore>,
+    max_kib: u32,
+}
+
+impl QueryMemory {
+    pub(crate) fn new(budget: Budget) -> Self {
+        let max_kib = u32::try_from(budget.max_bytes() >> 10).unwrap_or(u32::MAX);
+        QueryMemory { budget, turns: Arc::new(Semaphore::new(max_kib as usize)), max_kib }
+    }
+
+    /// Like [`reserve`]. The permit must be dropped after the reservation.
+    pub(crate) async fn reserve(&self, bytes: usize) -> Result<(OwnedSemaphorePermit, Reservation), Fault> {
+        let kib = u32::try_from(bytes.div_ceil(1 << 10)).unwrap_or(u32::MAX).min(self.max_kib);
+        let turn = self.turns.clone().acquire_many_owned(if bytes > SMALL_BYTES { kib } else { 0 }).await;
+        let turn = turn.map_err(|e| Fault::internal("a query has been closed while it runs").caused_by(e))?;
+        Ok((turn, reserve(&self.budget, bytes).await?))
+    }
+}
+
 /// Reserves memory, and waits for it if necessary. A read that needs more than the whole budget runs alone.
 ///
 /// # Errors
@@ -244,6 +272,21 @@ mod tests {
         let step = |datasets, bytes| Step { datasets, during: None, bytes };
         assert_eq!(found, [step(0..3, 40), step(3..4, 70), step(4..5, 500), step(5..7, 20), step(7..8, 90)]);
         assert_eq!(divide(std::iter::empty(), 100), [step(0..0, 0)]);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_read_waits_for_its_own_query_without_a_limit_but_not_for_another() {
+        let budget = Budget::new("queries", 100 << 20);
+        let query = QueryMemory::new(budget.clone());
+        let other_query = QueryMemory::new(budget);
+        let slow_read = query.reserve(60 << 20).await.unwrap();
+        let end_slow_read = async {
+            tokio::time::sleep(10 * MAX_WAIT).await;
+            drop(slow_read);
+        };
+        let (own, other, ()) = tokio::join!(query.reserve(60 << 20), other_query.reserve(60 << 20), end_slow_read);
+        assert_eq!(own.unwrap().1.bytes(), 60 << 20);
+        assert_eq!(other.unwrap_err().id, FaultId::MemoryFull);
     }
 
     #[tokio::test]

@@ -146,7 +146,10 @@ fn unusable(e: io::Error) -> Fault {
 impl Gather for TreeSum {
     type Query = PlacedTree;
     type Part = TreePart;
-    const COSTS: Costs = Costs::OF_FLAME_GRAPHS;
+
+    fn costs(PlacedTree { query, .. }: &PlacedTree) -> Costs {
+        if query.origins { Costs::OF_ORIGINS } else { Costs::OF_FLAME_GRAPHS }
+    }
 
     fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
         &query.select
@@ -171,8 +174,14 @@ impl Gather for TreeSum {
     fn add_named_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &SharedHead, names: &Reinterner) {
         let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
         let symbols = names.symbols();
-        let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
-        self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
+        if query.origins {
+            let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, symbols.stacks.parent.len());
+            let service = head.read().service().to_owned();
+            self.merger.find_origins_and_add(symbols, &service, &sums, &query.stacks);
+        } else {
+            let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
+            self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
+        }
     }
 
     async fn of_block(PlacedTree { query, place }: &PlacedTree, block: &Block) -> Result<Self, Fault> {

@@ -25,10 +25,11 @@ pub(crate) struct Row {
     pub(crate) annotation: Option<Annotation>,
 }
 
-#[derive(Default)]
 struct Dataset<'a> {
     service: &'a str,
     symbols: Symbols,
+    /// The stack of all samples.
+    stack: u32,
     series: BTreeMap<&'a Labels, Vec<&'a Row>>,
 }
 
@@ -49,7 +50,7 @@ impl DatasetInput for Dataset<'_> {
                 time_nanos: row.point.time_nanos,
                 duration_nanos: row.point.duration_nanos,
                 profile_id: row.point.profile_id,
-                stacks: &[0],
+                stacks: std::slice::from_ref(&self.stack),
                 values: Values::Wide(std::slice::from_ref(&row.point.total)),
                 span_ids: std::slice::from_ref(&row.span_id),
                 trace_ids: &[],
@@ -63,11 +64,13 @@ pub(crate) struct Store {
     pub(crate) bucket: Bucket,
     pub(crate) blocks: Vec<Meta>,
     pub(crate) deleted: Vec<Hidden>,
+    /// All samples have the last stack.
+    pub(crate) symbols: Symbols,
 }
 
 impl Store {
     pub(crate) fn new() -> Self {
-        Store { bucket: Bucket::in_memory(), blocks: Vec::new(), deleted: Vec::new() }
+        Store { bucket: Bucket::in_memory(), blocks: Vec::new(), deleted: Vec::new(), symbols: Symbols::default() }
     }
 
     pub(crate) async fn write(&mut self, rows: &[Row]) {
@@ -75,7 +78,12 @@ impl Store {
         for of_series in rows.chunk_by(|a, b| a.labels == b.labels) {
             let labels = &of_series[0].labels;
             let service = labels.service();
-            let dataset = datasets.entry(service).or_insert_with(|| Dataset { service, ..Dataset::default() });
+            let dataset = datasets.entry(service).or_insert_with(|| Dataset {
+                service,
+                symbols: self.symbols.clone(),
+                stack: self.symbols.stacks.parent.len() as u32 - 1,
+                series: BTreeMap::new(),
+            });
             dataset.series.entry(labels).or_default().extend(of_series);
         }
         for rows in datasets.values_mut().flat_map(|dataset| dataset.series.values_mut()) {

@@ -1,0 +1,171 @@
+//! Decides the origins of the frames of a dataset, and appends them to their names.
+
+use flamestore_model::StackFilter;
+use flamestore_model::frame::{Frame, ProfiledProgram};
+use flamestore_stacks::tables::ROOT;
+use flamestore_stacks::wanted::wanted;
+use flamestore_stacks::{ChildIndex, FnTree, Function, Line, Strings, Symbols};
+use hashbrown::HashMap;
+
+use super::{FrameOrigin, without_origin};
+use crate::merge::{TreeMerger, fold, with_value};
+
+/// The function tree of a dataset with origins in its names. Siblings with one name and different origins are separate nodes.
+#[derive(Debug)]
+pub struct NamesWithOrigins {
+    strings: Strings,
+    tree: FnTree,
+    /// The node of each stack.
+    stack_nodes: Vec<u32>,
+}
+
+impl NamesWithOrigins {
+    /// `symbols` needs all its tables.
+    pub fn new(symbols: &Symbols, service: &str) -> Self {
+        Self::of_stacks(symbols, service, &vec![true; symbols.stacks.parent.len()])
+    }
+
+    /// The wanted stacks must include their parents. The others get no node.
+    fn of_stacks(symbols: &Symbols, service: &str, is_wanted: &[bool]) -> Self {
+        let mut finder = OriginFinder::new(symbols, service);
+        let mut tree = FnTree::default();
+        let mut children = ChildIndex::default();
+        let mut stack_nodes = vec![ROOT; is_wanted.len()];
+        for stack in (1..is_wanted.len()).filter(|stack| is_wanted[*stack]) {
+            let mut node = stack_nodes[symbols.stacks.parent[stack] as usize];
+            for &name in finder.leaf_names(stack).iter().rev() {
+                node = children.find(&tree.parent, &tree.name, node, name).unwrap_or_else(|| {
+                    let child = tree.push(node, name);
+                    children.insert(&tree.parent, &tree.name, child);
+                    child
+                });
+            }
+            stack_nodes[stack] = node;
+        }
+        NamesWithOrigins { strings: finder.strings, tree, stack_nodes }
+    }
+
+    /// Numbers the stacks anew. `old_ids` has the present id of each new one.
+    #[must_use]
+    pub fn renumbered(self, old_ids: &[u32]) -> Self {
+        NamesWithOrigins { stack_nodes: old_ids.iter().map(|id| self.stack_nodes[*id as usize]).collect(), ..self }
+    }
+
+    /// Heap memory in bytes.
+    pub fn bytes(&self) -> usize {
+        let ids = self.tree.parent.capacity() + self.tree.name.capacity() + self.stack_nodes.capacity();
+        self.strings.bytes() + ids * size_of::<u32>()
+    }
+
+    /// Returns for each node whether its stacks match a filter, which sees the names without their origins.
+    fn matches(&self, filter: &StackFilter) -> Vec<bool> {
+        let mut names = Strings::default();
+        for id in 1..self.strings.len() as u32 {
+            names.push(without_origin(self.strings.get(id)));
+        }
+        wanted(&names, &self.tree.parent, &self.tree.name, filter)
+    }
+}
+
+impl TreeMerger {
+    /// Like [`TreeMerger::add_stacks`], with origins in the names.
+    pub fn add_with_origins(&mut self, names: &NamesWithOrigins, stack_values: &[i64], filter: &StackFilter) {
+        let mut values = fold(stack_values, &names.stack_nodes, names.tree.parent.len());
+        if !filter.wants_all() {
+            for (value, is_wanted) in values.iter_mut().zip(names.matches(filter)) {
+                *value *= i64::from(is_wanted);
+            }
+        }
+        self.add(&names.strings, &names.tree, values, &StackFilter::default());
+    }
+
+    /// Like [`TreeMerger::add_with_origins`], for symbols that still grow. It looks only at the stacks with a value.
+    pub fn find_origins_and_add(
+        &mut self,
+        symbols: &Symbols,
+        service: &str,
+        stack_values: &[i64],
+        filter: &StackFilter,
+    ) {
+        let names = NamesWithOrigins::of_stacks(symbols, service, &with_value(&symbols.stacks.parent, stack_values));
+        self.add_with_origins(&names, stack_values, filter);
+    }
+}
+
+/// The name, the file and the binary of a frame, as ids in the strings of its dataset.
+type FrameIds = [u32; 3];
+
+/// Decides the origin of each distinct frame once.
+struct OriginFinder<'a> {
+    symbols: &'a Symbols,
+    service: &'a str,
+    program: ProfiledProgram,
+    /// The names with their origins. The following fields have ids in it.
+    strings: Strings,
+    by_text: HashMap<String, u32>,
+    by_frame: HashMap<FrameIds, u32>,
+    /// The names of each location that was seen, from its innermost call.
+    by_location: Vec<Option<Box<[u32]>>>,
+}
+
+impl<'a> OriginFinder<'a> {
+    fn new(symbols: &'a Symbols, service: &'a str) -> Self {
+        OriginFinder {
+            symbols,
+            service,
+            program: profiled_program(&symbols.strings, &symbols.functions, &symbols.lines),
+            strings: Strings::default(),
+            by_text: HashMap::new(),
+            by_frame: HashMap::new(),
+            by_location: vec![None; symbols.locations.len()],
+        }
+    }
+
+    /// Returns the names of the location in which a stack ends, from its innermost call.
+    fn leaf_names(&mut self, stack: usize) -> &[u32] {
+        let location = self.symbols.stacks.location[stack] as usize;
+        if self.by_location[location].is_none() {
+            let frames = leaf_frames(self.symbols, stack);
+            self.by_location[location] = Some(frames.into_iter().map(|frame| self.name_with_origin(frame)).collect());
+        }
+        self.by_location[location].as_deref().unwrap_or_default()
+    }
+
+    fn name_with_origin(&mut self, frame: FrameIds) -> u32 {
+        *self.by_frame.entry(frame).or_insert_with(|| {
+            let [name, file, binary] = frame.map(|id| self.symbols.strings.get(id));
+            let frame = Frame { name, file, binary, program: Some(&self.program) };
+            let text = FrameOrigin::from_frame(frame, self.service).appended_to(name);
+            *self.by_text.entry(text).or_insert_with_key(|text| self.strings.push(text))
+        })
+    }
+}
+
+/// Returns the frames of the location in which a stack ends, from its innermost call.
+fn leaf_frames(symbols: &Symbols, stack: usize) -> Vec<FrameIds> {
+    let location = symbols.stacks.location[stack];
+    let mapping = symbols.mappings.get(symbols.locations[location as usize].mapping as usize);
+    let binary = mapping.map_or(0, |mapping| mapping.filename);
+    match symbols.lines_of(location) {
+        // Only the function tree has a name for it.
+        [] => vec![[symbols.fn_tree.name[symbols.stacks.fn_node[stack] as usize], 0, binary]],
+        lines => {
+            let functions = lines.iter().map(|line| symbols.functions[line.function as usize]);
+            functions.map(|function| [function.name, function.filename, binary]).collect()
+        }
+    }
+}
+
+/// Describes the program that has some functions.
+pub(crate) fn profiled_program(strings: &Strings, functions: &[Function], lines: &[Line]) -> ProfiledProgram {
+    let mut numbers = Vec::from_iter(functions.iter().map(|function| function.start_line));
+    for line in lines.iter().filter(|line| line.line > 0) {
+        numbers[line.function as usize] = line.line;
+    }
+    let frames = functions.iter().map(|function| Frame {
+        name: strings.get(function.name),
+        file: strings.get(function.filename),
+        ..Frame::default()
+    });
+    ProfiledProgram::of(frames.zip(numbers))
+}

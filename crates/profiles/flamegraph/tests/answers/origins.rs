@@ -1,0 +1,144 @@
+//! Tests the origins of the nodes of trees.
+
+use flamestore_flamegraph::{LibraryTotals, NamesWithOrigins, Tree, TreeMerger};
+use flamestore_model::frame::{CodeKind, OwnCode};
+use flamestore_model::{FrameFilter, FramePatterns, StackFilter};
+use proptest::prelude::*;
+
+use crate::build::{Dataset, Frame, folded, strings};
+
+const OWN_SEARCH: &str = "search@/app/shop/views.py";
+const STANDARD_SEARCH: &str = "search@/usr/lib/python3.12/re/__init__.py";
+const HANDLER: &str = "handle@/venv/lib/python3.12/site-packages/django/base.py";
+
+fn with_origins(datasets: &[Dataset], own: OwnCode<'_>, filter: &StackFilter) -> Tree {
+    let mut merger = TreeMerger::default();
+    for Dataset { symbols, values, .. } in datasets {
+        merger.add_with_origins(&NamesWithOrigins::new(symbols, own.service), values, filter);
+    }
+    let tree = merger.finish();
+    assert!(!tree.lacks_origins());
+    tree.with_origins(own)
+}
+
+/// Returns `path library kind` for each node, sorted.
+fn described(tree: &Tree) -> Vec<String> {
+    let mut paths = vec![String::new()];
+    let mut lines = Vec::new();
+    for node in 1..=tree.len() as u32 {
+        let path = format!("{}/{}", paths[tree.parents()[node as usize] as usize], tree.name_of(node));
+        let origin = tree.origin(node).unwrap();
+        lines.push(format!("{path} {} {}", origin.library, origin.kind.words()));
+        paths.push(path);
+    }
+    lines.sort();
+    lines
+}
+
+fn origins_of(datasets: &[Dataset], own: OwnCode<'_>) -> Vec<String> {
+    described(&with_origins(datasets, own, &StackFilter::default()))
+}
+
+#[test]
+fn functions_with_one_name_have_the_origins_of_their_files() {
+    let dataset = folded(&format!("{HANDLER};{OWN_SEARCH};{STANDARD_SEARCH} 5"));
+    let expected =
+        ["/handle django dependency", "/handle/search shop own code", "/handle/search/search re standard library"];
+    assert_eq!(origins_of(&[dataset], OwnCode::default()), expected);
+}
+
+#[test]
+fn siblings_with_one_name_are_one_node_with_the_origin_of_the_larger() {
+    for (own, expected) in [(3, "/search re standard library"), (5, "/search shop own code")] {
+        let datasets =
+            [folded(&format!("{OWN_SEARCH} {own}\n{STANDARD_SEARCH} 1")), folded(&format!("{STANDARD_SEARCH} 3"))];
+        assert_eq!(origins_of(&datasets, OwnCode::default()), [expected]);
+    }
+}
+
+#[test]
+fn builds_in_different_folders_share_their_nodes_in_a_merge() {
+    let mut merger = TreeMerger::default();
+    for build in 0..10 {
+        let dataset = folded(&format!("search@/releases/{build}/shop/views.py 1"));
+        merger.find_origins_and_add(&dataset.symbols, "shop", &dataset.values, &StackFilter::default());
+    }
+    assert_eq!(merger.len(), 1);
+}
+
+#[test]
+fn the_largest_package_is_own_code_unless_the_tenant_names_another() {
+    // Recursion must not make the library the larger one.
+    let stacks = "de.acme.Cart.load;org.rare.Db.next;org.rare.Db.next;org.rare.Db.next 9\nde.acme.Cart.load 2";
+    let kinds = |prefixes: &[&str]| {
+        let own = OwnCode { prefixes: &strings(prefixes), service: "api" };
+        let tree = with_origins(&[folded(stacks)], own, &StackFilter::default());
+        [1, 2].map(|node| tree.origin(node).unwrap().kind)
+    };
+    assert_eq!(kinds(&[]), [CodeKind::Own, CodeKind::Dependency]);
+    assert_eq!(kinds(&["org.rare", "-de.acme"]), [CodeKind::Dependency, CodeKind::Own]);
+}
+
+#[test]
+fn trees_that_share_their_totals_have_the_same_main_package() {
+    let totals = LibraryTotals::default();
+    let own_packages = |stacks: &str| {
+        let tree = folded(stacks).tree().with_origins_sharing(OwnCode::default(), &totals);
+        let own_nodes = (1..=tree.len() as u32).filter(|node| tree.is_own_code(*node) == Some(true));
+        Vec::from_iter(own_nodes.map(|node| tree.origin(node).unwrap().library.clone()))
+    };
+    assert_eq!(own_packages("de.acme.Cache.put 9\norg.rare.Db.next 2"), ["de.acme"]);
+    assert_eq!(own_packages("de.acme.Cache.put 1\norg.rare.Db.next 2\nio.other.Pool.get 5"), ["de.acme"]);
+}
+
+#[test]
+fn names_without_origins_decide_by_themselves() {
+    let tree = folded("main.charge;main.charge.deferwrap1;sync.Unlock;step 1").tree();
+    assert_eq!((tree.lacks_origins(), tree.is_own_code(1)), (true, None));
+    let tree = tree.with_origins(OwnCode::default());
+    assert_eq!([1, 2, 3, 4].map(|node| tree.is_own_code(node)), [Some(true), Some(false), Some(false), None]);
+}
+
+#[test]
+fn functions_keep_the_origins_of_their_lines() {
+    let stacks = "get (/app/shop/cart.py:7) 1\nget (/app/shop/cart.py:9) 1";
+    let tree = with_origins(&[folded(stacks)], OwnCode::default(), &StackFilter::default()).by_function().unwrap();
+    assert_eq!((tree.len(), tree.is_own_code(1)), (1, Some(true)));
+}
+
+fn any_dataset() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
+    let names = [OWN_SEARCH, STANDARD_SEARCH, HANDLER, "search", "a\0own code\0b\0c", "nul@/app/x\0y/z\0.py"];
+    let line = (prop::sample::select(names.to_vec()), 0..3_i64).prop_map(|(name, line)| (name.to_owned(), line));
+    let frame = prop::collection::vec(line, 1..3).prop_map(|lines| Frame { lines, address: 0, mapping: None });
+    prop::collection::vec((prop::collection::vec(frame, 1..5), 0..100_i64), 1..12)
+}
+
+proptest! {
+    #[test]
+    fn origins_change_neither_names_nor_values(samples in prop::collection::vec(any_dataset(), 1..4), filter in 0..3) {
+        let excluding = FramePatterns { exclude: strings(&["handle"]), ..FramePatterns::default() };
+        let filter = match filter {
+            0 => StackFilter::default(),
+            1 => StackFilter { call_site: strings(&["search"]), ..StackFilter::default() },
+            _ => StackFilter { frames: FrameFilter::new(excluding).unwrap(), ..StackFilter::default() },
+        };
+        let mut plain = TreeMerger::default();
+        let mut of_heads = TreeMerger::default();
+        let mut datasets = Vec::new();
+        for samples in samples {
+            let mut dataset = Dataset::default();
+            for (stack, value) in samples {
+                dataset.sample(&stack, value);
+            }
+            dataset.add_to(&mut plain, &filter);
+            of_heads.find_origins_and_add(&dataset.symbols, "", &dataset.values, &filter);
+            datasets.push(dataset);
+        }
+        let of_blocks = with_origins(&datasets, OwnCode::default(), &filter);
+        let of_heads = of_heads.finish().with_origins(OwnCode::default());
+        let plain = plain.finish().to_bytes();
+        prop_assert_eq!(&of_blocks.to_bytes(), &plain);
+        prop_assert_eq!(&of_heads.to_bytes(), &plain);
+        prop_assert_eq!(described(&of_heads), described(&of_blocks));
+    }
+}

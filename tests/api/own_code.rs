@@ -1,0 +1,88 @@
+//! Tests that comparisons lead to own code that only its source file reveals.
+
+use flamestore_clock::{Clock, SystemClock};
+use flamestore_pprof::encode::PprofWriter;
+use flamestore_tests::Server;
+use flamestore_tests::client::Client;
+use serde_json::{Value, json};
+
+/// A function and its file.
+type Frame = (&'static str, &'static str);
+
+const HANDLER: Frame = ("get_response", "/venv/lib/python3.12/site-packages/django/core/base.py");
+const RENDER: Frame = ("Template.render", "/venv/lib/python3.12/site-packages/django/template/base.py");
+const RATIO: Frame = ("SequenceMatcher.ratio", "/usr/lib/python3.12/difflib.py");
+const REGEX_SEARCH: Frame = ("search", "/usr/lib/python3.12/re/__init__.py");
+const SEARCH: Frame = ("search", "/app/shop/views.py");
+const CART: Frame = ("cart", "/app/shop/views.py");
+const CHECKOUT: Frame = ("checkout", "/app/shop/views.py");
+const PROFILE_SECONDS: i64 = 300;
+
+/// Pushes the samples of 10 ms of some stacks, which start at the root.
+fn push(client: &Client, from: i64, stacks: &[(&[Frame], i64)]) {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.period("cpu", "nanoseconds", 10_000_000);
+    for (stack, samples) in stacks {
+        let mut locations = Vec::new();
+        for (name, file) in stack.iter().rev() {
+            let [name, file] = [name, file].map(|text| writer.string(text));
+            let function = writer.function(name, name, file, 1);
+            locations.push(writer.location(0, 0, &[(function, 2)], false));
+        }
+        writer.sample(&locations, &[samples * 10_000_000], &[]);
+    }
+    let path = format!("/ingest?name=shop&format=pprof&from={from}&until={}", from + PROFILE_SECONDS);
+    assert_eq!(client.post(&path, "", &[], &writer.finish()).unwrap().0, 200);
+}
+
+/// Returns the functions that the first row of a comparison names.
+fn first_cause(client: &Client, [start, middle, end]: [i64; 3]) -> Vec<String> {
+    let side = |from: i64, until: i64| {
+        let selector = r#"{service_name="shop"}"#;
+        json!({"profileTypeID": "cpu", "labelSelector": selector, "start": from * 1000, "end": until * 1000})
+    };
+    let request = json!({"left": side(start, middle), "right": side(middle, end)}).to_string();
+    let (status, body) = client.post("/api/v1/compare", "application/json", &[], request.as_bytes()).unwrap();
+    assert_eq!(status, 200, "{body}");
+    let row = &serde_json::from_str::<Value>(&body).unwrap()["rows"][0];
+    assert_eq!(row["kind"], "slower", "{body}");
+    ["caller", "name", "call"].iter().filter_map(|field| Some(row[*field].as_str()?.to_owned())).collect()
+}
+
+/// The view `search` calls the library for `ratio_samples(minute of the hour, is later side)`. Asks heads, and then blocks.
+fn check_that_search_is_the_cause(regex_samples: i64, ratio_samples: impl Fn(i64, bool) -> i64) {
+    let mut server = Server::start(&["-validation.reject-older-than=0"]);
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600;
+    let limits = [end - 12 * 3600, end - 6 * 3600, end];
+    let client = server.client();
+    for from in (limits[0]..end).step_by(PROFILE_SECONDS as usize) {
+        let stacks: [(&[Frame], i64); 5] = [
+            (&[HANDLER, SEARCH, RATIO], ratio_samples(from / 60 % 60, from >= limits[1])),
+            (&[HANDLER, CART, REGEX_SEARCH], regex_samples),
+            (&[HANDLER, CART, RENDER], 6001),
+            (&[HANDLER, CHECKOUT, RENDER], 4500),
+            (&[HANDLER], 1500),
+        ];
+        push(&client, from, &stacks);
+    }
+    let expected = [SEARCH.0, RATIO.0];
+    let is_expected = |names: &[String]| expected.iter().all(|name| names.iter().any(|found| found == name));
+    let of_heads = first_cause(&client, limits);
+    assert!(is_expected(&of_heads), "{of_heads:?}");
+    server.stop();
+    server.start_again();
+    assert_eq!(first_cause(&server.client(), limits), of_heads);
+}
+
+#[test]
+fn a_view_with_the_name_of_a_library_function_is_own_code() {
+    for regex_samples in [200, 12_000] {
+        check_that_search_is_the_cause(regex_samples, |_, is_later| if is_later { 6000 } else { 2000 });
+    }
+}
+
+#[test]
+fn a_job_that_runs_only_early_in_each_hour_is_own_code() {
+    check_that_search_is_the_cause(0, |minute, is_later| i64::from(minute < 30) * if is_later { 12_000 } else { 6000 });
+}
