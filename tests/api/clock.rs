@@ -22,6 +22,12 @@ fn only_a_server_with_debug_assertions_moves_its_clock() {
 }
 
 #[test]
+fn a_server_ignores_an_offset_that_is_no_number() {
+    let server = Server::start_with(&[], &[(TEST_OFFSET_VARIABLE, "1h")]);
+    assert_eq!(server.client().post("/ingest?name=shop&format=folded", "text/plain", &[], b"main 1\n").unwrap().0, 200);
+}
+
+#[test]
 #[ignore = "needs cargo xtask test as its runner"]
 fn cargo_xtask_test_starts_a_test_at_its_fixed_time() {
     let minute_of_day = SystemClock::default().now_millis() / 60_000 % (24 * 60);

@@ -48,9 +48,10 @@ impl SystemClock {
 #[cfg(debug_assertions)]
 fn test_offset_nanos() -> i64 {
     static OFFSET_MS: std::sync::LazyLock<i64> = std::sync::LazyLock::new(|| {
-        std::env::var(TEST_OFFSET_VARIABLE).map_or(0, |text| text.parse().expect("the clock offset is an integer"))
+        // A panic would hang the process, because its log line needs the time.
+        std::env::var(TEST_OFFSET_VARIABLE).map_or(0, |text| text.parse().unwrap_or(0))
     });
-    *OFFSET_MS * 1_000_000
+    OFFSET_MS.saturating_mul(1_000_000)
 }
 
 #[cfg(not(debug_assertions))]
