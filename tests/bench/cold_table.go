@@ -3,7 +3,6 @@ package main
 import (
 	"fmt"
 	"math"
-	"net/http/httptest"
 	"regexp"
 )
 
@@ -30,11 +29,10 @@ type coldRow struct {
 
 // A coldResult is a line of the table.
 type coldResult struct {
-	name            string
-	spent           cost
-	bytes, requests int64
-	roundTrips      int
-	verdict         string
+	name    string
+	spent   cost
+	reads   bucketReads
+	verdict string
 }
 
 // notableCPUMS is the cost from which a request of a page has a line of its own.
@@ -42,13 +40,11 @@ const notableCPUMS = 5
 
 // newColdTable starts the stopped server.
 func newColdTable(s *server, only *regexp.Regexp, services int) *coldTable {
-	t := &coldTable{server: s, bucket: &countingS3{dir: s.bucketDir()}, only: only, factor: 1000 / float64(services)}
-	listener := httptest.NewServer(t.bucket)
-	s.bench.onClose(func() { listener.Listener.Close() })
-	s.storeFlags = append(s3Flags(listener.Listener.Addr().String(), t.bucket.dir), "-ingester.log-copy=none")
+	t := &coldTable{server: s, bucket: &countingS3{dir: s.bucketDir(), clock: s.bench.clock}, only: only, factor: 1000 / float64(services)}
+	t.bucket.serve(s)
 	s.bench.say("\n%s", tableHead("cold query", "CPU ms", "calculated for 1,000 services, s", "MB", "requests", "rounds", "MiB", "answer"))
 	spent := s.measure(func() { s.start(withoutCompaction) })
-	t.print(coldResult{name: "start", spent: spent, bytes: t.bucket.bytes.Load(), requests: t.bucket.requests.Load(), verdict: "-"}, math.NaN())
+	t.print(coldResult{name: "start", spent: spent, reads: t.bucket.soFar(), verdict: "-"}, math.NaN())
 	return t
 }
 
@@ -70,9 +66,9 @@ func (t *coldTable) measure(row coldRow, name string, queries []query) {
 	for _, q := range queries {
 		one, isRight := t.measureOne(row, q)
 		sum.spent = sum.spent.plus(one.spent)
-		sum.bytes += one.bytes
-		sum.requests += one.requests
-		sum.roundTrips += one.roundTrips
+		sum.reads.bytes += one.reads.bytes
+		sum.reads.requests += one.reads.requests
+		sum.reads.rounds += one.reads.rounds
 		if !isRight {
 			t.server.bench.failed.Store(true)
 			sum.verdict = "WRONG"
@@ -95,15 +91,11 @@ func (t *coldTable) measure(row coldRow, name string, queries []query) {
 
 func (t *coldTable) measureOne(row coldRow, q query) (result coldResult, isRight bool) {
 	s := t.server
-	t.bucket.requests.Store(0)
-	t.bucket.bytes.Store(0)
 	var r reply
 	result.name = "- " + q.name
 	result.spent = s.measure(func() {
-		result.roundTrips = t.bucket.rounds(s, func() { r = s.ask(q) })
+		result.reads = t.bucket.count(s, func() { r = s.ask(q) })
 	})
-	result.bytes = t.bucket.bytes.Load()
-	result.requests = t.bucket.requests.Load()
 	remark, err := row.verify(r)
 	switch {
 	case r.err != nil:
@@ -119,6 +111,6 @@ func (t *coldTable) measureOne(row coldRow, q query) (result coldResult, isRight
 }
 
 func (t *coldTable) print(r coldResult, factor float64) {
-	t.server.bench.say("%s", tableRow(r.name, figure(r.spent.cpuMS), figure(r.spent.cpuMS*factor/1e3), figure(float64(r.bytes)/1e6),
-		fmt.Sprint(r.requests), fmt.Sprint(r.roundTrips), figure(r.spent.peakMiB), r.verdict))
+	t.server.bench.say("%s", tableRow(r.name, figure(r.spent.cpuMS), figure(r.spent.cpuMS*factor/1e3), figure(float64(r.reads.bytes)/1e6),
+		fmt.Sprint(r.reads.requests), fmt.Sprint(r.reads.rounds), figure(r.spent.peakMiB), r.verdict))
 }

@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,75 +17,181 @@ import (
 	"time"
 )
 
-// A countingS3 serves a folder with as much of S3 as a start and queries need. It counts reads and lists.
-type countingS3 struct {
-	dir             string
-	requests, bytes atomic.Int64
-	sending         atomic.Int64 // answers that are being written
+// A request to the bucket of a cloud waits for its first byte, and one connection then has a limited speed.
+const (
+	bucketLatency        = 30 * time.Millisecond
+	bucketBytesPerSecond = 80e6
+)
 
-	mutex sync.Mutex
-	gate  chan struct{} // nil if requests are not held
-	held  int
+func transferTime(bytes int64) time.Duration {
+	return bucketLatency + time.Duration(float64(bytes)/bucketBytesPerSecond*1e9)
 }
 
-// rounds holds requests during work until the server has nothing else to do, and then answers them together. The
+// bucketReads are the reads and lists of some work.
+type bucketReads struct {
+	requests, rounds int
+	bytes            int64
+	bytesByFile      map[string]int64
+	// stall is the time that the rounds would take in a cloud: the sum of their slowest answers.
+	stall time.Duration
+}
+
+// A heldRound has the requests that are answered together.
+type heldRound struct {
+	requestsByFile map[string]int
+	requests       int
+	largestBytes   int64
+	ended          chan struct{}
+}
+
+func newHeldRound() *heldRound {
+	return &heldRound{requestsByFile: map[string]int{}, ended: make(chan struct{})}
+}
+
+// A countingS3 serves a folder with as much of S3 as a start and queries need. It counts reads and lists.
+type countingS3 struct {
+	dir   string
+	clock clock
+	// delays gives each read its transferTime. There are no rounds then.
+	delays bool
+	// onRound, unless it is nil, is called at the end of each round.
+	onRound func(number int, r *heldRound)
+	sending atomic.Int64 // answers of ended rounds that are not yet written
+
+	mutex sync.Mutex
+	reads bucketReads
+	round *heldRound // nil if requests are not held
+}
+
+// serve makes this the bucket of a stopped server, until the end of the run.
+func (c *countingS3) serve(s *server) {
+	listener := httptest.NewServer(c)
+	s.bench.onClose(func() { listener.Listener.Close() })
+	s.storeFlags = append(s3Flags(listener.Listener.Addr().String(), c.dir), "-ingester.log-copy=none")
+}
+
+// soFar returns the reads since the start of the last count.
+func (c *countingS3) soFar() bucketReads {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	reads := c.reads
+	reads.bytesByFile = maps.Clone(reads.bytesByFile)
+	return reads
+}
+
+// count returns the reads during work.
+func (c *countingS3) count(s *server, work func()) bucketReads {
+	c.mutex.Lock()
+	c.reads = bucketReads{}
+	c.mutex.Unlock()
+	if c.delays {
+		work()
+	} else {
+		c.inRounds(s, work)
+	}
+	return c.soFar()
+}
+
+// inRounds holds requests during work until the server has nothing else to do, and then answers them together. The
 // number of these rounds is that of sequential round trips, whatever else runs on the machine. A round also ends
-// after two seconds, so that no request times out.
-func (c *countingS3) rounds(s *server, work func()) (rounds int) {
+// after three seconds, so that no request times out.
+func (c *countingS3) inRounds(s *server, work func()) {
 	done := make(chan error)
-	c.release(make(chan struct{}))
-	defer c.release(nil)
+	c.endRound(newHeldRound())
+	defer c.endRound(nil)
 	go func() { done <- attempt(work) }()
-	for since, cpu, held := s.bench.clock.now(), 0.0, 0; ; s.bench.clock.sleep(2 * time.Millisecond) {
+	for since, cpu, held := c.clock.now(), 0.0, 0; ; c.clock.sleep(2 * time.Millisecond) {
 		select {
 		case err := <-done:
 			if err != nil {
 				s.bench.fail("WRONG %v", err)
 			}
-			return rounds
+			return
 		default:
 		}
-		now, cpuBefore, heldBefore := s.bench.clock.now(), cpu, held
+		now, cpuBefore, heldBefore := c.clock.now(), cpu, held
 		c.mutex.Lock()
-		cpu, held = s.cpuMS(), c.held
+		cpu, held = s.cpuMS(), c.round.requests
 		c.mutex.Unlock()
 		isQuiet := cpu == cpuBefore && held == heldBefore && c.sending.Load() == 0
 		if held == 0 {
 			since = now
-		} else if isQuiet && !slices.ContainsFunc(s.processes, (*process).isRunnable) || now.Sub(since) > 2*time.Second {
-			c.release(make(chan struct{}))
-			rounds, held, since = rounds+1, 0, now
+		} else if isQuiet && !slices.ContainsFunc(s.processes, (*process).isRunnable) || now.Sub(since) > 3*time.Second {
+			c.endRound(newHeldRound())
+			held, since = 0, now
 		}
 	}
 }
 
-func (c *countingS3) release(next chan struct{}) {
+func (c *countingS3) endRound(next *heldRound) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.gate != nil {
-		close(c.gate)
+	ending := c.round
+	c.round = next
+	if ending == nil || ending.requests == 0 {
+		return
 	}
-	c.gate, c.held = next, 0
+	c.reads.rounds++
+	c.reads.stall += transferTime(ending.largestBytes)
+	if c.onRound != nil {
+		c.onRound(c.reads.rounds, ending)
+	}
+	c.sending.Add(int64(ending.requests))
+	close(ending.ended)
 }
 
-func (c *countingS3) hold() {
+// read counts a request, and calls answer when its time has come.
+func (c *countingS3) read(key string, bytes int64, answer func()) {
+	if held := c.note(fileOfKey(key), bytes); held != nil {
+		<-held.ended
+		defer c.sending.Add(-1)
+	} else if c.delays {
+		c.clock.sleep(transferTime(bytes))
+	}
+	answer()
+}
+
+// note returns the round of the request, or nil.
+func (c *countingS3) note(file string, bytes int64) *heldRound {
 	c.mutex.Lock()
-	gate := c.gate
-	c.held++
-	c.mutex.Unlock()
-	if gate != nil {
-		<-gate
+	defer c.mutex.Unlock()
+	if c.reads.bytesByFile == nil {
+		c.reads.bytesByFile = map[string]int64{}
 	}
+	c.reads.requests++
+	c.reads.bytes += bytes
+	c.reads.bytesByFile[file] += bytes
+	if r := c.round; r != nil {
+		r.requests++
+		r.requestsByFile[file]++
+		r.largestBytes = max(r.largestBytes, bytes)
+	}
+	return c.round
 }
 
-type countingWriter struct {
-	http.ResponseWriter
-	bytes *atomic.Int64
+// fileOfKey names the files of blocks and summaries.
+func fileOfKey(key string) string {
+	name := strings.TrimSuffix(filepath.Base(key), ".parquet")
+	switch {
+	case strings.Contains(key, "/blocks/"):
+		return name
+	case strings.Contains(key, "/summaries/"):
+		return "summary/" + name
+	}
+	return "other"
 }
 
-func (w countingWriter) Write(b []byte) (int, error) {
-	w.bytes.Add(int64(len(b)))
-	return w.ResponseWriter.Write(b)
+// answerBytes returns how much of an object a request gets.
+func answerBytes(r *http.Request, size int64) int64 {
+	if r.Method == http.MethodHead {
+		return 0
+	}
+	first, last := int64(0), size-1
+	fmt.Sscanf(r.Header.Get("Range"), "bytes=%d-%d", &first, &last) // what is missing keeps its value
+	if first < 0 {
+		return min(-first, size) // the end of the object
+	}
+	return max(min(last, size-1)-first+1, 0)
 }
 
 func refuse(w http.ResponseWriter, status int, code string) {
@@ -94,18 +202,13 @@ func refuse(w http.ResponseWriter, status int, code string) {
 func (c *countingS3) path(key string) string { return filepath.Join(c.dir, filepath.Clean("/"+key)) }
 
 func (c *countingS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	path, query := c.path(strings.TrimPrefix(r.URL.Path, "/"+filepath.Base(c.dir))), r.URL.Query()
-	if r.Method == http.MethodGet || r.Method == http.MethodHead {
-		c.requests.Add(1)
-		c.hold()
-		c.sending.Add(1)
-		defer c.sending.Add(-1)
-		w = countingWriter{w, &c.bytes}
-	}
+	key, query := strings.TrimPrefix(r.URL.Path, "/"+filepath.Base(c.dir)), r.URL.Query()
+	path := c.path(key)
 	w.Header().Set("ETag", `"1"`)
 	switch {
 	case query.Has("list-type"):
-		c.list(w, query.Get("prefix"), query.Get("start-after"), query.Has("delimiter"))
+		list := c.list(query.Get("prefix"), query.Get("start-after"), query.Has("delimiter"))
+		c.read(key, int64(len(list)), func() { fmt.Fprint(w, list) })
 	case query.Has("uploads"):
 		fmt.Fprint(w, "<InitiateMultipartUploadResult><UploadId>1</UploadId></InitiateMultipartUploadResult>")
 	case query.Has("delete"):
@@ -125,6 +228,7 @@ func (c *countingS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 		check(os.MkdirAll(filepath.Dir(path), 0o755))
+		os.Remove(path) // it may be a hard link
 		check(os.WriteFile(path, must(io.ReadAll(r.Body)), 0o644))
 	case r.Method == http.MethodDelete:
 		os.Remove(path)
@@ -132,17 +236,18 @@ func (c *countingS3) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		file, err := os.Open(path)
 		if err != nil {
-			refuse(w, http.StatusNotFound, "NoSuchKey")
+			c.read(key, 0, func() { refuse(w, http.StatusNotFound, "NoSuchKey") })
 			return
 		}
 		defer file.Close()
 		w.Header().Set("Content-Type", "application/octet-stream")
-		http.ServeContent(w, r, "", must(file.Stat()).ModTime(), file)
+		info := must(file.Stat())
+		c.read(key, answerBytes(r, info.Size()), func() { http.ServeContent(w, r, "", info.ModTime(), file) })
 	}
 }
 
 // list answers in one page. The prefix is a folder.
-func (c *countingS3) list(w io.Writer, prefix, after string, folders bool) {
+func (c *countingS3) list(prefix, after string, folders bool) string {
 	var entries []string
 	filepath.WalkDir(c.path(prefix), func(path string, entry fs.DirEntry, err error) error {
 		key := strings.TrimPrefix(path, c.dir+"/")
@@ -159,5 +264,5 @@ func (c *countingS3) list(w io.Writer, prefix, after string, folders bool) {
 		return nil
 	})
 	slices.Sort(entries)
-	fmt.Fprint(w, "<ListBucketResult>", strings.Join(slices.Compact(entries), ""), "</ListBucketResult>")
+	return "<ListBucketResult>" + strings.Join(slices.Compact(entries), "") + "</ListBucketResult>"
 }

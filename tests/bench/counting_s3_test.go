@@ -2,25 +2,87 @@ package main
 
 import (
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
+	"time"
 )
 
-func TestSequentialReadsAreRounds(t *testing.T) {
-	bucket := &countingS3{dir: filepath.Join(t.TempDir(), "bench")}
-	check(os.Mkdir(bucket.dir, 0o755))
-	check(os.WriteFile(bucket.path("object"), []byte("12345"), 0o644))
+const testKey = "/anonymous/blocks/1/samples.parquet"
+
+// testBucket has an object of five bytes. It returns the URL of that, and a server without processes.
+func testBucket(t *testing.T, clock clock) (*countingS3, string, *server) {
+	bucket := &countingS3{dir: filepath.Join(t.TempDir(), "bench"), clock: clock}
+	check(os.MkdirAll(filepath.Dir(bucket.path(testKey)), 0o755))
+	check(os.WriteFile(bucket.path(testKey), []byte("12345"), 0o644))
 	listener := httptest.NewServer(bucket)
-	defer listener.Close()
-	s := &server{bench: &bench{out: io.Discard, clock: systemClock{}}}
-	rounds := bucket.rounds(s, func() {
-		for range 3 {
-			must(newClient("").get(listener.URL + "/bench/object"))
+	t.Cleanup(listener.Close)
+	return bucket, listener.URL + "/bench" + testKey, &server{bench: &bench{out: io.Discard, clock: clock}}
+}
+
+func TestSequentialReadsAreRounds(t *testing.T) {
+	bucket, url, s := testBucket(t, systemClock{})
+	for range 2 {
+		got := bucket.count(s, func() {
+			for range 3 {
+				must(newClient("").get(url))
+			}
+		})
+		if got.rounds != 3 || got.requests != 3 || got.bytes != 15 || got.bytesByFile["samples"] != 15 || got.stall != 3*transferTime(5) {
+			t.Errorf("got %+v, want 3 rounds, 3 requests and 15 bytes", got)
 		}
-	})
-	if requests, bytes := bucket.requests.Load(), bucket.bytes.Load(); rounds != 3 || requests != 3 || bytes != 15 {
-		t.Errorf("got %d rounds, %d requests and %d bytes, want 3, 3 and 15", rounds, requests, bytes)
+	}
+}
+
+func TestReadsSideBySideAreOneRoundThatWaitsForTheLargest(t *testing.T) {
+	bucket := &countingS3{}
+	bucket.endRound(newHeldRound())
+	for _, bytes := range []int64{1e6, 8e6, 2e6} {
+		bucket.note("samples", bytes)
+	}
+	bucket.endRound(newHeldRound())
+	bucket.endRound(nil) // an empty round does not count
+	if got := bucket.soFar(); got.rounds != 1 || got.requests != 3 || got.bytes != 11e6 || got.stall != 130*time.Millisecond {
+		t.Errorf("got %+v, want one round of 130 ms", got)
+	}
+}
+
+func TestADelayingBucketSleepsInsteadOfCountingRounds(t *testing.T) {
+	clock := &instantClock{}
+	bucket, url, s := testBucket(t, clock)
+	bucket.delays = true
+	got := bucket.count(s, func() { must(newClient("").get(url)) })
+	if slept := clock.now().Sub(testEnd); got.rounds != 0 || got.requests != 1 || slept != transferTime(5) {
+		t.Errorf("got %+v after %v", got, slept)
+	}
+}
+
+func TestTheCountedBytesAreThoseOfTheAnswer(t *testing.T) {
+	bucket, url, s := testBucket(t, systemClock{})
+	for _, c := range [][2]string{{"GET", "bytes=1-2"}, {"GET", "bytes=3-"}, {"GET", "bytes=2-99"}, {"GET", "bytes=-2"}, {"GET", "bytes=-99"}, {"HEAD", ""}} {
+		var body []byte
+		got := bucket.count(s, func() {
+			request := must(http.NewRequest(c[0], url, nil))
+			request.Header.Set("Range", c[1])
+			answer := must(http.DefaultClient.Do(request))
+			defer answer.Body.Close()
+			body = must(io.ReadAll(answer.Body))
+		})
+		if got.requests != 1 || got.bytes != int64(len(body)) {
+			t.Errorf("%v: got %+v for %q", c, got, body)
+		}
+	}
+}
+
+func TestAWriteLeavesTheOriginalOfALinkedBucket(t *testing.T) {
+	bucket, url, _ := testBucket(t, systemClock{})
+	other := t.TempDir()
+	linkFiles(bucket.dir, other)
+	bucket.ServeHTTP(httptest.NewRecorder(), httptest.NewRequest(http.MethodPut, url, strings.NewReader("new")))
+	if written, kept := must(os.ReadFile(bucket.path(testKey))), must(os.ReadFile(other+testKey)); string(written) != "new" || string(kept) != "12345" {
+		t.Errorf("the bucket has %q, and the other folder %q", written, kept)
 	}
 }

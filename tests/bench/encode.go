@@ -142,6 +142,9 @@ func (e *encoder) sample(s sample) {
 	if s.span != 0 {
 		e.label("span_id", spanID(s.span))
 	}
+	if s.traceID != "" {
+		e.label("trace_id", s.traceID)
+	}
 	if s.spanName != "" {
 		e.label("span_name", s.spanName)
 	}

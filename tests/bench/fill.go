@@ -22,9 +22,13 @@ type shard struct {
 	Until string `json:"until,omitempty"`
 }
 
+func (b *bench) fillProgram() string {
+	return filepath.Join(filepath.Dir(b.binary), "flamestore-bench-fill")
+}
+
 // fill runs a command of fill/src/main.rs, which copies from one stopped server to another. It returns its CPU time.
 func (b *bench) fill(what string, from, to *server, copies []change) time.Duration {
-	command := exec.Command(filepath.Join(filepath.Dir(b.binary), "flamestore-bench-fill"), what, from.tenantDir(), to.tenantDir())
+	command := exec.Command(b.fillProgram(), what, from.tenantDir(), to.tenantDir())
 	command.Stdin = bytes.NewReader(must(json.Marshal(copies)))
 	if output, err := command.CombinedOutput(); err != nil {
 		abortf("%v: %v: %s", command, err, output)

@@ -126,6 +126,12 @@ func historyServer(b *bench, name string) *server {
 	return realServer(b, b.target, filepath.Join(b.rootFolder(), name))
 }
 
+// emptyServer removes what an earlier use of the name has left.
+func emptyServer(b *bench, name string) *server {
+	check(os.RemoveAll(historyServer(b, name).dir))
+	return historyServer(b, name)
+}
+
 func (h *history) save(b *bench) {
 	check(os.WriteFile(filepath.Join(b.root, "history.json"), must(json.Marshal(h)), 0o644))
 }

@@ -38,7 +38,7 @@ var scenarios = []scenario{
 	{"scorecard", "findings, comparisons and gates for recorded incidents and harmless events", declareScorecard},
 	{"discovery", "one distributor that follows 20,000 pods and scrapes 1,000, in 512 MiB", declareDiscovery},
 	{"ebpf", "the exports of the eBPF profilers of 50 nodes, in 1 GiB", declareEBPF},
-	{"service-page", "cold requests of the page of a service with hundreds of pods, for up to a week", declareServicePage},
+	{"questions", "cold pages of the web UI and of Grafana with profiles of real size: bytes, round trips and the wait", declareQuestions},
 	{"large-service", "a day of one service with 8,000 series: compaction, summaries and queries in 1 GiB", declareLargeService},
 }
 

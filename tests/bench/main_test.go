@@ -52,6 +52,7 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	checkRun(t, "history -binary x -every 7m", 1, "divide an hour")
 	checkRun(t, "discovery -binary x -pods 5", 1, "at most -pods")
 	checkRun(t, "large-service -binary x -ingesters 2", 1, "takes none of")
+	checkRun(t, "questions -binary x -samples 5", 1, "at least 20")
 	checkRun(t, "faults -binary x -roles querier,typo", 2, `unknown role "typo"`)
 	checkRun(t, "fleet -binary x -shape round", 1, `unknown shape "round"`)
 }

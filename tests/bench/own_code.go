@@ -14,7 +14,12 @@ var siblingSuffixes = []string{"", "Batch", "Slow", "Retry", "Cached"}
 // A siblings finds the variants of the locations of a program, and adds them on their first use.
 type siblings struct {
 	*program
+	names                  int // of an own function. Further variants repeat them, with other lines
 	ofLocation, ofFunction map[[2]int]int
+}
+
+func newSiblings(p *program, names int) siblings {
+	return siblings{program: p, names: names, ofLocation: map[[2]int]int{}, ofFunction: map[[2]int]int{}}
 }
 
 // realProgram returns the stacks of a template with own code, and with a tail of rare stacks for a share of the events.
@@ -49,33 +54,43 @@ func (p *program) markOwnCode() {
 func (p *program) addRareStacks(share float64, r *rand.Rand) {
 	const stacksOfAllEvents = 200_000
 	captured := slices.Clone(p.stacks)
-	callees := map[int][][]int{} // by function: the parts of stacks from the leaf to it
-	for _, stack := range captured {
-		for depth, l := range stack {
-			callees[p.outerFunction(l)] = append(callees[p.outerFunction(l)], stack[:depth+1])
-		}
-	}
-	s := siblings{program: p, ofLocation: map[[2]int]int{}, ofFunction: map[[2]int]int{}}
+	callees := p.callees()
+	s := newSiblings(p, len(siblingSuffixes))
 	count := math.Ceil(share * stacksOfAllEvents)
 	for rank := 0.0; rank < count; rank++ {
 		callers := captured[r.IntN(len(captured))]
 		depth := r.IntN(len(callers))
 		choices := callees[p.outerFunction(callers[depth])]
-		calls := choices[r.IntN(len(choices))]
-		stack := slices.Concat(calls, callers[depth+1:])
-		variant := r.IntN(len(siblingSuffixes))
-		if joint := len(calls) - 1; joint > 0 && p.own[p.outerFunction(stack[joint])] {
-			stack[joint] = s.location(stack[joint], variant)
-		}
-		stack[0] = s.location(stack[0], variant)
+		stack := s.join(choices[r.IntN(len(choices))], callers[depth+1:], r.IntN(len(siblingSuffixes)))
 		p.add(stack, share*(math.Cbrt((rank+1)/count)-math.Cbrt(rank/count)))
 	}
+}
+
+// callees returns, by function, the parts of the stacks from the leaf to it.
+func (p *program) callees() map[int][][]int {
+	callees := map[int][][]int{}
+	for _, stack := range p.stacks {
+		for depth, l := range stack {
+			callees[p.outerFunction(l)] = append(callees[p.outerFunction(l)], stack[:depth+1])
+		}
+	}
+	return callees
 }
 
 // outerFunction returns the function into which the others of a location are inlined.
 func (p *program) outerFunction(location int) int {
 	lines := p.locations[location].lines
 	return lines[len(lines)-1].function
+}
+
+// join returns a new stack, in which the leaf is a variant. So is the last of the calls, if it is own code.
+func (s siblings) join(calls, callers []int, variant int) []int {
+	stack := slices.Concat(calls, callers)
+	if joint := len(calls) - 1; joint > 0 && s.own[s.outerFunction(stack[joint])] {
+		stack[joint] = s.location(stack[joint], variant%s.names)
+	}
+	stack[0] = s.location(stack[0], variant)
+	return stack
 }
 
 // location returns one with another address and other lines, in the siblings of its own functions.
@@ -87,7 +102,7 @@ func (s siblings) location(original, variant int) int {
 	if _, known := s.ofLocation[key]; !known {
 		l := location{address: s.locations[original].address + uint64(variant)}
 		for _, old := range s.locations[original].lines {
-			l.lines = append(l.lines, line{s.function(old.function, variant), old.number + uint64(variant)})
+			l.lines = append(l.lines, line{s.function(old.function, variant%s.names), old.number + uint64(variant)})
 		}
 		s.ofLocation[key] = len(s.locations)
 		s.locations = append(s.locations, l)
@@ -96,7 +111,7 @@ func (s siblings) location(original, variant int) int {
 }
 
 func (s siblings) function(original, variant int) int {
-	if !s.own[original] {
+	if variant == 0 || !s.own[original] {
 		return original
 	}
 	key := [2]int{original, variant}

@@ -5,9 +5,11 @@ import (
 	_ "embed"
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/url"
 	"path"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -32,7 +34,7 @@ var recordedPages = sync.OnceValue(func() (r pageRecording) {
 // A recordedRequest is a POST with a body, or a GET with parameters.
 type recordedRequest struct {
 	Path       string
-	Body       json.RawMessage
+	Body       json.RawMessage `json:",omitempty"`
 	Parameters map[string]string
 }
 
@@ -40,6 +42,7 @@ type recordedRequest struct {
 type visit struct {
 	now               time.Time
 	service, function string
+	matchers          string // further ones beside that of the service, such as pod="a"
 }
 
 // recordedTimeOn returns the time of day of the recording. Pages of more than an hour must be opened at this time,
@@ -54,18 +57,82 @@ func (v visit) page(name string) (queries []query) {
 	if len(recording.Pages[name]) == 0 {
 		abortf("pages.json has no page %q", name)
 	}
-	names := strings.NewReplacer("SERVICE", inJSON(v.service), "FUNCTION", inJSON(v.function))
+	selector := query{service: v.service, matchers: v.matchers}.selector()
+	names := strings.NewReplacer(inJSON(`{service_name="SERVICE"}`), inJSON(selector), "SERVICE", inJSON(v.service), "FUNCTION", inJSON(v.function))
 	for _, line := range recording.Pages[name] {
 		var request recordedRequest
 		moved := moveTimes(string(line), v.now.Sub(time.UnixMilli(recording.NowMS)))
 		check(json.Unmarshal([]byte(names.Replace(moved)), &request))
 		q := request.query()
 		if strings.Contains(moved, "SERVICE") {
-			q.service = v.service
+			q.service, q.matchers = v.service, v.matchers
 		}
 		queries = append(queries, q)
 	}
 	return queries
+}
+
+var stepField = regexp.MustCompile(`"step":\d+`)
+
+// shortServicePage returns the page of less than an hour, which the recording lacks. It is that of an hour with a later
+// start, and with steps that are shorter in proportion, but multiples of the time between two profiles.
+func (v visit) shortServicePage(length time.Duration) (queries []query) {
+	shortenStep := func(field string) string {
+		step := time.Duration(must(strconv.Atoi(strings.TrimPrefix(field, `"step":`)))) * time.Second
+		intervals := math.Ceil(step.Seconds() * length.Hours() / usualInterval.Seconds())
+		return fmt.Sprint(`"step":`, intervals*usualInterval.Seconds())
+	}
+	moveStart := func(t time.Time) time.Time {
+		if v.now.Sub(t) > time.Hour/2 {
+			return t.Add(time.Hour - length)
+		}
+		return t
+	}
+	for _, q := range v.page("service page, 1 h") {
+		q = q.rewritten(func(line string) string { return stepField.ReplaceAllStringFunc(line, shortenStep) })
+		queries = append(queries, q.withTimes(moveStart))
+	}
+	return queries
+}
+
+// rewritten returns a recorded query whose line of JSON is edited.
+func (q query) rewritten(edit func(line string) string) query {
+	var request recordedRequest
+	check(json.Unmarshal([]byte(edit(string(must(json.Marshal(q.recorded))))), &request))
+	edited := request.query()
+	edited.service, edited.matchers = q.service, q.matchers
+	return edited
+}
+
+// withTimes returns a query, recorded or not, each of whose times is replaced.
+func (q query) withTimes(replace func(time.Time) time.Time) query {
+	if q.recorded != nil {
+		return q.rewritten(func(line string) string { return replaceTimes(line, replace) })
+	}
+	q.start, q.end = replace(q.start), replace(q.end)
+	return q
+}
+
+// inStages splits a page into what the browser sends at once, and the side panels, which wait for that. The recording
+// does not have this, but a test in traffic.spec.ts checks it.
+func inStages(page []query) [][]query {
+	hasGraph := slices.ContainsFunc(page, func(q query) bool { return q.method == flameGraph })
+	timeline := slices.IndexFunc(page, func(q query) bool { return q.method == quantities })
+	var atOnce, panels []query
+	for i, q := range page {
+		isPanel := q.method == advice || q.method == costs || q.method == deploys
+		if q.method == quantities && hasGraph {
+			isPanel = i != timeline
+		} else if q.method == quantities {
+			isPanel = q.groupBy != "service_name" // the versions on the first page
+		}
+		if isPanel {
+			panels = append(panels, q)
+		} else {
+			atOnce = append(atOnce, q)
+		}
+	}
+	return [][]query{atOnce, panels}
 }
 
 func inJSON(text string) string {
@@ -75,17 +142,22 @@ func inJSON(text string) string {
 
 var unixMillis = regexp.MustCompile(`\b\d{13}\b`)
 
+func replaceTimes(line string, replace func(time.Time) time.Time) string {
+	return unixMillis.ReplaceAllStringFunc(line, func(digits string) string {
+		return fmt.Sprint(replace(parseMillis(digits)).UnixMilli())
+	})
+}
+
 // moveTimes keeps each time on its grid, as the web UI does, because the grid decides whether summaries can answer.
 func moveTimes(line string, by time.Duration) string {
-	return unixMillis.ReplaceAllStringFunc(line, func(digits string) string {
-		recorded := parseMillis(digits)
+	return replaceTimes(line, func(recorded time.Time) time.Time {
 		moved := recorded.Add(by)
 		for _, grid := range []time.Duration{30 * time.Second, time.Minute, 5 * time.Minute} {
 			if recorded.Truncate(grid).Equal(recorded) {
 				moved = moved.Truncate(grid)
 			}
 		}
-		return fmt.Sprint(moved.UnixMilli())
+		return moved
 	})
 }
 

@@ -37,6 +37,7 @@ type sample struct {
 	span     uint64
 	endpoint string // a label, unless it is empty
 	spanName string // the same
+	traceID  string // the same
 }
 
 type mapping struct {

@@ -28,6 +28,8 @@ const (
 	compareHalves method = "compare"
 	costs         method = "costs"
 	advice        method = "advice"
+	deploys       method = "deploys"
+	spanSearch    method = "spans"
 	// quantities is an extension of Flamestore. A server without it is asked for a time series instead.
 	quantities method = "SelectQuantities"
 )
