@@ -2044,6 +2044,7 @@ components:
       type: object
       properties:
         block: { type: string }
+        version: { type: integer, format: int64, description: "The version of the block format." }
         level: { type: integer, format: int64, description: "The compaction level." }
         minTimeMs: { type: integer, format: int64 }
         maxTimeMs: { type: integer, format: int64 }

@@ -9,11 +9,11 @@ use std::path::Path;
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_tests::client::{CPU, Client, Flame};
 use flamestore_tests::golden::{self, START, TIMELESS};
-use flamestore_tests::{Server, files, tools};
+use flamestore_tests::{Server, files, tools, until};
 use serde_json::{Value, json};
 
 use super::lived::until_compacted;
-use super::{answer, python};
+use super::{answer, document, python};
 use crate::flamectl;
 
 const DAY: i64 = 86_400;
@@ -22,7 +22,7 @@ const SPAN: &str = "00000000000000a7";
 const TRACE: &str = "0123456789abcdef0123456789abcdef";
 const BUCKETS: &str = "buckets";
 const TENANT: &str = "anonymous";
-/// Time ranges with so many profiles that the server writes rollups of 5 minutes and of an hour.
+/// Time ranges with so many profiles that the server writes roll-ups of an hour.
 const STEADY_SECONDS: [(i64, i64); 2] = [(0, 1300), (3600, 3800)];
 
 fn flags(compaction: &str, more: &[String]) -> Vec<String> {
@@ -98,6 +98,20 @@ fn push_round(client: &Client, start: i64, round: i64) {
     }
 }
 
+/// Pushes so many samples of two pods in three hours that a compacted block is sorted by hour.
+fn push_hours(client: &Client) {
+    let stack =
+        |bits: u32| (0..9).map(|bit| ["left", "right"][(bits >> bit) as usize % 2]).collect::<Vec<_>>().join(";");
+    for (pod, tick) in (0..2).flat_map(|pod| (0..30).map(move |tick| (pod, tick))) {
+        let stacks: String = (0..512).map(|bits| format!("pod{pod};{} {}\n", stack(bits), 1 + tick % 3)).collect();
+        let at = START + tick * 360 + pod;
+        let path =
+            format!("/ingest?name=steady.cpu%7Bpod%3D{pod}%7D&format=folded&from={at}&until={at}&sampleRate=100");
+        let (status, text) = client.post(&path, "text/plain", &[], stacks.as_bytes()).expect("an answer");
+        assert_eq!(status, 200, "{text}");
+    }
+}
+
 /// Creates flushed, compacted and dead blocks, and a deletion request whose profiles are still in a block.
 fn create_blocks(server: &mut Server, more: &[String]) {
     for at in STEADY_SECONDS.iter().flat_map(|(from, until)| (*from..*until).step_by(2)) {
@@ -105,6 +119,7 @@ fn create_blocks(server: &mut Server, more: &[String]) {
         let (status, text) = server.client().push_folded("steady", START + at, stacks).expect("an answer");
         assert_eq!(status, 200, "{text}");
     }
+    push_hours(&server.client());
     for round in 1..3 {
         push_round(&server.client(), START, round);
         server.stop();
@@ -195,6 +210,45 @@ fn buckets_of_every_generation_return_the_recorded_results() {
     }
 }
 
+/// Waits until the newest version among the live blocks is this one.
+fn until_version(server: &Server, version: u64) {
+    until("another version", || {
+        let listed: Value = serde_json::from_str(&server.client().get("/api/v1/blocks")?).expect("JSON");
+        let newest = listed["blocks"].as_array().expect("blocks").iter().filter_map(|it| it["version"].as_u64()).max();
+        (newest == Some(version)).then_some(()).ok_or_else(|| format!("{listed}\n{}", server.log()))
+    });
+}
+
+#[test]
+fn blocks_of_version_2_are_converted_back_for_a_rollback() {
+    let mut server = start("50ms", &[]);
+    for _ in 0..2 {
+        push_hours(&server.client());
+        push_round(&server.client(), START, 1);
+        server.stop();
+        server.start_again();
+    }
+    until_version(&server, 2);
+    let expected = answers(&server.client());
+    server.stop();
+    server.set_flags(flags("50ms", &["-compactor.block-version=1".to_owned()]));
+    server.start_again();
+    until_version(&server, 1);
+    assert_eq!(answers(&server.client()), expected);
+}
+
+#[test]
+#[ignore = "needs Python"]
+fn the_sql_recipes_work_on_every_generation() {
+    if tools::python_has("duckdb") {
+        for (generation, recorded) in golden::generations(BUCKETS) {
+            let found = answer(python("by_duckdb.py").arg(document()).arg(generation.join(TENANT)).arg("steady"));
+            let total: i64 = found["flame"].as_object().expect("stacks").values().filter_map(Value::as_i64).sum();
+            assert_eq!(total, recorded["answers"]["flames"][format!("{CPU} of steady")]["total"]);
+        }
+    }
+}
+
 #[test]
 #[ignore = "needs Python"]
 fn buckets_of_every_generation_match_the_format_documentation() {
@@ -233,7 +287,7 @@ fn write_a_generation() {
     server.stop();
     copy(&server.bucket(), &to);
     let names: Vec<_> = files(&to).iter().filter_map(|f| Some(f.file_name()?.to_string_lossy().into_owned())).collect();
-    for wanted in ["rollup_tree.parquet", "rollup_block.parquet", "rollup_1h.parquet", "rollup_5m.parquet"] {
+    for wanted in ["rollup_tree.parquet", "rollup_block.parquet", "rollup_1h.parquet"] {
         assert!(names.iter().any(|name| name == wanted), "{wanted} was not written: {names:?}");
     }
     let recorded = json!({ "blocks": listed(&to), "answers": answers });

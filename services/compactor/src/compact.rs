@@ -87,7 +87,9 @@ impl Compactor {
     async fn jobs(&self, tenant: &TenantId, view: &View) -> Result<Vec<Job>, Fault> {
         let mut blocks: Vec<Meta> =
             view.live.iter().filter(|b| !view.snapshot.is_quarantined(b.ulid)).cloned().collect();
-        let rewrite = view.snapshot.deletions.iter().flat_map(|d| d.blocks.iter().copied()).collect();
+        let mut rewrite = BTreeSet::from_iter(view.snapshot.deletions.iter().flat_map(|d| d.blocks.iter().copied()));
+        let max_version = self.config.plan.limits.max_version;
+        rewrite.extend(blocks.iter().filter(|block| block.version > max_version).map(|block| block.ulid));
         // The details of sources can change the plan, and bring further blocks into it.
         let mut tried = BTreeSet::new();
         loop {
@@ -178,7 +180,8 @@ impl Compactor {
         }
         let deletions: BTreeSet<Ulid> =
             job.sources.iter().flat_map(|s| base.deletions_of(s.ulid)).map(|d| d.id).collect();
-        let resources = self.resources(job.limits);
+        let max_version = self.max_block_version(job).await;
+        let resources = self.resources(BlockLimits { max_version, ..job.limits });
         // Boxed because the futures are large and would be part of all their callers' futures.
         let mut merge = Box::pin(Merge::open(&sources, tenant, job.level, &deletions, &job.cuts, &resources)).await?;
         let ids = Arc::<[Ulid]>::from(merge.upcoming());
@@ -186,7 +189,8 @@ impl Compactor {
         self.merging.lock().retain(|ids| ids.strong_count() > 0);
         self.merging.lock().push(Arc::downgrade(&ids));
         // The plan would have the same job again and again.
-        if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level) && deletions.is_empty()
+        if matches!((&job.sources[..], &ids[..]), ([source], [_]) if source.level == job.level && source.version <= max_version)
+            && deletions.is_empty()
         {
             return Err(Fault::internal(format!("block {} is too large, but cannot be split", job.sources[0].ulid)));
         }

@@ -81,6 +81,7 @@ impl CompactorConfig {
                     max_service_nodes: in_a_query(QUERY_BYTES_PER_NODE),
                     max_service_profiles: in_a_query(QUERY_BYTES_PER_PROFILE),
                     day_nanos: i64::try_from(longest.as_nanos()).unwrap_or(i64::MAX),
+                    max_version: u32::try_from(compactor.block_version).unwrap_or(u32::MAX),
                 },
             },
             brief_index: compactor.brief_index,

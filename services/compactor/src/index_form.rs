@@ -36,7 +36,7 @@ impl Compactor {
             tracing::info!(target: "compactor", tenant = %index.tenant(), "compactor: the index has the details of its blocks");
             return Ok(());
         }
-        if !(self.parts.is_upgraded)() {
+        if !self.is_upgraded() {
             return Ok(());
         }
         let edit = |snapshot: &mut Snapshot| {

@@ -19,6 +19,7 @@ mod damaged;
 mod debug_info;
 mod duplicates;
 mod forecast;
+mod formats;
 mod idle;
 mod index_form;
 mod metrics;

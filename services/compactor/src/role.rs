@@ -20,8 +20,6 @@ use crate::debug_info::SweepMetrics;
 use crate::metrics::{CompactorMetrics, TenantGauges};
 use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
-/// The first protocol whose members read version 3 of the index and version 4 of summaries.
-const FORMATS_SINCE: u32 = 5;
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);
 
@@ -39,14 +37,14 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let cluster = context.cluster.clone();
     let is_standalone = context.is_standalone;
     let started = context.clock.monotonic_nanos();
-    let is_upgraded = move || {
+    let oldest_protocol = move || {
         let knows_members = is_standalone || cluster.clock().since(started) >= GOSSIP_TIME;
-        knows_members && cluster.members().iter().all(|member| member.protocol >= FORMATS_SINCE)
+        knows_members.then(|| cluster.members().iter().map(|member| member.protocol).fold(u32::MAX, u32::min))
     };
     let parts = CompactorParts {
         name: context.me().id,
         reads: reads(context, &memory)?,
-        is_upgraded: Box::new(is_upgraded),
+        oldest_protocol: Box::new(oldest_protocol),
         memory,
         pacing: context.pacing(),
         disk: Arc::new(FileSystem),

@@ -41,8 +41,8 @@ pub struct CompactorParts {
     pub pacing: Pacing,
     /// For writing summaries.
     pub reads: Arc<ReadContext>,
-    /// Returns whether all members of the cluster can read a brief index.
-    pub is_upgraded: Box<dyn Fn() -> bool + Send + Sync>,
+    /// Returns the oldest protocol among the members of the cluster, or `None` while some may be unknown.
+    pub oldest_protocol: Box<dyn Fn() -> Option<u32> + Send + Sync>,
     pub disk: Arc<dyn Disk>,
     pub metrics: Arc<Metrics>,
     pub traces: Traces,

@@ -60,7 +60,7 @@ impl Compactor {
         let started = self.clock.monotonic_nanos();
         let mut last = Ok(());
         // Older versions would drop these summaries, or write them again in their own format.
-        if self.days(&view.snapshot, ages).is_empty() || !(self.parts.is_upgraded)() {
+        if self.days(&view.snapshot, ages).is_empty() || !self.is_upgraded() {
             return Ok(());
         }
         if view.unlisted > 0 {

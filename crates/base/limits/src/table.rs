@@ -291,9 +291,9 @@ limits! {
     /// `compactor.deletion_delay`, even if it is 0 (never).
     compactor_partial_block_deletion_delay: HumanDuration = HumanDuration::from_secs(86_400),
         Some("compactor.partial-block-deletion-delay"), ENFORCED;
-    /// Writes sums of 5 minutes and 1 hour next to the profiles.
+    /// Writes sums of longer times next to the profiles.
     compactor_downsampler_enabled: bool = true, Some("compactor.compactor-downsampler-enabled"),
-        Effect::None("compaction always writes five-minute and one-hour roll-ups");
+        Effect::None("compaction always writes roll-ups");
     /// Encryption of this tenant's objects.
     s3_sse_type: String = String::new(), None, Effect::None("encryption is set for the whole bucket");
     /// KMS key of this tenant's objects.

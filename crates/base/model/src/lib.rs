@@ -47,7 +47,9 @@ pub use packed_labels::{LabelsRef, PackedLabels};
 pub use profile_type::{ProfileType, QuantityKind};
 pub use query_text::{QueryText, Question};
 pub use reads::{QueryReport, Reads, ReportTotals};
-pub use select::{LabelQuery, LabelSet, LabelsWanted, Point, Select, SeriesPoints, StoredSeries, TreeQuery, value_of};
+pub use select::{
+    LabelQuery, LabelSet, LabelsWanted, Point, Select, SeriesPoints, SpanQuery, StoredSeries, TreeQuery, value_of,
+};
 pub use selector::{MatchOp, Matcher, Selector};
 pub use short_types::TypeWanted;
 pub use stacks::{FrameFilter, FramePatterns, FrameVerdict, StackFilter};

@@ -69,6 +69,9 @@ pub struct TreeQuery {
     /// A tree has the origin of each frame in its names, for `Tree::with_origins`. That needs all symbols.
     #[serde(default)]
     pub origins: bool,
+    /// Only the sum of the points of each series is needed. They may be joined into fewer, with any time in the range.
+    #[serde(default)]
+    pub joins_points: bool,
 }
 
 impl TreeQuery {
@@ -81,6 +84,7 @@ impl TreeQuery {
             timed: false,
             uncached: false,
             origins: false,
+            joins_points: false,
         }
     }
 
@@ -97,6 +101,20 @@ impl TreeQuery {
             labels.put(label.clone());
         }
         labels.build()
+    }
+}
+
+/// A query for the spans of profiles.
+#[derive(Debug, Clone)]
+pub struct SpanQuery {
+    pub select: Select,
+    /// Only this many of the largest spans of each series are needed. The others may be counted instead of listed.
+    pub largest: Option<usize>,
+}
+
+impl SpanQuery {
+    pub fn all(select: Select) -> Self {
+        SpanQuery { select, largest: None }
     }
 }
 

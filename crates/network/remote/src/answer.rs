@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use flamestore_contract::{Answer, AnswerPart, QueryResult, pack, unpack};
 use flamestore_flamegraph::columns::{ProfileColumns, TreeColumns};
-use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
+use flamestore_flamegraph::heatmap::{Observation, ObservedSeries, OmittedSpans};
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
     Annotation, Completeness, Cost, Fault, LabelSet, Note, Point, ProfileId, QueryCost, Reads, SeriesPoints, TimeRange,
@@ -224,6 +224,8 @@ fn spans_to_wire(series: &[ObservedSeries]) -> wire::SpansResult {
         profile_ids: one.observed.iter().flat_map(|o| o.profile_id.0).collect::<Vec<u8>>().into(),
         span_ids: one.observed.iter().map(|o| o.span_id).collect(),
         trace_ids: one.observed.iter().flat_map(|o| o.trace_id.to_be_bytes()).collect::<Vec<u8>>().into(),
+        omitted_count: one.omitted.count,
+        omitted_total: one.omitted.total,
     });
     let series = series.collect();
     wire::SpansResult { series, strings: table.finish() }
@@ -243,6 +245,7 @@ fn spans_from_wire(result: wire::SpansResult) -> Result<Vec<ObservedSeries>, Fau
         Ok(ObservedSeries {
             labels: strings::labels(&strings, one.labels)?,
             observed: observed.collect::<Result<_, Fault>>()?,
+            omitted: OmittedSpans { count: one.omitted_count, total: one.omitted_total },
         })
     });
     series.collect()
@@ -380,7 +383,7 @@ mod tests {
         for result in [
             QueryResult::Labels(vec![labels.iter().cloned().collect(), Vec::new()]),
             QueryResult::Points(vec![SeriesPoints { labels: labels.clone(), points, notes }]),
-            QueryResult::Spans(vec![ObservedSeries { labels, observed }]),
+            QueryResult::Spans(vec![ObservedSeries { labels, observed, omitted: OmittedSpans { count: 4, total: 5 } }]),
             QueryResult::Cost(QueryCost { heads: Cost::default(), blocks: cost }),
             QueryResult::Bounds(None),
             QueryResult::Bounds(Some(range)),

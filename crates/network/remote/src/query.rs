@@ -5,7 +5,7 @@ use flamestore_contract::{
 };
 use flamestore_model::{
     Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
-    Selector, StackFilter, TimeRange, TreeQuery,
+    Selector, SpanQuery, StackFilter, TimeRange, TreeQuery,
 };
 use flamestore_proto::flamestore::internal::v1 as wire;
 use wire::query::Kind;
@@ -66,7 +66,7 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
             LabelsWanted::All => {}
         },
         Query::Bounds { from_nanos } => message.from_nanos = *from_nanos,
-        Query::Spans(_) => {}
+        Query::Spans(query) => message.largest_spans = query.largest.and_then(|it| it.try_into().ok()).unwrap_or(0),
     }
     Ok(message)
 }
@@ -76,6 +76,7 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     message.call_site = query.stacks.call_site.clone();
     message.uncached = query.uncached;
     message.origins = query.origins;
+    message.joins_points = query.joins_points;
     message.some_labels = query.group_by.is_some();
     message.label_names = query.group_by.clone().unwrap_or_default();
     message.include = patterns.include;
@@ -94,6 +95,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let kind = query.kind();
     let uncached = query.uncached;
     let origins = query.origins;
+    let joins_points = query.joins_points;
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
@@ -106,6 +108,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             timed: matches!(kind, Kind::TimedPoints | Kind::Quantities),
             uncached,
             origins,
+            joins_points,
         })
     };
     Ok(match kind {
@@ -118,7 +121,10 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             Query::Labels(LabelQuery { select, wanted })
         }
         Kind::Points | Kind::TimedPoints => Query::Points(tree(query, select)?),
-        Kind::Spans => Query::Spans(select),
+        Kind::Spans => Query::Spans(SpanQuery {
+            select,
+            largest: (query.largest_spans > 0).then_some(query.largest_spans as usize),
+        }),
         Kind::Tree => Query::Tree(tree(query, select)?),
         Kind::Profile => Query::Profile(tree(query, select)?),
         Kind::Cost => Query::Cost { select, exact: query.exact },
@@ -260,6 +266,7 @@ mod tests {
             timed: false,
             uncached: true,
             origins: true,
+            joins_points: true,
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }
@@ -278,7 +285,7 @@ mod tests {
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All }),
             Query::Points(query()),
             Query::Points(TreeQuery { timed: true, ..query() }),
-            Query::Spans(select.clone()),
+            Query::Spans(SpanQuery { select: select.clone(), largest: Some(3) }),
             Query::Tree(query()),
             Query::Profile(query()),
             Query::Cost { select, exact: true },

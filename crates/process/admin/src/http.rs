@@ -40,6 +40,8 @@ impl Admin {
 #[serde(rename_all = "camelCase")]
 struct BlockRow {
     block: String,
+    /// The version of its format.
+    version: u32,
     level: u32,
     min_time_ms: i64,
     max_time_ms: i64,
@@ -247,6 +249,7 @@ async fn deletion(State(admin): State<Arc<Admin>>, tenants: Tenants, Path(id): P
 fn row(meta: &Meta, snapshot: &Snapshot) -> BlockRow {
     BlockRow {
         block: meta.ulid.to_string(),
+        version: meta.version,
         level: meta.level,
         min_time_ms: meta.min_time_nanos / 1_000_000,
         max_time_ms: meta.max_time_nanos / 1_000_000,

@@ -8,8 +8,8 @@ use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::series::SeriesSum;
 use flamestore_flamegraph::{ProfileMerge, SampleTable, Tree};
 use flamestore_model::{
-    Completeness, Fault, Hole, LabelQuery, LabelSet, Missing, QueryCost, Reads, Select, SeriesPoints, TenantId,
-    TimeRange, TreeQuery,
+    Completeness, Fault, Hole, LabelQuery, LabelSet, Missing, QueryCost, Reads, Select, SeriesPoints, SpanQuery,
+    TenantId, TimeRange, TreeQuery,
 };
 
 use crate::merge::whole;
@@ -124,7 +124,7 @@ pub enum Query {
     Points(TreeQuery),
     /// One observation for each span and trace of each matching profile. Series without spans are omitted. A series can
     /// occur several times in the result, each time with different profiles.
-    Spans(Select),
+    Spans(SpanQuery),
     /// The matching samples, merged by function name.
     Tree(TreeQuery),
     /// The matching samples, merged by location.
@@ -146,7 +146,7 @@ impl Query {
     /// The selection of the query. `None` if the query covers all profiles.
     pub fn select(&self) -> Option<&Select> {
         match self {
-            Query::Spans(select) | Query::Cost { select, .. } => Some(select),
+            Query::Spans(SpanQuery { select, .. }) | Query::Cost { select, .. } => Some(select),
             Query::Labels(query) => Some(&query.select),
             Query::Points(query)
             | Query::Tree(query)
@@ -160,7 +160,7 @@ impl Query {
 
     pub fn select_mut(&mut self) -> Option<&mut Select> {
         match self {
-            Query::Spans(select) | Query::Cost { select, .. } => Some(select),
+            Query::Spans(SpanQuery { select, .. }) | Query::Cost { select, .. } => Some(select),
             Query::Labels(query) => Some(&mut query.select),
             Query::Points(query)
             | Query::Tree(query)
@@ -260,7 +260,7 @@ pub trait Reader: Send + Sync {
     }
 
     async fn spans(&self, tenant: &TenantId, select: &Select) -> Result<Answer<Vec<ObservedSeries>>, Fault> {
-        self.answer(tenant, Query::Spans(select.clone())).await?.spans()
+        self.answer(tenant, Query::Spans(SpanQuery::all(select.clone()))).await?.spans()
     }
 
     async fn tree(&self, tenant: &TenantId, query: &TreeQuery) -> Result<Answer<Tree>, Fault> {

@@ -29,9 +29,22 @@ pub struct Observation {
 pub struct ObservedSeries {
     pub labels: Labels,
     pub observed: Vec<Observation>,
+    /// None are omitted unless the query [allows it](flamestore_model::SpanQuery::largest).
+    pub omitted: OmittedSpans,
+}
+
+/// Spans that are counted, but not listed.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct OmittedSpans {
+    pub count: u64,
+    pub total: i64,
 }
 
 impl ObservedSeries {
+    pub fn new(labels: Labels, observed: Vec<Observation>) -> Self {
+        ObservedSeries { labels, observed, omitted: OmittedSpans::default() }
+    }
+
     /// Memory without the labels, which are shared.
     pub fn bytes(&self) -> usize {
         size_of::<Self>() + size_of_val(&*self.observed)

@@ -14,7 +14,7 @@ use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
-use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TreeQuery, TypeWanted};
+use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::advice::{Advice, AdviceReport};
 use flamestore_report::costs::{CostRow, RowCost};
 use flamestore_report::regressions::CORES;
@@ -23,12 +23,14 @@ use futures::{FutureExt, StreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::costs::CostsRequest;
+use crate::origins::with_origins;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::{MAX_MERGES, Session};
 use crate::types::TypesRequest;
 use rules::{GARBAGE_COLLECTION, RULES, UNKNOWN_CODE, WITHOUT_CODE};
 pub(crate) use rules::{has_rules, rule_of};
+pub(crate) use stacks::amounts_by_rule;
 use stacks::{Slice, Waste, largest_own_code, lasting_waste};
 
 /// The rows of costs with a service as their name, and the id of a rule as their library. No label can have this name.
@@ -239,11 +241,10 @@ impl Session {
         reduce: fn(Tree) -> T,
         mut each: impl FnMut(T),
     ) -> Result<(), Fault> {
-        let query = |range: &TimeRange| Query::Tree(TreeQuery { origins: true, ..wanted.over(*range) });
-        let queries: Vec<Query> = ranges.iter().map(query).collect();
+        let queries = Vec::from_iter(ranges.iter().map(|range| with_origins(wanted.over(*range))));
         let mut trees = self.read_all(&queries);
         for _ in ranges {
-            let tree = self.with_origins(trees.next().await?.tree()?.value, service, LibraryTotals::default()).await?;
+            let tree = trees.next_with_origins(service, LibraryTotals::default()).await?;
             each(blocking(move || reduce(tree)).await?);
         }
         Ok(())
@@ -279,7 +280,7 @@ fn slices(data: &Summary) -> Vec<TimeRange> {
     (0..SLICES).filter(|_| length_ms >= MIN_DATA_MS).map(slice).collect()
 }
 
-/// Blocks have roll-ups of whole hours. Any other part of a compacted day needs nearly all pages of its samples.
+/// A compacted day has the tree of each whole hour.
 fn part_to_read(from_ms: i64, until_ms: i64) -> TimeRange {
     if until_ms - from_ms < 2 * HOUR_MS {
         return TimeRange::from_millis(from_ms.max(until_ms - MAX_SLICE_MS), until_ms);

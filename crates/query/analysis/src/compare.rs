@@ -14,7 +14,7 @@ use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::confined::Grown;
+use crate::confined::{Confined, Grown};
 use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
@@ -73,10 +73,10 @@ impl Session {
         let mut sums = [0.0; 2];
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
-            let mut tree = trees.next().await?.tree()?.value;
-            if part.query.origins {
-                tree = self.with_origins(tree, &sides[side as usize].labels.service, LibraryTotals::default()).await?;
-            }
+            let tree = match part.query.origins {
+                true => trees.next_with_origins(&sides[side as usize].labels.service, LibraryTotals::default()).await?,
+                false => trees.next().await?.tree()?.value,
+            };
             let cost = part.cost;
             let is_slice = part.is_slice;
             let add = move || {
@@ -103,7 +103,7 @@ impl Session {
         Ok(report)
     }
 
-    /// Adds the endpoint and the instances. That reads the samples again, so further causes get none.
+    /// Adds the endpoint and the instances. That is a further read, so further causes get none.
     async fn confine_first_cause(
         &self,
         report: &mut Report,
@@ -117,13 +117,11 @@ impl Session {
             wanted: Sides { before: &request.left.wanted, after: &request.right.wanted },
             ranges: Sides { before, after },
             old_part: row.total.left.share / (row.total.left.share + row.change),
+            has_endpoints: right.labels.has_endpoints,
+            instance_label: right.labels.instance.as_deref(),
+            instances: Sides { before: left.by_instances_of(right), after: right.by_instances_of(right) },
         };
-        if right.labels.has_endpoints {
-            row.endpoint = self.endpoint_of(&grown).await?;
-        }
-        if let Some(label) = &right.labels.instance {
-            row.instance_names = self.instances_of(&grown, label).await?;
-        }
+        Confined { endpoint: row.endpoint, instances: row.instance_names } = self.confine(&grown).await?;
         Ok(())
     }
 }

@@ -10,12 +10,13 @@ use flamestore_report::costs::CostRow;
 use flamestore_report::endpoints::{EndpointReport, EndpointRow};
 use flamestore_report::spans::{SPAN_NAME, SpanReport};
 use foldhash::HashMap;
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
 use crate::costs::CostsRequest;
 use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
-use crate::session::Session;
+use crate::session::{MAX_MERGES, Session};
 use crate::types::TypesRequest;
 
 /// Maximum number of services that are read. The most expensive ones are.
@@ -68,13 +69,23 @@ impl Session {
         report.profile_type = chosen.profile_type.to_string();
         let all = CheckedSelect::new(chosen.profile_type.clone(), request.costs.selector.clone());
         let all = CheckedSelect { type_parts: chosen.parts.clone(), ..all };
-        let running = self.running_seconds(&all, range, &services.rows).await?;
-        let running_earlier = self.running_seconds(&all, moved_back(compare_ms), &services.rows).await?;
-
+        let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
+        let select =
+            Select { selector, profile_type: Some(chosen.profile_type), type_parts: chosen.parts, ..everything };
+        let mut reads = Vec::new();
         for CostRow { name: service, .. } in &services.rows {
             // One row has the samples without a span.
             let of_service = request.costs_by(SPAN_NAME, Matcher::equal(SERVICE_NAME, service), limit + 1);
-            let names = self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).await?;
+            reads.push(self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).boxed());
+        }
+        let (running, running_earlier, costs, spans) = futures::try_join!(
+            self.running_seconds(&all, range, &services.rows).boxed(),
+            self.running_seconds(&all, moved_back(compare_ms), &services.rows).boxed(),
+            futures::stream::iter(reads).buffered(MAX_MERGES).try_collect::<Vec<_>>(),
+            self.spans_by_name(select, SLOWEST).boxed(),
+        )?;
+
+        for (CostRow { name: service, .. }, names) in services.rows.iter().zip(costs) {
             let seconds = |of: &BTreeMap<String, f64>| of.get(service).copied().unwrap_or(0.0);
             // Otherwise a service that has just started would seem to have grown.
             let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0)
@@ -91,11 +102,7 @@ impl Session {
             report.rows.sort_by(|a, b| b.cost.total_cmp(&a.cost));
             report.rows.truncate(limit);
         }
-
-        let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
-        let select =
-            Select { selector, profile_type: Some(chosen.profile_type), type_parts: chosen.parts, ..everything };
-        add_spans(&mut report.rows, self.spans_by_name(select, SLOWEST).await?);
+        add_spans(&mut report.rows, spans);
         Ok(report)
     }
 

@@ -3,7 +3,7 @@
 use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::{Heatmap, HeatmapOptions, HeatmapSum, Observations, ValueRange, heatmap};
 use flamestore_flamegraph::series::Grid;
-use flamestore_model::{Fault, FaultId};
+use flamestore_model::{Fault, FaultId, SpanQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -42,7 +42,7 @@ impl Session {
         let profiles = wanted.over(self.limits.to_read(grid));
         let query = match counted {
             HeatmapValue::Profiles => Query::Points(profiles),
-            HeatmapValue::Spans => Query::Spans(profiles.select),
+            HeatmapValue::Spans => Query::Spans(SpanQuery::all(profiles.select)),
         };
         match self.read(query.clone()).await.and_then(observations) {
             Ok(observed) => blocking(move || heatmap(&observed, grid, &options)).await,

@@ -20,6 +20,7 @@ mod limits;
 pub mod lines;
 pub mod metadata;
 pub mod missing_names;
+mod origins;
 pub mod quantities;
 pub mod regressions;
 mod request;

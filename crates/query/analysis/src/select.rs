@@ -94,6 +94,7 @@ impl CheckedSelect {
             timed: false,
             uncached: false,
             origins: false,
+            joins_points: false,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),
                 selector: self.selector.clone(),

@@ -40,7 +40,7 @@ pub struct Session {
 pub(crate) struct Results<'a> {
     queries: slice::Iter<'a, Query>,
     parts: AnswerStream<'a>,
-    session: &'a Session,
+    pub(crate) session: &'a Session,
 }
 
 impl Session {

@@ -5,10 +5,10 @@ use std::sync::Arc;
 
 use flamestore_compare::sample_value;
 use flamestore_contract::{Answer, Query, QueryResult};
-use flamestore_flamegraph::heatmap::Observation;
+use flamestore_flamegraph::heatmap::{Observation, OmittedSpans};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Measure;
-use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, TreeQuery};
+use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, SpanQuery, TimeRange, TreeQuery};
 use flamestore_report::spans::{SPAN_NAME, SpanName, SpanReport, SpanRow};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
@@ -22,6 +22,8 @@ const SPAN_BYTES: usize = 512;
 const MAX_NAMES: usize = 10_000;
 /// The usual cost of a name is below one sample if at most this part of its spans has a second one.
 const MAX_WITH_SECOND_SAMPLE: f64 = 0.25;
+/// Spans with that part have this many samples on average, if these occur at random.
+const MAX_MEAN_SAMPLES: f64 = 1.3;
 /// The sampling period in seconds of profilers whose values do not show it.
 const USUAL_PERIOD: f64 = 0.01;
 
@@ -42,7 +44,7 @@ impl Session {
 
     /// Returns all names, and as rows the `limit` most expensive spans of each.
     pub(crate) async fn spans_by_name(&self, select: Select, limit: usize) -> Result<SpanReport, Fault> {
-        let table = self.span_table(Query::Spans(select), None, limit).await?;
+        let table = self.span_table(Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit).await?;
         blocking(move || {
             let mut counts: HashMap<NameKey, usize> = HashMap::default();
             table.finish(|span| {
@@ -58,22 +60,21 @@ impl Session {
         let SpansRequest { select, readings, limit } = request;
         let read = |query, id| self.span_table(query, id, limit);
         if readings.is_empty() {
-            let table = read(Query::Spans(select), None).await?;
+            let table = read(Query::Spans(SpanQuery { select, largest: Some(limit) }), None).await?;
             return blocking(move || table.first_rows(limit)).await;
         }
         let totals = |select| Query::Points(TreeQuery::whole(select));
+        let spans = |select| Query::Spans(SpanQuery::all(select));
         for id in readings {
             let select = select.clone();
             let table = match id {
-                AnyId::Span(span) => read(Query::Spans(Select { span_ids: vec![span], ..select }), Some(id)).await?,
+                AnyId::Span(span) => read(spans(Select { span_ids: vec![span], ..select }), Some(id)).await?,
                 AnyId::Profile(one) => read(totals(Select { profile_ids: vec![one], ..select }), Some(id)).await?,
                 AnyId::Trace(trace) => {
                     let select = Select { trace_ids: vec![trace], ..select };
                     let totals = read(totals(select.clone()), Some(id)).await?;
-                    if totals.matched == 0 {
-                        continue;
-                    }
-                    read(Query::Spans(select), Some(id)).await?.with_rest_of(totals)
+                    let Some(range) = totals.range else { continue };
+                    read(spans(Select { range, ..select }), Some(id)).await?.with_rest_of(totals)
                 }
             };
             if table.matched > 0 {
@@ -121,28 +122,33 @@ struct Table {
     max_spans: usize,
     spans: HashMap<Key, Span>,
     matched: usize,
+    /// The times of all observations.
+    range: Option<TimeRange>,
     names: HashMap<NameKey, SpanName>,
 }
 
 impl Table {
     fn add_part(&mut self, part: Answer<QueryResult>) -> Result<(), Fault> {
         if let QueryResult::Spans(all) = part.value {
-            all.into_iter().for_each(|series| self.add(&series.labels, series.observed.into_iter()));
+            all.into_iter().for_each(|series| self.add(&series.labels, series.observed.into_iter(), series.omitted));
             return Ok(());
         }
         for series in part.points()?.value {
-            self.add(&series.labels, series.points.iter().map(Observation::of_profile));
+            self.add(&series.labels, series.points.iter().map(Observation::of_profile), OmittedSpans::default());
         }
         Ok(())
     }
 
-    fn add(&mut self, labels: &Labels, observed: impl Iterator<Item = Observation>) {
+    fn add(&mut self, labels: &Labels, observed: impl Iterator<Item = Observation>, omitted: OmittedSpans) {
         let [profile_type, service] = [PROFILE_TYPE, SERVICE_NAME].map(|name| labels.get(name).unwrap_or_default());
         let profile_type = Arc::<str>::from(profile_type);
         let service = Arc::<str>::from(service);
         let matched_before = self.matched;
-        let mut total = 0_i64;
+        self.matched += omitted.count as usize;
+        let mut total = omitted.total;
         for one in observed {
+            let instant = TimeRange { from_nanos: one.time_nanos, to_nanos: one.time_nanos };
+            self.range = Some(self.range.map_or(instant, |range| range.span(instant)));
             let key = Key { profile_type: profile_type.clone(), service: service.clone(), span_id: one.span_id };
             let span = self.spans.entry(key).or_insert_with(|| {
                 self.matched += 1;
@@ -209,11 +215,11 @@ impl Table {
                     *longer.entry(key).or_default() += usize::from(span.first.value as f64 >= 1.5 * period);
                 }
             }
-            // The table may have dropped cheap spans with several samples, which only the mean shows.
+            // The table may lack cheap spans with several samples, which only the mean shows.
             let is_complete = self.spans.len() == self.matched;
             for (key, count) in longer {
                 if let Some(usual) = self.names.get_mut(&key) {
-                    let has_low_mean = (usual.total as f64) < 2.0 * period * usual.spans as f64;
+                    let has_low_mean = (usual.total as f64) < MAX_MEAN_SAMPLES * period * usual.spans as f64;
                     usual.is_usual_below_sample =
                         count as f64 <= MAX_WITH_SECOND_SAMPLE * usual.spans as f64 && (is_complete || has_low_mean);
                 }
@@ -283,7 +289,7 @@ mod tests {
             let value = (span_id * 37 % 101) as i64;
             Observation { time_nanos: 1, value, profile_id: ProfileId::default(), span_id, trace_id: 0 }
         };
-        table.add(&Labels::from_pairs([(SPAN_NAME, "pay")]), (1..=100).map(span));
+        table.add(&Labels::from_pairs([(SPAN_NAME, "pay")]), (1..=100).map(span), OmittedSpans::default());
         assert!(table.spans.len() <= 10);
         let report = table.first_rows(3);
         assert_eq!(report.rows.iter().map(|row| row.value).collect::<Vec<_>>(), [100, 99, 98]);

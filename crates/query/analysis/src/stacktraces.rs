@@ -2,8 +2,7 @@
 
 use bytes::Bytes;
 use flamestore_contract::Query;
-use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, LibraryTotals, PprofMeta, ProfileMerge, Sandwich, Tree};
-use flamestore_model::frame::OwnCode;
+use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
 use flamestore_model::{Fault, FaultId, TimeRange};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -184,20 +183,6 @@ impl Session {
     /// Merges all matching samples without truncation.
     pub(crate) async fn tree(&self, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<Tree, Fault> {
         Ok(self.read(Query::Tree(wanted.within(range))).await?.tree()?.value)
-    }
-
-    /// Completes the answer to a query with [origins](flamestore_model::TreeQuery::origins). `service` is empty if there
-    /// are several. The request is partial if a reader has left origins out.
-    pub(crate) async fn with_origins(&self, tree: Tree, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
-        let limits = self.limits.clone();
-        let service = service.to_owned();
-        let separate = move || {
-            let own = OwnCode { prefixes: &limits.own_code, service: &service };
-            (tree.lacks_origins(), tree.with_origins_sharing(own, &totals))
-        };
-        let (lacks_origins, tree) = blocking(separate).await?;
-        self.note_truncation(lacks_origins);
-        Ok(tree)
     }
 
     pub(crate) async fn profile(

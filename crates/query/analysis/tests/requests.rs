@@ -157,14 +157,15 @@ fn everything() -> CheckedSelect {
     CheckedSelect::new(ProfileType::parse(CPU).unwrap(), Selector::default())
 }
 
+/// The trees have one read. The others come in pairs, because both sides are read at the same time.
 #[tokio::test]
-async fn a_comparison_makes_four_reads() {
+async fn a_comparison_makes_seven_reads() {
     let side = |start_ms| MergeRequest::new(everything(), start_ms, start_ms + 2 * HOUR_MS);
     let left = side(DEPLOY_MS - 2 * HOUR_MS);
     let right = side(DEPLOY_MS);
     let request = CompareRequest { left, right, limit: 10, search: Search::new("", Vec::new()) };
     let (report, reads) = Store::start().await.run(request).await;
-    assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 4));
+    assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 7));
     assert_eq!([report.left.sum, report.right.sum], [10, 11].map(|cores| 3 * cores * 2 * HOUR_MS * 1_000_000));
     assert!((report.change.unwrap() - 0.1).abs() < 1e-9, "{report:?}");
     assert_eq!(report.rows[0].costs, report.breakdown.map(|breakdown| breakdown.causes[0].costs));

@@ -3,6 +3,7 @@
 #[path = "../tests/blocks/held.rs"]
 mod held;
 #[path = "../tests/blocks/made.rs"]
+#[expect(dead_code, reason = "only tests use `over_hours`")]
 mod made;
 
 use std::sync::Arc;
@@ -28,6 +29,7 @@ fn block_meta() -> BlockMeta {
         ulid: flamestore_block::ulid::block_id(1_763_697_600_000, &[b"bench"]),
         tenant: TenantId::anonymous(),
         level: 0,
+        max_version: flamestore_block::VERSION,
         origin: Origin::default(),
         sources: vec![],
         origins: vec![],

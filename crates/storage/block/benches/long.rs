@@ -4,6 +4,7 @@
 #[path = "../tests/blocks/held.rs"]
 mod held;
 #[path = "../tests/blocks/made.rs"]
+#[expect(dead_code, reason = "only tests use `over_hours`")]
 mod made;
 
 use std::sync::Arc;
@@ -62,6 +63,7 @@ fn opened(hours: i64) -> Opened {
         ulid: flamestore_block::ulid::block_id(1_763_697_600_000, &[b"bench"]),
         tenant: tenant.clone(),
         level: 1,
+        max_version: flamestore_block::VERSION,
         origin: Origin::default(),
         sources: vec![],
         origins: vec![],

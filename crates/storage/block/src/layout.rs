@@ -1,4 +1,4 @@
-//! Version 1 of the block format: the files, their columns and the encoding of each column.
+//! The block format: the files, their columns and the encoding of each column.
 //!
 //! The encodings were chosen by measurements with profiles of five Go services (44,000 profiles, 6.0 million samples);
 //! see `docs/reference/block-format.md`. Readers must not rely on them, because each file describes its own encodings.
@@ -9,18 +9,39 @@ use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::TypePtr;
 
 use flamestore_flamegraph::summary::SectionScope;
-use flamestore_model::Fault;
+use flamestore_model::{Fault, TimeRange};
 
 use crate::refusal::unwritable;
 pub(crate) use summary::SummaryTable;
 
-/// The version that the writer uses. Readers accept all versions up to it.
-pub const VERSION: u32 = 1;
+/// The newest version. Readers accept all versions up to it. A block has the oldest version that can express it.
+pub const VERSION: u32 = 2;
+
+/// The version of flushed blocks, which every member of a cluster must be able to read.
+pub const FLUSHED_VERSION: u32 = 1;
+
+/// The first version in which the rows of a profile type can be sorted by hour.
+pub const BY_HOUR_SINCE: u32 = 2;
+
+pub(crate) const HOUR_NANOS: i64 = 3_600_000_000_000;
+
+/// Maximum number of hours of a profile type that is sorted by hour. A merge keeps pages of each.
+pub(crate) const MAX_HOURS: usize = 50;
+
+/// The number of the hour of a time, since the Unix epoch.
+pub(crate) fn hour_of(time_nanos: i64) -> i64 {
+    time_nanos.div_euclid(HOUR_NANOS)
+}
+
+/// The number of hours that a range touches.
+pub(crate) fn hour_count(range: TimeRange) -> usize {
+    (hour_of(range.to_nanos) - hour_of(range.from_nanos)).max(0) as usize + 1
+}
 
 /// Revision of the writer. Increase it if a compacted block with the same rows gets different bytes, for example after an
 /// update of a library. Its id depends on the revision, so two versions of the program never write different bytes
 /// under the same id during an upgrade.
-pub const REVISION: u32 = 8;
+pub const REVISION: u32 = 9;
 
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
@@ -53,7 +74,10 @@ pub(crate) enum Resolution {
     Tree,
     /// The whole block. There is one bucket for each series, or for all series of a profile type.
     Block,
+    /// There is one bucket for each series. If the rows are sorted by hour, there is also one for all series of a type,
+    /// which has totals like those of `Tree`.
     Hour,
+    /// Only blocks of versions up to 0.5 have it.
     FiveMinutes,
 }
 
@@ -66,14 +90,9 @@ impl Resolution {
     pub(crate) const fn nanos(self) -> Option<i64> {
         match self {
             Resolution::Tree | Resolution::Block => None,
-            Resolution::Hour => Some(3_600_000_000_000),
+            Resolution::Hour => Some(HOUR_NANOS),
             Resolution::FiveMinutes => Some(300_000_000_000),
         }
-    }
-
-    /// Maximum number of totals of a bucket. Adding them up needs up to 32 MiB for a tree, and 13 MiB for another bucket.
-    pub(crate) const fn max_totals(self) -> usize {
-        if matches!(self, Resolution::Tree) { 900_000 } else { 1 << 18 }
     }
 }
 
@@ -147,7 +166,7 @@ impl Column {
         }
     }
 
-    /// For the columns that a flame graph reads.
+    /// For the columns that a flame graph or a timeline reads.
     const fn with_small_pages(self, small_page_rows: usize) -> Self {
         Column { small_page_rows, ..self }
     }
@@ -185,6 +204,16 @@ pub(crate) const TRACE_ID: Column = ids("trace_id", 1);
 pub(crate) const ANNOTATION_KEY: Column = column("annotations.key_value.key", Encode::Dictionary);
 pub(crate) const ANNOTATION_VALUE: Column = column("annotations.key_value.value", Encode::Dictionary);
 
+/// The list of the hours of a series.
+pub(crate) const HOURS: [Column; 6] = [
+    column("hours.list.element.min_time", Encode::Delta),
+    column("hours.list.element.max_time", Encode::Delta),
+    column("hours.list.element.profile_count", Encode::Delta),
+    column("hours.list.element.first_profile", Encode::Delta),
+    column("hours.list.element.sample_count", Encode::Delta),
+    column("hours.list.element.first_sample", Encode::Delta),
+];
+
 /// The optional columns of a table.
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Optional {
@@ -193,6 +222,8 @@ pub(crate) struct Optional {
     pub(crate) traces: bool,
     /// For profiles.
     pub(crate) annotations: bool,
+    /// For series.
+    pub(crate) hours: bool,
 }
 
 impl Optional {
@@ -200,7 +231,8 @@ impl Optional {
     pub(crate) fn columns(self) -> impl Iterator<Item = Column> {
         let annotations = self.annotations.then_some([ANNOTATION_KEY, ANNOTATION_VALUE]);
         let links = [self.spans.then_some(SPAN_ID), self.traces.then_some(TRACE_ID)];
-        links.into_iter().flatten().chain(annotations.into_iter().flatten())
+        let hours = self.hours.then_some(HOURS);
+        links.into_iter().flatten().chain(annotations.into_iter().flatten()).chain(hours.into_iter().flatten())
     }
 }
 
@@ -299,14 +331,14 @@ impl Table {
                 column("profile_type", Dictionary),
                 column("series_id", Delta),
                 column("profile_row", Delta),
-                column("time", Delta),
+                column("time", Delta).with_small_pages(4 << 10),
                 // Measured durations fill a dictionary of a megabyte, which each read of a few pages would decode.
-                column("duration_nanos", Delta),
+                column("duration_nanos", Delta).with_small_pages(4 << 10),
                 // A page has several profile types of a service, so zstd can compress the ids that the types of one
                 // pprof share.
-                ids("profile_id", 3).with_pages(16 << 10),
-                column("total_value", Plain),
-                column("sample_count", Plain),
+                ids("profile_id", 3).with_pages(16 << 10).with_small_pages(4 << 10),
+                column("total_value", Plain).with_small_pages(4 << 10),
+                column("sample_count", Plain).with_small_pages(4 << 10),
             ],
             Table::Samples => vec![
                 Column { statistics: true, ..bulk("profile_row", Delta, 1) },
@@ -375,28 +407,30 @@ impl Table {
     /// The schema, in the text form of the Parquet format.
     pub(crate) fn schema(self, optional: Optional) -> Result<TypePtr, Fault> {
         let service = if self == Table::SpanFilters { "" } else { "required binary service_name (STRING);" };
+        // A series that is sorted by hour has no single place. The nulls also stop a reader of version 1.
+        let place = if optional.hours { "optional" } else { "required" };
         let own = match self {
             Table::SpanFilters => "required int64 first_sample (INTEGER(64,false)); required binary bloom_filter;",
             Table::Summary(_, table) => &table.schema(),
-            Table::Series => {
+            Table::Series => &format!(
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
                  required int64 fingerprint (INTEGER(64,false));
-                 required group labels (MAP) { repeated group key_value {
+                 required group labels (MAP) {{ repeated group key_value {{
                    required binary key (STRING);
-                   required binary value (STRING); } }
+                   required binary value (STRING); }} }}
                  required int64 min_time (TIMESTAMP(NANOS,true));
                  required int64 max_time (TIMESTAMP(NANOS,true));
                  required int32 profile_count (INTEGER(32,false));
-                 required int32 first_profile (INTEGER(32,false));
+                 {place} int32 first_profile (INTEGER(32,false));
                  required int64 sample_count (INTEGER(64,false));
-                 required int64 first_sample (INTEGER(64,false));
+                 {place} int64 first_sample (INTEGER(64,false));
                  required int64 total_value;
-                 required group instance {
+                 required group instance {{
                    required int32 id (INTEGER(32,false));
                    required boolean has_unique_times;
-                   required boolean has_durations; }"
-            }
+                   required boolean has_durations; }}"
+            ),
             Table::Profiles => {
                 "required binary profile_type (STRING);
                  required int32 series_id (INTEGER(32,false));
@@ -473,14 +507,28 @@ impl Table {
             }
             false => "",
         };
-        let text = format!("message {} {{ {service} {own} {span} {trace} {annotations} }}", self.name());
+        let hours = match optional.hours {
+            true => {
+                "required group hours (LIST) { repeated group list { required group element {
+                   required int64 min_time (TIMESTAMP(NANOS,true));
+                   required int64 max_time (TIMESTAMP(NANOS,true));
+                   required int32 profile_count (INTEGER(32,false));
+                   required int32 first_profile (INTEGER(32,false));
+                   required int64 sample_count (INTEGER(64,false));
+                   required int64 first_sample (INTEGER(64,false));
+                 } } }"
+            }
+            false => "",
+        };
+        let text = format!("message {} {{ {service} {own} {span} {trace} {annotations} {hours} }}", self.name());
         parse_message_type(&text).map(TypePtr::from).map_err(unwritable(self.file()))
     }
 
     /// The columns that rows are sorted by, as indexes of [`Table::columns`].
-    pub(crate) const fn sorted_by(self) -> &'static [i32] {
+    pub(crate) const fn sorted_by(self, version: u32) -> &'static [i32] {
         match self {
             Table::Series => &[0, 1, 2],
+            Table::Profiles if version >= BY_HOUR_SINCE => &[0, 1, 3],
             Table::Profiles => &[0, 1, 2, 4, 6],
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],

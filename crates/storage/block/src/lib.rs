@@ -16,7 +16,7 @@ pub mod ulid;
 pub mod upload;
 pub mod write;
 
-pub use layout::{REVISION, VERSION};
+pub use layout::{BY_HOUR_SINCE, FLUSHED_VERSION, REVISION, VERSION};
 pub use meta::{Meta, Origin};
 pub use read::{Block, BlockCache, Hidden, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
 pub use shard::Shard;

@@ -1,4 +1,4 @@
-//! `meta.json`: the description of a block and the checksums of its files. Version 1.
+//! `meta.json`: the description of a block and the checksums of its files.
 
 use std::collections::{BTreeMap, HashSet};
 use std::hash::Hash;
@@ -9,7 +9,7 @@ use flamestore_model::{AskedType, Fault, Select, TenantId, TimeRange};
 use flamestore_objstore::sealed;
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::layout::{Resolution, Table, VERSION};
+use crate::layout::{BY_HOUR_SINCE, MAX_HOURS, Resolution, Table, VERSION, hour_count};
 use crate::refusal::corrupt;
 use crate::shard::Shard;
 use crate::ulid::Ulid;
@@ -226,6 +226,10 @@ impl Rows {
         self.first..self.first.saturating_add(self.count)
     }
 
+    pub(crate) fn covers(self, part: &std::ops::Range<u64>) -> bool {
+        self.first <= part.start && part.end <= self.range().end
+    }
+
     fn is_none(&self) -> bool {
         self.count == 0
     }
@@ -327,6 +331,11 @@ impl Meta {
 
     pub fn range(&self) -> TimeRange {
         TimeRange { from_nanos: self.min_time_nanos, to_nanos: self.max_time_nanos }
+    }
+
+    /// The largest number of places in which the rows of one series can be.
+    pub fn places_of_series(&self) -> u64 {
+        if self.version < BY_HOUR_SINCE { 1 } else { hour_count(self.range()).min(MAX_HOURS) as u64 }
     }
 
     /// Returns whether a service of the block may have a matching profile, by its name, profile types and time range.

@@ -22,6 +22,7 @@ mod object;
 mod pages;
 mod pick;
 mod pieces;
+mod points;
 mod rollup;
 mod rows;
 mod runs;
@@ -30,6 +31,7 @@ mod samples;
 mod series;
 pub mod source;
 mod span_filters;
+mod spans;
 mod summary;
 mod sums;
 mod symbols;
@@ -39,10 +41,9 @@ mod verify;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Filter, MatchOp, Note, Point, Select, SeriesPoints, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, Filter, MatchOp, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
@@ -58,7 +59,6 @@ pub use naming::{NameSources, Naming};
 pub use rows::{FetchedRows, MAX_FETCHED_ROWS, ProfileIds};
 pub use runs::{RunStart, SeriesRun};
 pub use sampled::SampleRead;
-pub use samples::FETCH_ROWS;
 pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
@@ -66,7 +66,8 @@ use crate::meta::{DatasetMeta, Meta};
 use batches::{Keeps, batches, read_all};
 use pick::Detail;
 use pieces::Matching;
-use sums::ProfileSamples;
+use rollup::Joining;
+use sums::StackSums;
 use symbols::StackNames;
 
 /// Loads something for each dataset of a batch.
@@ -85,8 +86,6 @@ pub struct Block {
     hidden: Arc<[Hidden]>,
     /// Whether to ignore roll-ups and span filters.
     raw_only: bool,
-    /// Whether the query tells stacks apart only by their functions.
-    by_function: bool,
     /// The datasets that this process answers for, as sorted ranges of indexes in [`Meta::datasets`]. `None` means all.
     share: Option<Arc<[Range<usize>]>>,
     /// The datasets that one step of a query reads.
@@ -109,7 +108,6 @@ impl Block {
             cache,
             hidden: Arc::default(),
             raw_only: false,
-            by_function: false,
             share: None,
             datasets: 0..usize::MAX,
             naming: None,
@@ -176,88 +174,14 @@ impl Block {
             let mut matching = self.matching(&batch, filter).await?;
             for Matching { rows, pieces, .. } in &mut matching {
                 let whole = pieces.extract_if(.., |piece| {
-                    filter.takes_all(rows[piece.row].range) && hidden::times(&self.hidden, rows, piece.row).is_empty()
+                    filter.takes_all(piece.range) && hidden::times(&self.hidden, rows, piece.row).is_empty()
                 });
-                found = whole.map(|piece| rows[piece.row].range).chain(found).reduce(TimeRange::span);
+                found = whole.map(|piece| piece.range).chain(found).reduce(TimeRange::span);
             }
             let profiles =
                 self.pick(&matching, filter, Detail::Profiles).await?.into_iter().flat_map(|picked| picked.profiles);
             let times = profiles.map(|p| TimeRange { from_nanos: p.time_nanos, to_nanos: p.time_nanos });
             found = times.chain(found).reduce(TimeRange::span);
-        }
-        Ok(found)
-    }
-
-    /// The times and totals of the matching profiles, sorted by time. Totals include only matching samples. Profiles
-    /// without a matching sample are skipped, unless the query is timed.
-    pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
-        let filter = &Filter::new(&query.select);
-        self.read_profiles(filter, |matching| self.points_of(matching, filter, query).boxed()).await
-    }
-
-    async fn points_of(
-        &self,
-        matching: Vec<Matching>,
-        filter: &Filter<'_>,
-        query: &TreeQuery,
-    ) -> Result<Vec<SeriesPoints>, Fault> {
-        let detail = if query.timed { Detail::Durations } else { Detail::Profiles };
-        let picked = self.pick(&matching, filter, detail).await?;
-        let mut sums = None;
-        if query.reads_samples() {
-            let samples = ProfileSamples::of(&matching, &picked);
-            sums = Some(self.profile_sums(samples, filter, &query.stacks).await?.into_iter());
-        }
-        let mut found = Vec::new();
-        for (of, picked) in matching.iter().zip(picked) {
-            let mut profiles = picked.profiles.into_iter();
-            let mut annotations = picked.annotations.into_iter();
-            for series in picked.series {
-                let mut points = Vec::with_capacity(series.profiles);
-                let mut notes = Vec::new();
-                for profile in profiles.by_ref().take(series.profiles) {
-                    let annotations = annotations.next();
-                    let total = sums.as_mut().map_or(Some(profile.total), |sums| sums.next().flatten());
-                    let Some(total) = total.or(query.timed.then_some(0)) else { continue };
-                    points.push(Point { total, ..profile });
-                    if let Some(annotations) = annotations {
-                        let time_nanos = profile.time_nanos;
-                        notes.extend(annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
-                    }
-                }
-                if !points.is_empty() {
-                    found.push(SeriesPoints { labels: query.labels_of(of.rows.labels(series.row)), points, notes });
-                }
-            }
-        }
-        Ok(found)
-    }
-
-    /// The total of each span in each matching profile. Samples without a span are skipped.
-    pub async fn spans(&self, select: &Select) -> Result<Vec<ObservedSeries>, Fault> {
-        let filter = &Filter::new(select);
-        self.read_profiles(filter, |matching| self.spans_of(matching, filter).boxed()).await
-    }
-
-    async fn spans_of(&self, matching: Vec<Matching>, filter: &Filter<'_>) -> Result<Vec<ObservedSeries>, Fault> {
-        let picked = self.pick(&matching, filter, Detail::Profiles).await?;
-        let mut sums = self.span_sums(&picked, filter).await?.into_iter();
-        let mut found = Vec::new();
-        for (of, picked) in matching.iter().zip(&picked) {
-            let mut profiles = picked.profiles.iter();
-            for series in &picked.series {
-                let mut observed = Vec::new();
-                for (profile, sums) in profiles.by_ref().take(series.profiles).zip(sums.by_ref()) {
-                    let time_nanos = profile.time_nanos;
-                    let profile_id = profile.profile_id;
-                    for ((span_id, trace_id), value) in sums {
-                        observed.push(Observation { time_nanos, value, profile_id, span_id, trace_id });
-                    }
-                }
-                if !observed.is_empty() {
-                    found.push(ObservedSeries { labels: of.rows.labels(series.row).to_labels(), observed });
-                }
-            }
         }
         Ok(found)
     }
@@ -280,19 +204,19 @@ impl Block {
         shared: &mut SharedSums,
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
-        let block = Block { by_function: true, ..self.clone() };
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let load: Load<StackNames> = match (query.origins, query.uncached) {
                 (true, _) => |block, batch| block.names_with_origins_of(batch).boxed(),
                 (false, true) => |block, batch| block.uncached_names_of(batch).boxed(),
                 (false, false) => |block, batch| block.names_of(batch).boxed(),
             };
-            let batch = block.sums_with(&batch, filter, place, load).await?;
+            let batch = self.sums_with(&batch, filter, Joining::Lines, place, load).await?;
             let mut merger = std::mem::take(into);
             let mut sums = std::mem::take(shared);
             let stacks = query.stacks.clone();
             (*into, *shared) = try_blocking(move || {
                 for (_, values, names) in batch {
+                    let Some(values) = values.by_stack() else { continue };
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         StackNames::Shared(names) => sums.add(&names, &values),
@@ -315,12 +239,14 @@ impl Block {
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let batch = self.sums_with(&batch, filter, None, |block, batch| block.symbols_of(batch).boxed()).await?;
+            let load: Load<_> = |block, batch| block.symbols_of(batch).boxed();
+            let batch = self.sums_with(&batch, filter, Joining::Series, None, load).await?;
             let mut sums = std::mem::take(into);
             let stacks = query.stacks.clone();
             let meta = self.meta.clone();
             *into = try_blocking(move || {
                 for (dataset, values, all) in batch {
+                    let Some(values) = values.by_stack() else { continue };
                     let sum = of_service(&mut sums, &meta.datasets[dataset].service_name);
                     sum.add(&all.symbols, all.translate(values), &stacks);
                 }
@@ -336,23 +262,24 @@ impl Block {
     }
 
     /// Returns each dataset with the sums of its matching samples by stack, and with the symbols that `load` returns.
-    /// Datasets without matching profiles are omitted.
     async fn sums_with<T>(
         &self,
         batch: &[usize],
         filter: &Filter<'_>,
+        joining: Joining,
         place: Option<QueryPlace<'_>>,
         load: Load<T>,
-    ) -> Result<Vec<(usize, Vec<i64>, T)>, Fault> {
+    ) -> Result<Vec<(usize, StackSums, T)>, Fault> {
         let batch = &self.with_matching_series(batch, filter).await?;
-        if batch.is_empty() {
-            return Ok(Vec::new());
-        }
+        let sums = self.stack_sums_at(batch, filter, joining, place).boxed();
+        let (sums, symbols) = futures::try_join!(sums, self.load_in_parts(batch, load))?;
+        Ok(batch.iter().zip(sums).zip(symbols).map(|((dataset, sums), symbols)| (*dataset, sums, symbols)).collect())
+    }
+
+    async fn load_in_parts<T>(&self, batch: &[usize], load: Load<T>) -> Result<Vec<T>, Fault> {
         let parts = batches(batch.iter().copied(), |dataset| self.symbol_rows(*dataset));
         let loads = parts.iter().map(|part| load(self, part)).collect();
-        let (sums, symbols) = futures::try_join!(self.stack_sums_at(batch, filter, place).boxed(), read_all(loads))?;
-        let each = batch.iter().zip(sums).zip(symbols);
-        Ok(each.filter_map(|((dataset, sums), symbols)| Some((*dataset, sums?, symbols))).collect())
+        read_all(loads).await
     }
 
     /// Drops the datasets that a label such as `namespace` excludes, so that their symbols are not loaded. That costs a round
@@ -370,9 +297,11 @@ impl Block {
 
     /// The datasets of this view of the block that may have matching profiles, with their indexes.
     fn candidates(&self, filter: &Filter<'_>) -> impl Iterator<Item = (usize, &DatasetMeta)> {
-        let datasets = self.meta.datasets.iter().enumerate();
-        datasets
-            .filter(move |(i, dataset)| self.datasets.contains(i) && self.has_dataset(*i) && admits(filter, dataset))
+        self.meta.datasets.iter().enumerate().filter(move |(dataset, _)| self.is_candidate(*dataset, filter))
+    }
+
+    fn is_candidate(&self, dataset: usize, filter: &Filter<'_>) -> bool {
+        self.datasets.contains(&dataset) && self.has_dataset(dataset) && admits(filter, &self.meta.datasets[dataset])
     }
 }
 

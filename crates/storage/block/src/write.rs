@@ -3,6 +3,8 @@
 //! Rows have one canonical order, so that the same profiles always give the same bytes. This module sorts heads; a
 //! merge of blocks must provide sorted rows ([`stream`]). This code is hot; `benches/block.rs` measures it.
 
+mod dataset;
+mod hours;
 mod in_memory;
 mod input;
 mod instances;
@@ -19,7 +21,7 @@ mod symbols;
 pub(crate) mod table;
 
 use flamestore_memory::Scratch;
-use flamestore_model::{Fault, Labels, TenantId};
+use flamestore_model::{Fault, TenantId};
 use flamestore_stacks::FRAME_RULES;
 use parquet::data_type::ByteArray;
 
@@ -27,17 +29,19 @@ pub use input::{DatasetInput, ProfileInput, SeriesInput};
 pub use runs::MAX_GROUP_ROWS;
 pub use sink::{FileContent, MAX_HELD_BYTES};
 
-use crate::layout::{Packing, SPAN_FILTER_SAMPLES, Table, VERSION};
+use crate::layout::{BY_HOUR_SINCE, Packing, SPAN_FILTER_SAMPLES, Table};
 use crate::meta::{BlockStats, DatasetMeta, DatasetRows, Meta, Origin, Rows, share_lists};
 use crate::shard::Shard;
 use crate::ulid::Ulid;
+use dataset::DatasetWriter;
+use hours::Place;
 use in_memory::InMemoryDataset;
 use rollup::RollUps;
 use runs::Survey;
 use samples::Samples;
-use series::{ProfileRows, Series, changed};
+use series::{ProfileRows, Series};
 use span_filters::SpanFilters;
-use stream::{DatasetStream, Pass, ProfileSink};
+use stream::{DatasetStream, Pass};
 use symbols::{SymbolRows, SymbolTables};
 use table::{EncodeOptions, Encoded};
 
@@ -47,6 +51,8 @@ pub struct BlockMeta {
     pub ulid: Ulid,
     pub tenant: TenantId,
     pub level: u32,
+    /// The newest version of the format that it may have.
+    pub max_version: u32,
     pub origin: Origin,
     /// Sorted, like `origins`. Both are empty for flushed blocks.
     pub sources: Vec<Ulid>,
@@ -109,14 +115,16 @@ pub fn write_streams(
     }
     let mut surveys = Vec::with_capacity(datasets.len());
     for dataset in datasets.iter_mut() {
-        surveys.push(Survey::of(&mut **dataset)?);
+        surveys.push(Survey::of(&mut **dataset, block.max_version >= BY_HOUR_SINCE)?);
         on_progress(0)?;
     }
     if surveys.iter().all(|survey| survey.profiles == 0) {
         return Ok(None);
     }
     runs::check_sizes(&surveys)?;
-    let options = EncodeOptions { packing: Packing::of(block.level, surveys.len()), spill: spill.cloned() };
+    let is_by_hour = surveys.iter().flat_map(|survey| &survey.runs).any(|run| !run.hours.is_empty());
+    let version = if is_by_hour { BY_HOUR_SINCE } else { 1 };
+    let options = EncodeOptions { version, packing: Packing::of(block.level, surveys.len()), spill: spill.cloned() };
     let has_ids = surveys.iter().any(|survey| survey.spans || survey.traces);
     let has_filters = has_ids && surveys.iter().map(|survey| survey.samples).sum::<u64>() > SPAN_FILTER_SAMPLES;
     let mut writer = Writer {
@@ -127,12 +135,14 @@ pub fn write_streams(
         symbols: SymbolTables::new(&options)?,
         // Flushed blocks get no roll-ups, because they are soon compacted and their series are short.
         roll_ups: if block.level > 0 { Some(RollUps::new(&options)?) } else { None },
+        next: Place::default(),
+        options,
         on_progress,
     };
     let mut collected = DatasetCollector::default();
     for (dataset, survey) in datasets.iter_mut().zip(surveys).filter(|(_, survey)| survey.profiles > 0) {
         let rows = writer.dataset(&mut **dataset, &survey)?;
-        let rolled = writer.roll_ups.as_mut().map_or(Ok(DatasetRows::default()), RollUps::end_dataset)?;
+        let rolled = writer.roll_ups.as_mut().map(RollUps::end_dataset).unwrap_or_default();
         collected.add(dataset.service_name(), survey, &rows, rolled);
     }
     writer.finish(block, collected.datasets).map(Some)
@@ -146,6 +156,9 @@ struct Writer<'t> {
     symbols: SymbolTables,
     roll_ups: Option<RollUps>,
     span_filters: Option<SpanFilters>,
+    /// The place of the next profile that is written.
+    next: Place,
+    options: EncodeOptions,
     on_progress: &'t mut dyn FnMut(usize) -> Result<(), Fault>,
 }
 
@@ -154,20 +167,36 @@ impl Writer<'_> {
         let service = ByteArray::from(dataset.service_name());
         let same = self.roll_ups.as_mut().map(|roll_ups| &mut roll_ups.same_functions);
         let rows = self.symbols.dataset(&service, dataset, same)?;
-        self.report_progress()?;
+        self.report_progress(0)?;
         self.series.dataset()?;
         self.profiles.dataset()?;
-        let mut writing = Writing { writer: self, service, survey, written: 0, series: None, open: None };
+        let mut writing = DatasetWriter::new(self, service, survey);
         dataset.profiles(Pass::Write, &mut writing)?;
-        if writing.written < survey.series.len() {
-            return Err(changed());
-        }
-        self.report_progress()?;
+        writing.finish()?;
+        self.report_progress(0)?;
         Ok(rows)
     }
 
-    fn report_progress(&mut self) -> Result<(), Fault> {
-        let in_memory = self.series.held_bytes() + self.profiles.held_bytes();
+    /// Writes the rows of the next profile. Returns its place.
+    fn profile(
+        &mut self,
+        service: &ByteArray,
+        profile_type: &ByteArray,
+        series: u32,
+        profile: &ProfileInput<'_>,
+    ) -> Result<Place, Fault> {
+        let place = self.next;
+        self.next.advance(1, profile.stacks.len() as u64)?;
+        self.profiles.profile(service, profile_type, series, place.profile, profile)?;
+        self.samples.profile(service, place.profile, profile)?;
+        if let Some(filters) = &mut self.span_filters {
+            filters.profile(profile)?;
+        }
+        Ok(place)
+    }
+
+    fn report_progress(&mut self, other_bytes: usize) -> Result<(), Fault> {
+        let in_memory = self.series.held_bytes() + self.profiles.held_bytes() + other_bytes;
         let rolled = self.roll_ups.as_ref().map_or(0, RollUps::held_bytes);
         let filters = self.span_filters.as_ref().map_or(0, SpanFilters::held_bytes);
         (self.on_progress)(in_memory + self.samples.held_bytes() + self.symbols.held_bytes() + rolled + filters)
@@ -192,7 +221,7 @@ impl Writer<'_> {
         }
         let collected: Vec<_> = encoded.iter().map(|(table, encoded)| encoded.describe(table.file())).collect();
         let meta = Meta {
-            version: VERSION,
+            version: self.options.version,
             ulid: block.ulid,
             tenant: block.tenant.as_str().to_owned(),
             min_time_nanos: datasets.iter().map(|d| d.min_time_nanos).min().unwrap_or(0),
@@ -215,54 +244,6 @@ impl Writer<'_> {
         };
         let files = encoded.into_iter().map(|(table, encoded)| (table.file(), encoded.content)).collect();
         Ok(Written { files, meta })
-    }
-}
-
-/// Writes the profiles of one dataset.
-struct Writing<'w, 't> {
-    writer: &'w mut Writer<'t>,
-    service: ByteArray,
-    survey: &'w Survey,
-    /// The number of series so far.
-    written: usize,
-    /// The current series as long as it has no profile.
-    series: Option<(Labels, ByteArray)>,
-    /// Profile type and id of the current series after its first profile.
-    open: Option<(ByteArray, u32)>,
-}
-
-/// Number of profiles between two calls of `on_progress`.
-const PROGRESS_INTERVAL: u32 = 1 << 8;
-
-impl ProfileSink for Writing<'_, '_> {
-    fn series(&mut self, labels: &Labels, profile_type: &str) -> Result<(), Fault> {
-        self.series = Some((labels.clone(), ByteArray::from(profile_type)));
-        self.open = None;
-        Ok(())
-    }
-
-    fn profile(&mut self, profile: &ProfileInput<'_>) -> Result<(), Fault> {
-        let writer = &mut *self.writer;
-        if let Some((labels, profile_type)) = self.series.take() {
-            let survey = self.survey.series.get(self.written).ok_or_else(changed)?;
-            let instance = self.survey.instances.get(self.written).ok_or_else(changed)?;
-            self.written += 1;
-            let id = writer.series.series(&self.service, &profile_type, &labels, survey, instance)?;
-            if let Some(roll_ups) = &mut writer.roll_ups {
-                roll_ups.series(&self.service, &profile_type, id)?;
-            }
-            self.open = Some((profile_type, id));
-        }
-        let (profile_type, series) = self.open.as_ref().ok_or_else(changed)?;
-        let row = writer.profiles.profile(&self.service, profile_type, *series, profile)?;
-        writer.samples.profile(&self.service, row, profile)?;
-        if let Some(roll_ups) = &mut writer.roll_ups {
-            roll_ups.profile(profile)?;
-        }
-        if let Some(filters) = &mut writer.span_filters {
-            filters.profile(profile)?;
-        }
-        if row.is_multiple_of(PROGRESS_INTERVAL) { writer.report_progress() } else { Ok(()) }
     }
 }
 

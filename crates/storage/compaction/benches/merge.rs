@@ -39,6 +39,7 @@ fn main() {
                 ulid: flamestore_block::ulid::block_id(u64::from(part), &[b"bench"]),
                 tenant: tenant.clone(),
                 level: 0,
+                max_version: flamestore_block::VERSION,
                 origin: Origin { ingester: "i".into(), epoch: u64::from(part) },
                 sources: vec![],
                 origins: vec![],

@@ -26,7 +26,7 @@ use flamestore_block::meta::MAX_DELETIONS;
 use flamestore_block::read::source::BlockSource;
 use flamestore_block::ulid::block_id;
 use flamestore_block::write::stream::DatasetStream;
-use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, VERSION, Written, write_streams};
+use flamestore_block::{Block, BlockMeta, Origin, REVISION, Ulid, Written, write_streams};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_tasks::{Pacing, try_blocking};
@@ -100,6 +100,7 @@ struct Sources {
     blocks: Vec<Arc<BlockSource>>,
     tenant: TenantId,
     level: u32,
+    max_version: u32,
     applied_deletions: Vec<Ulid>,
     /// The memory for pages that are kept from one service to the next.
     page_budget: u64,
@@ -145,11 +146,12 @@ impl Merge {
         } else {
             BTreeSet::new()
         };
-        let parts = parts(&metas, id_of(&sorted, tenant, level, deletions), cuts, &days, limits);
+        let parts = parts(&metas, id_of(&sorted, tenant, level, limits.max_version, deletions), cuts, &days, limits);
         let sources = Sources {
             blocks,
             tenant: tenant.clone(),
             level,
+            max_version: limits.max_version,
             applied_deletions: applied_deletions(&sorted, deletions),
             page_budget: (resources.max_bytes / 2).saturating_sub(needs as u64),
             spill,
@@ -238,6 +240,7 @@ impl Sources {
             ulid: part.ulid,
             tenant: self.tenant.clone(),
             level: self.level,
+            max_version: self.max_version,
             origin: Origin::default(),
             sources: Vec::from_iter(BTreeSet::from_iter(sources.iter().map(|source| source.meta().ulid))),
             origins: Vec::from_iter(first_origin.map(|origin| origin.split_by(part.ulid))),
@@ -327,7 +330,7 @@ fn applied_deletions(sources: &[&Block], deletions: &BTreeSet<Ulid>) -> Vec<Ulid
     all.iter().skip(all.len().saturating_sub(MAX_DELETIONS)).copied().collect()
 }
 
-fn id_of(sources: &[&Block], tenant: &TenantId, level: u32, deletions: &BTreeSet<Ulid>) -> Ulid {
+fn id_of(sources: &[&Block], tenant: &TenantId, level: u32, max_version: u32, deletions: &BTreeSet<Ulid>) -> Ulid {
     let ids: BTreeSet<Ulid> = sources.iter().map(|b| b.meta().ulid).collect();
     let start = ids.first().map_or(0, |id| id.unix_ms());
     let bytes = |ids: &BTreeSet<Ulid>| ids.iter().flat_map(|id| id.0.to_be_bytes()).collect::<Vec<u8>>();
@@ -337,7 +340,7 @@ fn id_of(sources: &[&Block], tenant: &TenantId, level: u32, deletions: &BTreeSet
             b"compacted",
             tenant.as_str().as_bytes(),
             &level.to_le_bytes(),
-            &VERSION.to_le_bytes(),
+            &max_version.to_le_bytes(),
             &REVISION.to_le_bytes(),
             &bytes(&ids),
             &bytes(deletions),

@@ -63,7 +63,7 @@ impl Job {
 }
 
 /// Returns the jobs that can run now, most urgent first. Each block is in at most one job. `blocks` must not include
-/// quarantined blocks. Blocks in `rewrite` have deleted profiles; they are rewritten alone if no other job includes
+/// quarantined blocks. Blocks in `rewrite` have deleted profiles or too new a version; they are rewritten alone if no other job includes
 /// them. The jobs are final only if none of their sources is [brief](Meta::is_brief).
 pub fn plan(blocks: &[Meta], rewrite: &BTreeSet<Ulid>, now_ms: i64, config: &PlanConfig) -> Vec<Job> {
     let mut jobs = Vec::new();
@@ -189,7 +189,7 @@ fn batches<'a>(group: &[&'a Meta], config: &PlanConfig) -> Vec<Vec<&'a Meta>> {
 
 /// Estimates the memory for reading a source: pages of its largest dataset, and the footers of its files.
 pub fn memory(block: &Meta) -> u64 {
-    let pages = block.datasets.iter().map(|dataset| reader_bytes(&dataset.rows)).max().unwrap_or(0);
+    let pages = block.datasets.iter().map(|dataset| reader_bytes(block, &dataset.rows)).max().unwrap_or(0);
     pages + SOURCE_BYTES
 }
 

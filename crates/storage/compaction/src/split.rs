@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_block::ulid::block_id;
-use flamestore_block::{Meta, Shard, Ulid};
+use flamestore_block::{Meta, Shard, Ulid, VERSION};
 use flamestore_model::TimeRange;
 
 /// The limits of a compacted block. The default has none.
@@ -14,11 +14,13 @@ pub struct BlockLimits {
     pub max_bytes: u64,
     /// Maximum number of nodes of a service, in its trees of stacks and functions. A query reads all of them together.
     pub max_service_nodes: u64,
-    /// Maximum number of profiles of a service for each of its types. They are sorted by series, so a query that reads them
+    /// Maximum number of profiles of a service for each of its types. If they are sorted by series, a query that reads them
     /// in parts by time decodes all pages for each part.
     pub max_service_profiles: u64,
     /// 24 hours, or the longest range of compactions if that is longer.
     pub day_nanos: i64,
+    /// The newest version of the block format that may be written.
+    pub max_version: u32,
 }
 
 impl Default for BlockLimits {
@@ -28,6 +30,7 @@ impl Default for BlockLimits {
             max_service_nodes: u64::MAX,
             max_service_profiles: u64::MAX,
             day_nanos: i64::MAX,
+            max_version: VERSION,
         }
     }
 }

@@ -36,6 +36,7 @@ fn a_merge_of_very_many_stacks_stays_within_its_budget() {
             ulid: flamestore_block::ulid::block_id(u64::from(part), &[b"test"]),
             tenant: tenant.clone(),
             level: 0,
+            max_version: flamestore_block::VERSION,
             origin: Origin { ingester: "i".into(), epoch: u64::from(part) },
             sources: vec![],
             origins: vec![],

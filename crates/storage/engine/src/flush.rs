@@ -12,7 +12,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use flamestore_block::{
-    Block, BlockMeta, DatasetInput, ProfileInput, SeriesInput, Written, upload, write_block_counted,
+    Block, BlockMeta, DatasetInput, FLUSHED_VERSION, ProfileInput, SeriesInput, Written, upload, write_block_counted,
 };
 use flamestore_head::DatasetHead;
 use flamestore_memory::Reservation;
@@ -208,6 +208,7 @@ impl Store {
             ulid: self.block_of(epoch, tenant),
             tenant: tenant.clone(),
             level: 0,
+            max_version: FLUSHED_VERSION,
             origin: self.origin_of(epoch),
             sources: vec![],
             origins: vec![],

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use flamestore_block::ulid::block_id;
-use flamestore_block::{BlockMeta, Origin, Written, upload};
+use flamestore_block::{BlockMeta, FLUSHED_VERSION, Origin, Written, upload};
 use flamestore_contract::Presence;
 use flamestore_index::writers::{PARALLEL_METAS, PARALLEL_TENANTS};
 use flamestore_index::{Index, Snapshot, registrations, retire};
@@ -195,6 +195,7 @@ impl Engine {
             ulid: block_id(origin.epoch, &[&self.parts.rng.next_u128().to_le_bytes()]),
             tenant: tenant.clone(),
             level: 0,
+            max_version: FLUSHED_VERSION,
             origin: origin.clone(),
             sources: vec![],
             origins: vec![],

@@ -142,7 +142,7 @@ impl DatasetHead {
             .filter_map(|series| {
                 let rows = series.rows.iter().filter(|row| row.matches(&filter));
                 let observed: Vec<Observation> = rows.flat_map(of_row).collect();
-                (!observed.is_empty()).then(|| ObservedSeries { labels: series.labels.to_labels(), observed })
+                (!observed.is_empty()).then(|| ObservedSeries::new(series.labels.to_labels(), observed))
             })
             .collect()
     }

@@ -4,13 +4,16 @@
 use std::collections::BTreeMap;
 
 use flamestore_block::meta::BlockStats;
-use flamestore_block::{Meta, Origin, Shard, Ulid, VERSION};
+use flamestore_block::{Meta, Origin, Shard, Ulid};
 use serde::{Deserialize, Serialize};
 
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Brief {
     ulid: Ulid,
     level: u32,
+    /// The version of the block, unless it is 1.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    version: Option<u32>,
     /// The times of the first and the last profile.
     time_nanos: [i64; 2],
     #[serde(default, skip_serializing_if = "Shard::is_all")]
@@ -35,6 +38,7 @@ impl Brief {
         Brief {
             ulid: meta.ulid,
             level: meta.level,
+            version: (meta.version > 1).then_some(meta.version),
             time_nanos: [meta.min_time_nanos, meta.max_time_nanos],
             shard: meta.shard.clone(),
             stats: [series, profiles, samples, bytes],
@@ -44,7 +48,16 @@ impl Brief {
     }
 
     pub(crate) fn into_meta(self, tenant: &str) -> Meta {
-        let Brief { ulid, level, time_nanos: [min_time_nanos, max_time_nanos], shard, stats, epochs, deletions } = self;
+        let Brief {
+            ulid,
+            level,
+            version,
+            time_nanos: [min_time_nanos, max_time_nanos],
+            shard,
+            stats,
+            epochs,
+            deletions,
+        } = self;
         let ([series, profiles, samples, bytes], mut origins) = (stats, Vec::new());
         for (ingester, distances) in epochs {
             let mut epoch = 0u64;
@@ -54,7 +67,7 @@ impl Brief {
             }
         }
         Meta {
-            version: VERSION,
+            version: version.unwrap_or(1),
             ulid,
             tenant: tenant.to_owned(),
             min_time_nanos,

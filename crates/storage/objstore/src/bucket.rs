@@ -36,7 +36,7 @@ pub const REMOTE_GAP_BYTES: u64 = 512 << 10;
 /// The same limit for a local disk, where a request is a system call.
 pub const LOCAL_GAP_BYTES: u64 = 16 << 10;
 /// Number of concurrent range requests of one call.
-pub const MAX_PARALLEL_RANGES: usize = 8;
+pub const MAX_PARALLEL_RANGES: usize = 24;
 
 /// The result of a create-only put.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -20,7 +20,7 @@ use crate::results::PartCache;
 use crate::select::lists::{PointTable, SpanTable};
 use crate::select::memory::Bounds;
 use crate::select::profile_batch::ProfileBatch;
-use crate::select::trees::TreeBatch;
+use crate::select::tree_batch::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
@@ -118,7 +118,7 @@ impl ReadContext {
         Box::pin(async move {
             let snapshot = Box::pin(self.with_details(tenant, snapshot, queries)).await?;
             let mut profiles = ProfileBatch::new(self, tenant);
-            let trees = TreeBatch::of(self, tenant, queries);
+            let mut trees = TreeBatch::new(self, tenant, queries);
             let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
             let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };
             // The last query gets the snapshot itself, so that it can release the heads.
@@ -126,11 +126,8 @@ impl ReadContext {
                 let answer = match query {
                     Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
                     Query::Points(query) => self.list::<PointTable>(tenant, snapshot, query, out).await?,
-                    Query::Spans(select) => self.list::<SpanTable>(tenant, snapshot, select, out).await?,
-                    Query::Tree(query) => {
-                        let place = trees.clone().map(|batch| (batch, index));
-                        self.tree(tenant, snapshot, query, place).await?.map(QueryResult::Tree)
-                    }
+                    Query::Spans(query) => self.list::<SpanTable>(tenant, snapshot, query, out).await?,
+                    Query::Tree(query) => trees.answer(snapshot, query, index).await?.map(QueryResult::Tree),
                     Query::Profile(query) => {
                         profiles.answer(snapshot, query, &queries[index + 1..]).await?.map(QueryResult::Profile)
                     }

@@ -269,9 +269,9 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
     let profile_type = profile_type.as_ref().map(ToString::to_string);
     let call_site = &query.stacks.call_site;
     let frames = query.stacks.frames.patterns();
-    let origins = query.origins;
+    let form = (query.origins, query.joins_points);
     Some(format!(
-        "{kind} {origins} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"
+        "{kind} {form:?} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"
     ))
 }
 

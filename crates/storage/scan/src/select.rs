@@ -13,11 +13,12 @@ pub(crate) mod profile_batch;
 mod quantities;
 mod samples;
 mod series;
+pub(crate) mod tree_batch;
 pub(crate) mod trees;
 
 use std::sync::Arc;
 
-use flamestore_block::Block;
+use flamestore_block::{Block, SumsAhead};
 use flamestore_contract::Answer;
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_head::DatasetHead;
@@ -29,7 +30,7 @@ use crate::naming::SharedHead;
 use crate::read_context::ReadContext;
 use crate::results::canonical_query;
 use crate::select::memory::{Bounds, Costs};
-use crate::select::trees::{PlacedTree, TreeBatch, TreeSum};
+use crate::select::trees::{PlacedTree, TreeSum};
 use crate::snapshot::ReadSnapshot;
 
 /// A query result that is merged from heads and blocks.
@@ -93,13 +94,13 @@ pub(crate) trait Gather: Send + Sized + 'static {
 }
 
 impl ReadContext {
-    /// `place` is the index of the query among the trees of its read.
+    /// `place` has the sums that were computed ahead, and the index of the query in its read.
     pub(crate) async fn tree(
         &self,
         tenant: &TenantId,
         snapshot: ReadSnapshot,
         query: &TreeQuery,
-        place: Option<(Arc<TreeBatch>, usize)>,
+        place: Option<(Arc<SumsAhead>, usize)>,
     ) -> Result<Answer<Tree>, Fault> {
         let (sum, mut rest) =
             self.tree_sum(tenant, snapshot, PlacedTree { query: query.clone(), place }).await?.split();

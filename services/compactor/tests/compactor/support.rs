@@ -593,7 +593,7 @@ pub(crate) fn compactor(
                 clock.clone(),
                 Arc::new(()),
             ),
-            is_upgraded: Box::new(|| true),
+            oldest_protocol: Box::new(|| Some(u32::MAX)),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: setup.disk.clone(),

@@ -149,7 +149,7 @@ impl World {
                 clock.clone(),
                 Arc::new(()),
             ),
-            is_upgraded: Box::new(|| true),
+            oldest_protocol: Box::new(|| Some(u32::MAX)),
             name,
             memory: flamestore_memory::Budget::unlimited(),
             disk: Arc::new(FileSystem),

@@ -40,8 +40,11 @@ pub(crate) fn write(
     let pages = SerializedPageReader::new(source.clone(), chunk, rows, None)?;
     let mut reader = ColumnReaderImpl::<Int64Type>::new(chunk.column_descr_ptr(), Box::new(pages));
     let mut times = Vec::new();
-    reader.read_records(rows, None, None, &mut times)?;
+    let (mut definitions, mut repetitions) = (Vec::new(), Vec::new());
+    reader.read_records(rows, Some(&mut definitions), Some(&mut repetitions), &mut times)?;
     times.iter_mut().for_each(|time| *time += nanos);
-    to.typed::<Int64Type>().write_batch(&times, None, None)?;
+    // Only the hours of series are in a list.
+    let [definitions, repetitions] = [&definitions, &repetitions].map(|it| Some(&it[..]).filter(|it| !it.is_empty()));
+    to.typed::<Int64Type>().write_batch(&times, definitions, repetitions)?;
     Ok(to.close()?)
 }

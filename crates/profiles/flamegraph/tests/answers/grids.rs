@@ -175,7 +175,7 @@ fn heatmaps_of_spans_count_each_span() {
         trace_id: 0,
     };
     let labels = Labels::from_pairs([("service_name", "s")]);
-    let series = ObservedSeries { labels, observed: vec![span(1, 7), span(2, 1), span(2, 2)] };
+    let series = ObservedSeries::new(labels, vec![span(1, 7), span(2, 1), span(2, 2)]);
     let all = Observations::Spans(vec![series]);
     let options = HeatmapOptions { exemplars: true, ..HeatmapOptions::default() };
     let map = heatmap(&all, grid(0, 60_000, 30_000), &options);

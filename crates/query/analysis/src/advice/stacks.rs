@@ -3,12 +3,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::{CallSite, CallTree};
+use flamestore_flamegraph::summary::CodeAmount;
 use flamestore_flamegraph::{FrameOrigin, Tree};
+use flamestore_model::frame::function_of;
 use foldhash::HashMap;
 
 use super::rules::{
-    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule,
+    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule, rule_of,
 };
+
+// Each rule, and the two kinds of frames without one, have a bit in `amounts_by_rule`.
+const _: () = assert!(RULES.len() + 2 <= u64::BITS as usize);
 
 /// A slice with less CPU time shows nothing, and fewer slices cannot tell start-up from lasting work.
 const MIN_SLICE_SECONDS: f64 = 0.2;
@@ -174,6 +179,31 @@ impl Slice {
         }
         Slice { total: stacks.tree.total() as f64, without_code, waste }
     }
+}
+
+/// Returns the values of the functions of each [rule](rule_of) in a tree with origins. A stack counts once for a rule.
+pub(crate) fn amounts_by_rule(tree: &Tree) -> Vec<(&'static str, CodeAmount)> {
+    let mut amounts = Vec::<(&str, CodeAmount)>::new();
+    let mut known = HashMap::default();
+    // For each node, a bit for each position in `amounts` that its path has.
+    let mut paths = vec![0u64];
+    for ((node, name), total) in (0..).zip(tree.name_ids()).zip(tree.totals()).skip(1) {
+        let position = *known.entry((name, tree.origin(node))).or_insert_with(|| {
+            let FrameOrigin { library, file, .. } = tree.origin(node).filter(|_| !tree.is_cut(node))?;
+            let rule = rule_of(&function_of(tree.name_of(node)), library, file)?;
+            amounts.iter().position(|(other, _)| *other == rule).or_else(|| {
+                amounts.push((rule, CodeAmount::default()));
+                Some(amounts.len() - 1)
+            })
+        });
+        let above = paths[tree.parents()[node as usize] as usize];
+        paths.push(position.map_or(above, |at| above | 1 << at));
+        if let Some(at) = position {
+            amounts[at].1.own += tree.self_values()[node as usize] as f64;
+            amounts[at].1.total += if above >> at & 1 == 0 { total as f64 } else { 0.0 };
+        }
+    }
+    amounts
 }
 
 /// Returns the own function that is responsible for most stacks.

@@ -32,6 +32,8 @@ pub(super) struct Parts {
     pub(super) range: Option<TimeRange>,
     pub(super) labels: SideLabels,
     pub(super) summary: Summary,
+    /// By the label of the instances.
+    quantities: Option<Quantities>,
     /// The number of instances, or of the groups of instances that `parts` has some of.
     pub(super) instances: f64,
     /// The label values of these.
@@ -69,37 +71,23 @@ pub(super) struct Part {
 }
 
 impl Session {
-    pub(super) async fn parts_of_sides(&self, sides: [&MergeRequest; 2]) -> Result<[Parts; 2], Fault> {
+    pub(super) async fn parts_of_sides(&self, [left, right]: [&MergeRequest; 2]) -> Result<[Parts; 2], Fault> {
+        let parts = async |side, name| Box::pin(self.parts_of_side(side)).await.map_err(|fault| fault.at(name));
+        futures::try_join!(parts(left, "left"), parts(right, "right")).map(<[Parts; 2]>::from)
+    }
+
+    async fn parts_of_side(&self, side: &MergeRequest) -> Result<Parts, Fault> {
         // A side that is older than the maximum lookback has no parts.
-        let mut readable = Vec::new();
-        for (index, (side, name)) in sides.into_iter().zip(["left", "right"]).enumerate() {
-            readable.extend(side.range(&self.limits).map_err(|f| f.at(name))?.map(|range| (index, name, side, range)));
-        }
-        let mut label_queries = Vec::new();
-        for (.., side, range) in &readable {
-            label_queries
-                .push(Query::Labels(LabelQuery { select: side.wanted.over(*range).select, wanted: LabelsWanted::All }));
-        }
-        let mut series = self.read_all(&label_queries);
-        let mut queries = Vec::new();
-        let mut all_labels = Vec::new();
-        for (_, name, side, range) in &readable {
-            let labels = SideLabels::of(&series.next().await.map_err(|f| f.at(name))?.labels()?.value);
-            let group_by = Vec::from_iter(labels.instance.clone());
-            all_labels.push(labels);
-            let [start_ms, end_ms] = limits_ms(*range);
-            let step_ms = Some((end_ms - start_ms) / STEPS + 1);
-            let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
-            let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
-            queries.push(Query::Quantities(request.query(&self.limits).map_err(|f| f.at(name))?));
-        }
-        drop(series);
-        let (mut sums, mut parts) = (self.read_all(&queries), <[Parts; 2]>::default());
-        for ((index, name, side, range), labels) in readable.into_iter().zip(all_labels) {
-            parts[index] =
-                Parts::new(side, range, labels, &finished(sums.next().await.map_err(|f| f.at(name))?).await?);
-        }
-        Ok(parts)
+        let Some(range) = side.range(&self.limits)? else { return Ok(Parts::default()) };
+        let series = Query::Labels(LabelQuery { select: side.wanted.over(range).select, wanted: LabelsWanted::All });
+        let labels = SideLabels::of(&self.read(series).await?.labels()?.value);
+        let [start_ms, end_ms] = limits_ms(range);
+        let step_ms = Some((end_ms - start_ms) / STEPS + 1);
+        let group_by = Vec::from_iter(labels.instance.clone());
+        let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
+        let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
+        let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
+        Ok(Parts::new(side, range, labels, quantities))
     }
 }
 
@@ -113,6 +101,13 @@ impl Parts {
     pub(super) fn has_instances_of(&self, other: &Parts) -> bool {
         let shared = self.names.intersection(&other.names).count();
         shared > 0 && shared as f64 >= MIN_SAME_INSTANCES * self.names.len().max(other.names.len()) as f64
+    }
+
+    /// Returns its quantities if they are grouped by the label of the instances of a side.
+    pub(super) fn by_instances_of(&self, side: &Parts) -> Option<&Quantities> {
+        self.quantities
+            .as_ref()
+            .filter(|_| side.labels.instance.is_some() && self.labels.instance == side.labels.instance)
     }
 
     /// Returns false if the instance labels show that the other side has other processes.
@@ -133,7 +128,7 @@ impl Parts {
         limits.is_some_and(|[start_ms, end_ms]| start_ms < self.summary.first_ms && self.summary.last_ms < end_ms)
     }
 
-    fn new(side: &MergeRequest, range: TimeRange, labels: SideLabels, quantities: &Quantities) -> Parts {
+    fn new(side: &MergeRequest, range: TimeRange, labels: SideLabels, quantities: Quantities) -> Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let summary = quantities.total.summary;
         let query = |from_ms: i64, until_ms: i64| {
@@ -147,7 +142,7 @@ impl Parts {
             Part { query: TreeQuery { origins: true, ..query(limits[0], limits[1]) }, cost, is_slice: true }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
-        let groups = instances(quantities);
+        let groups = instances(&quantities);
         let count = groups.len().min(INSTANCES);
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
@@ -156,7 +151,7 @@ impl Parts {
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
         let instances = if count > 0 { groups.len() as f64 } else { summary.instances };
-        Parts { range: Some(range), labels, summary, names, instances, parts }
+        Parts { range: Some(range), labels, summary, quantities: Some(quantities), names, instances, parts }
     }
 }
 

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use flamestore_contract::{Answer, FoundSummary, Query, SummarySearch};
+use flamestore_flamegraph::LibraryTotals;
 use flamestore_flamegraph::quantity::{TreePart, tolerated_error};
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::frame::{function_of, is_interpreter_frame, selecting_name};
-use flamestore_model::{Fault, Matcher, Missing, TimeRange};
+use flamestore_model::{Fault, Matcher, Missing, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 
 use super::batches::batches;
@@ -18,6 +19,7 @@ use super::table::Table;
 use super::waste::add_waste;
 use super::{CostsRequest, NameSources};
 use crate::advice::BY_WASTE;
+use crate::origins::with_origins;
 use crate::session::{Session, with_visible_series};
 use crate::summaries::narrowed;
 use crate::summaries::plan::{ChosenSection, Content, Needs, Piece, Plan, Skipped, is_day};
@@ -213,15 +215,22 @@ impl Session {
 
     /// Adds the samples that no summary has.
     async fn add_samples(&self, mut table: Table, frames: &Frames) -> Result<Table, Fault> {
+        // The rules of advice need no lines, and the trees of its slices use the same names.
+        let is_waste = table.choice.by == BY_WASTE;
+        let as_query = if is_waste { with_origins } else { Query::Profile };
         for merges in frames.merges.chunks(MERGES_PER_READ) {
-            let queries: Vec<Query> = merges.iter().map(|merge| query_of(&frames.parts, merge)).collect();
-            let mut profiles = self.read_all(&queries);
+            let queries: Vec<Query> = merges.iter().map(|merge| as_query(query_of(&frames.parts, merge))).collect();
+            let mut results = self.read_all(&queries);
             for &Merge { part, profiles: TreePart { weight, .. }, .. } in merges {
-                let profile = profiles.next().await?.profile()?.value;
                 let all = frames.parts.clone();
                 let scales = Scales::of(all.side, frames.scales[part] * weight);
-                table =
-                    blocking(move || table.add_profile(&profile, &all.parts[part], scales).map(|()| table)).await??;
+                table = if is_waste {
+                    let tree = results.next_with_origins(&all.parts[part].service, LibraryTotals::default()).await?;
+                    blocking(move || table.add_waste_of(&tree, &all.parts[part], scales).map(|()| table)).await??
+                } else {
+                    let profile = results.next().await?.profile()?.value;
+                    blocking(move || table.add_profile(&profile, &all.parts[part], scales).map(|()| table)).await??
+                };
             }
         }
         Ok(table)
@@ -274,10 +283,10 @@ fn read_order<'a>(all: &'a Parts, merge: &Merge) -> impl Ord + use<'a> {
     (merge.is_usual.then_some((from_nanos, to_nanos, &part.value)), &part.service)
 }
 
-fn query_of(all: &Parts, merge: &Merge) -> Query {
+fn query_of(all: &Parts, merge: &Merge) -> TreeQuery {
     let mut query = all.wanted.over(merge.profiles.range);
     let part = &all.parts[merge.part];
     let own = all.group_by.iter().zip([&part.service, &part.value]).map(|(name, it)| Matcher::equal(name, it));
     query.select.selector.matchers.extend(own.chain(merge.profiles.matcher.clone()));
-    Query::Profile(query)
+    query
 }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::ProfileMerge;
 use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable};
 use flamestore_flamegraph::tree::OTHER;
+use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_model::frame::{
     CodeKind, Frame, OwnCode, function_of, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path,
     names_of, selecting_name,
@@ -17,7 +17,7 @@ use foldhash::{HashMap, HashSet};
 
 use super::rows::{Names, Rank, Row, RowName, Rows, Scales};
 use super::{CostsRequest, Part, Parts, RowChoice};
-use crate::advice::{BY_WASTE, rule_of};
+use crate::advice::{BY_WASTE, amounts_by_rule};
 
 /// The memory of the total of a library beside its name.
 const LIBRARY_BYTES: usize = 128;
@@ -79,13 +79,6 @@ impl RowChoice {
 
     /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
     fn row_of<'a>(&self, frame: &str, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
-        if self.by == BY_WASTE {
-            return rule_of(code.name, code.library, code.file).map(|rule| RowName {
-                name: value,
-                library: rule,
-                file: "",
-            });
-        }
         let is_function = |wanted: &String| {
             (frame.contains(wanted) || code.name.contains(wanted) || frame.contains(['<', '[']))
                 && names_of(frame).iter().any(|name| name == wanted)
@@ -195,6 +188,11 @@ impl Table {
     ) -> Result<(), Fault> {
         let name = RowName { name: &part.value, library: rule, file: "" };
         self.add_named(part, &[NamedAmount { name, kind: None, amount }], scales)
+    }
+
+    /// Adds the rules of advice in a tree with origins.
+    pub(super) fn add_waste_of(&mut self, tree: &Tree, part: &Part, scales: Scales) -> Result<(), Fault> {
+        amounts_by_rule(tree).into_iter().try_for_each(|(rule, amount)| self.add_waste(rule, amount, part, scales))
     }
 
     fn add_named(&mut self, part: &Part, rows: &[NamedAmount<'_>], scales: Scales) -> Result<(), Fault> {

@@ -11,7 +11,7 @@ use flamestore_report::regressions::{
 use flamestore_report::wording::{cost_unit, group, id, sentence};
 
 use super::history::StoredHistory;
-use crate::confined::Grown;
+use crate::confined::{Confined, Grown};
 
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection.
@@ -90,18 +90,16 @@ impl StoredHistory<'_> {
             old_part: found
                 .waiting
                 .map_or(odds(found.before.share) / odds(found.after.share), |it| it.before / it.after),
+            has_endpoints: self.has_endpoints,
+            // The search for locks does not count the affected instances.
+            instance_label: (self.instance_label.as_deref())
+                .filter(|_| found.affected_instances < found.instances || found.waiting.is_some()),
+            instances: Sides { before: None, after: None },
         };
-        if self.has_endpoints {
-            regression.endpoint = self.session.endpoint_of(&grown).await?;
-        }
-        // The search for locks does not count the affected instances.
-        if let Some(label) = &self.instance_label
-            && (found.affected_instances < found.instances || found.waiting.is_some())
-        {
-            regression.instance_names = self.session.instances_of(&grown, label).await?;
-            if !regression.instance_names.is_empty() {
-                regression.instances.affected = found.instances.min(regression.instance_names.len() as u32);
-            }
+        Confined { endpoint: regression.endpoint, instances: regression.instance_names } =
+            self.session.confine(&grown).await?;
+        if !regression.instance_names.is_empty() {
+            regression.instances.affected = found.instances.min(regression.instance_names.len() as u32);
         }
         Ok(())
     }

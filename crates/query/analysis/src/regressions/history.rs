@@ -30,6 +30,7 @@ use super::{RegressionRequest, Subject, workloads};
 use crate::confined::{has_endpoints, unless_refused};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
+use crate::origins::with_origins;
 use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -359,14 +360,12 @@ impl History for StoredHistory<'_> {
         scopes: &[HistoryScope],
         mut each: impl FnMut(Tree) + Send,
     ) -> Result<(), Fault> {
-        let query = |scope: &HistoryScope| {
-            Query::Tree(TreeQuery { origins: true, ..self.wanted(scope).within(self.readable(scope).map(without_end)) })
-        };
+        let query =
+            |scope: &HistoryScope| with_origins(self.wanted(scope).within(self.readable(scope).map(without_end)));
         let queries: Vec<Query> = scopes.iter().map(query).collect();
         let mut trees = self.session.read_all(&queries);
         for _ in scopes {
-            let tree = trees.next().await?.tree()?.value;
-            each(self.session.with_origins(tree, &self.subject.service, self.library_totals.clone()).await?);
+            each(trees.next_with_origins(&self.subject.service, self.library_totals.clone()).await?);
         }
         Ok(())
     }

@@ -1,19 +1,22 @@
 //! Sums the samples of a block for several trees in one pass.
 //!
-//! The trees of a read are computed one after the other, so that only one is in memory. The first one that needs a dataset
-//! also computes its sums for the later ones, which then decode no page.
+//! The trees of a read are computed one after the other, so that only one is in memory. Their sums are computed ahead, in all
+//! blocks at the same time, and their names are loaded into the cache. The trees then wait for no request.
 
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap};
 
 use flamestore_memory::Reservation;
-use flamestore_model::{Fault, Filter, Select};
+use flamestore_model::{Fault, Filter, TreeQuery};
+use futures::FutureExt;
 use parking_lot::Mutex;
 
+use crate::read::Block;
+use crate::read::batches::Keeps;
+use crate::read::rollup::Joining;
 use crate::read::sums::StackSums;
-use crate::read::{Block, admits};
 use crate::ulid::Ulid;
 
-/// The sums that wait for the later queries of one read.
+/// The sums that wait for the queries of one read.
 #[derive(Debug)]
 pub struct SumsAhead {
     state: Mutex<State>,
@@ -27,16 +30,16 @@ struct State {
     memory: Reservation,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Hash)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 struct SumsKey {
     query: usize,
     block: Ulid,
-    datasets: Vec<usize>,
+    dataset: usize,
 }
 
 #[derive(Debug)]
 struct Stored {
-    sums: Vec<StackSums>,
+    sums: StackSums,
     bytes: usize,
 }
 
@@ -45,8 +48,6 @@ struct Stored {
 pub struct QueryPlace<'a> {
     pub ahead: &'a SumsAhead,
     pub index: usize,
-    /// Returns the later queries that will read this block, with their indexes.
-    pub later: &'a (dyn Fn() -> Vec<(usize, &'a Select)> + Sync),
 }
 
 impl SumsAhead {
@@ -54,51 +55,87 @@ impl SumsAhead {
         SumsAhead { state: Mutex::new(State { sums: HashMap::new(), memory }), max_bytes }
     }
 
-    /// Also drops the sums that earlier queries did not need after all.
-    fn take(&self, key: &SumsKey) -> Option<Vec<StackSums>> {
-        let State { sums, memory } = &mut *self.state.lock();
-        let found = sums.remove(key);
-        let unused = sums.extract_if(|other, _| other.query < key.query).map(|(_, stored)| stored.bytes);
-        memory.set(memory.bytes() - unused.sum::<usize>() - found.as_ref().map_or(0, |stored| stored.bytes));
-        found.map(|stored| stored.sums)
+    /// Whether the sums of a query can be computed together with those of others.
+    pub fn can_share(query: &TreeQuery) -> bool {
+        !query.uncached && query.select.profile_ids.is_empty() && !query.select.filters_samples()
     }
 
-    /// Reserves the memory for sums. Returns false if they are stored already, or if there is no room.
-    fn reserve(&self, key: &SumsKey, bytes: usize) -> bool {
+    fn take(&self, key: SumsKey) -> Option<StackSums> {
         let State { sums, memory } = &mut *self.state.lock();
-        !sums.contains_key(key) && memory.bytes().saturating_add(bytes) <= self.max_bytes && memory.try_grow(bytes)
+        let Stored { sums, bytes } = sums.remove(&key)?;
+        memory.set(memory.bytes() - bytes);
+        Some(sums)
+    }
+
+    /// Returns false if there is no room.
+    fn reserve(&self, bytes: usize) -> bool {
+        let memory = &mut self.state.lock().memory;
+        memory.bytes().saturating_add(bytes) <= self.max_bytes && memory.try_grow(bytes)
     }
 }
 
 impl Block {
+    /// Prepares the trees of some queries that [can share](SumsAhead::can_share) a pass, each with its index in the read.
+    /// A query whose sums have no room reads them itself.
+    pub async fn sum_ahead(&self, queries: &[(usize, &TreeQuery)], ahead: &SumsAhead) -> Result<(), Fault> {
+        let filters = Vec::from_iter(queries.iter().map(|(_, query)| Filter::new(&query.select)));
+        let datasets: BTreeSet<usize> = filters.iter().flat_map(|it| self.candidates(it)).map(|(at, _)| at).collect();
+        for batch in self.series_batches(datasets, Keeps::Series) {
+            let mut plain = BTreeSet::new();
+            let mut with_origins = BTreeSet::new();
+            for ((_, query), filter) in queries.iter().zip(&filters) {
+                let own = Vec::from_iter(batch.iter().copied().filter(|dataset| self.is_candidate(*dataset, filter)));
+                let names = if query.origins { &mut with_origins } else { &mut plain };
+                names.extend(self.with_matching_series(&own, filter).await?);
+            }
+            let batch = Vec::from_iter(plain.union(&with_origins).copied());
+            let [plain, with_origins] = [plain, with_origins].map(Vec::from_iter);
+            futures::try_join!(
+                self.store_sums(&batch, queries, &filters, ahead).boxed(),
+                self.load_in_parts(&plain, |block, part| block.names_of(part).boxed()).boxed(),
+                self.load_in_parts(&with_origins, |block, part| block.names_with_origins_of(part).boxed()).boxed(),
+            )?;
+        }
+        Ok(())
+    }
+
+    async fn store_sums(
+        &self,
+        batch: &[usize],
+        queries: &[(usize, &TreeQuery)],
+        filters: &[Filter<'_>],
+        ahead: &SumsAhead,
+    ) -> Result<(), Fault> {
+        let mut keys = Vec::new();
+        let mut plans = Vec::new();
+        let all = self.plan_sums(batch, &Vec::from_iter(filters), Joining::Lines).await?;
+        for (plan, ((query, _), filter)) in all.into_iter().zip(queries.iter().zip(filters).cycle()) {
+            if self.is_candidate(plan.dataset, filter) && ahead.reserve(plan.bytes()) {
+                keys.push((SumsKey { query: *query, block: self.meta.ulid, dataset: plan.dataset }, plan.bytes()));
+                plans.push(plan);
+            }
+        }
+        let sums = self.stack_sums(&plans, &filters[0]).await?;
+        let stored = keys.into_iter().zip(sums).map(|((key, bytes), sums)| (key, Stored { sums, bytes }));
+        ahead.state.lock().sums.extend(stored);
+        Ok(())
+    }
+
     /// Returns the sums of each dataset for one query.
     pub(crate) async fn stack_sums_at(
         &self,
         batch: &[usize],
         filter: &Filter<'_>,
+        joining: Joining,
         place: Option<QueryPlace<'_>>,
     ) -> Result<Vec<StackSums>, Fault> {
-        let can_share = |filter: &Filter<'_>| !filter.looks_at_ids() && !filter.looks_at_samples();
-        let Some(QueryPlace { ahead, index, later }) = place.filter(|_| can_share(filter)) else {
-            return Ok(self.stack_sums(batch, &[filter]).await?.pop().unwrap_or_default());
+        let take = |&dataset: &usize| {
+            place.and_then(|place| place.ahead.take(SumsKey { query: place.index, block: self.meta.ulid, dataset }))
         };
-        let key = |query| SumsKey { query, block: self.meta.ulid, datasets: batch.to_vec() };
-        if let Some(sums) = ahead.take(&key(index)) {
-            return Ok(sums);
-        }
-        let stacks: u64 = batch.iter().map(|dataset| self.rows_of(*dataset).stacktraces.count + 1).sum();
-        let bytes = usize::try_from(stacks).unwrap_or(usize::MAX).saturating_mul(size_of::<i64>());
-        let reads_batch =
-            |filter: &Filter<'_>| batch.iter().all(|dataset| admits(filter, &self.meta.datasets[*dataset]));
-        let (indexes, others): (Vec<usize>, Vec<Filter<'_>>) = (later().into_iter())
-            .map(|(index, select)| (index, Filter::new(select)))
-            .filter(|(index, filter)| can_share(filter) && reads_batch(filter) && ahead.reserve(&key(*index), bytes))
-            .unzip();
-        let filters: Vec<&Filter<'_>> = others.iter().chain([filter]).collect();
-        let mut each = self.stack_sums(batch, &filters).await?;
-        let own = each.pop().unwrap_or_default();
-        let stored = indexes.into_iter().map(key).zip(each.into_iter().map(|sums| Stored { sums, bytes }));
-        ahead.state.lock().sums.extend(stored);
-        Ok(own)
+        let stored: Vec<Option<StackSums>> = batch.iter().map(take).collect();
+        let missing = Vec::from_iter(batch.iter().zip(&stored).filter(|(_, sums)| sums.is_none()).map(|(at, _)| *at));
+        let plans = self.plan_sums(&missing, &[filter], joining).await?;
+        let mut computed = self.stack_sums(&plans, filter).await?.into_iter();
+        Ok(stored.into_iter().filter_map(|sums| sums.or_else(|| computed.next())).collect())
     }
 }

@@ -45,7 +45,7 @@ pub fn batches_of<T>(max_rows: u64, items: impl IntoIterator<Item = T>, rows: im
 
 /// Divides the series of a large dataset, because a read decodes the times of all their profiles.
 fn divided(Matching { dataset, rows, pieces }: Matching) -> Vec<Matching> {
-    let parts = batches(pieces, |piece| (piece.profiles.end - piece.profiles.start).saturating_mul(ROWS_PER_PROFILE));
+    let parts = batches(pieces, |piece| piece.profile_count().saturating_mul(ROWS_PER_PROFILE));
     parts.into_iter().map(|pieces| Matching { dataset, rows: rows.clone(), pieces }).collect()
 }
 
@@ -60,6 +60,14 @@ pub(crate) enum Keeps {
     /// Series and the buckets of their roll-ups.
     Series,
     Profiles,
+}
+
+/// The matching profiles that a query needs.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Needed {
+    AllProfiles,
+    /// Those without a sample of the selected spans or traces may be left out.
+    ProfilesWithIds,
 }
 
 impl Block {
@@ -82,12 +90,19 @@ impl Block {
     pub(crate) async fn read_profiles<'a, T>(
         &'a self,
         filter: &'a Filter<'a>,
+        needed: Needed,
         read: impl Fn(Vec<Matching>) -> BoxFuture<'a, Result<Vec<T>, Fault>>,
     ) -> Result<Vec<T>, Fault> {
+        let uses_filters = needed == Needed::ProfilesWithIds && self.uses_span_filters(filter);
+        let mut tables = vec![Table::Profiles];
+        tables.extend([Table::SpanFilters, Table::Samples].into_iter().filter(|_| uses_filters));
         let mut found = Vec::new();
         for some in self.candidate_batches(filter, Keeps::Series).chunks(MAX_PARALLEL_BATCHES) {
-            let (matching, ()) = futures::join!(self.matching_of(some, filter), self.open_ahead(vec![Table::Profiles]));
-            let selected = matching?.into_iter().flat_map(divided);
+            let mut matching = futures::join!(self.matching_of(some, filter), self.open_ahead(tables.clone())).0?;
+            if uses_filters {
+                Box::pin(self.keep_pieces_with_ids(&mut matching, filter.links())).await?;
+            }
+            let selected = matching.into_iter().flat_map(divided);
             let reads =
                 batches(selected, |of| of.profile_rows().saturating_mul(ROWS_PER_PROFILE)).into_iter().map(&read);
             found.extend(read_all(reads.collect()).await?);

@@ -182,6 +182,14 @@ impl Checked {
         Ok(self.decode::<Int64Type>(path, rows)?.optional())
     }
 
+    pub(crate) fn u32_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i32>, Fault> {
+        self.decode::<Int32Type>(path, rows)
+    }
+
+    pub(crate) fn i64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<i64>, Fault> {
+        self.decode::<Int64Type>(path, rows)
+    }
+
     pub(crate) fn texts(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<ByteArray>, Fault> {
         self.decode::<ByteArrayType>(path, rows)
     }

@@ -1,5 +1,7 @@
 //! Estimates the cost of a query for a block.
 
+use std::collections::BTreeSet;
+
 use flamestore_model::{Cost, Fault, Filter, Select};
 use futures::future::BoxFuture;
 
@@ -7,6 +9,7 @@ use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::Keeps;
 use crate::read::pick::Detail;
+use crate::read::rollup::{Joining, by_table};
 use crate::read::sums::row_count;
 
 impl Block {
@@ -48,9 +51,7 @@ impl Block {
         let mut sum = 0.0;
         for of in self.matching_of(&self.candidate_batches(filter, Keeps::Series), filter).await? {
             for piece in &of.pieces {
-                let stored = of.rows[piece.row].range;
-                let profiles = piece.profiles.end - piece.profiles.start;
-                sum += (profiles as f64 * stored.share_in(select.range)).ceil();
+                sum += (piece.profile_count() as f64 * piece.range.share_in(select.range)).ceil();
             }
         }
         Ok(sum as u64)
@@ -61,16 +62,16 @@ impl Block {
     async fn exact_costs(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Cost>, Fault> {
         let mut matching = self.matching(batch, filter).await?;
         let all = self.pick(&matching, filter, Detail::Samples).await?;
-        let totals = self.roll_up(&mut matching, filter).await?;
+        let totals = self.roll_up(&mut matching, filter, Joining::Series).await?;
         let rest = self.pick(&matching, filter, Detail::Samples).await?;
         let mut costs = Vec::with_capacity(batch.len());
         for ((all, totals), rest) in all.iter().zip(totals).zip(rest) {
             let mut profile_bytes = self.bytes_of(Table::Samples, row_count(&rest.samples))?;
-            for (resolution, rows) in totals {
-                profile_bytes += self.bytes_of(Table::RollUpSamples(resolution), row_count(&rows))?;
+            for (table, rows) in by_table(&totals) {
+                profile_bytes += self.bytes_of(table, row_count(&rows))?;
             }
             let profiles = all.series.iter().map(|series| series.profiles as u64).sum();
-            let series = all.series.len() as u64;
+            let series = BTreeSet::from_iter(all.series.iter().map(|series| series.row)).len() as u64;
             let samples = row_count(&all.samples);
             costs.push(Cost { series, profiles, samples, profile_bytes, ..Cost::default() });
         }

@@ -8,17 +8,20 @@ use flamestore_objstore::Account;
 use flamestore_tasks::try_blocking;
 use parquet::file::reader::ChunkReader;
 
-use crate::layout::{Resolution, Table};
+use crate::layout::{BY_HOUR_SINCE, Resolution, Table};
 use crate::read::Block;
 use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry, Key};
 use crate::read::columns::{Columns, PageIndexes};
 use crate::read::footer::{Footer, PageIndex, metadata_range};
 use crate::read::object::Sparse;
+use crate::read::rollup::Joining;
 use crate::refusal::corrupt;
 
 /// Files up to this size are fetched completely with their footer, and cached with it.
 pub const WHOLE_FILE_BYTES: u64 = 128 << 10;
+/// The same for the profiles of a recent block. Each panel of a page reads them, and a list of services reads them for each.
+const WHOLE_RECENT_PROFILES_BYTES: u64 = 1 << 20;
 /// A page index is fetched and cached with its footer if both have at most this size. That saves a request.
 const WHOLE_TAIL_BYTES: u64 = 256 << 10;
 
@@ -44,26 +47,32 @@ impl Block {
         self.open_file_for(self.account(), table).await
     }
 
-    /// Preloads the footers that are needed to find samples or roll-ups of a dataset, concurrently instead of one after
-    /// the other. Errors are ignored here, because they occur again when the footer is used.
-    pub(crate) async fn footers_ahead(&self, dataset: usize, filter: &Filter<'_>) {
-        let Ok(known) = self.dataset(dataset) else { return };
+    /// The tables that a query probably needs to add up the samples of a dataset.
+    pub(crate) fn tables_for_sums(&self, dataset: usize, filter: &Filter<'_>, joining: Joining) -> Vec<Table> {
+        let Ok(known) = self.dataset(dataset) else { return Vec::new() };
         let whole = filter.takes_all(known.range()) && self.hidden.is_empty();
-        let resolutions: Vec<Resolution> = (self.resolutions())
-            .filter(|r| self.rolls_up(filter) && known.rows.of(Table::RollUp(*r)).count > 0)
-            .filter(|r| whole == r.nanos().is_none())
-            .collect();
+        let has_hours = self.meta.version >= BY_HOUR_SINCE;
+        let is_likely = |resolution: &Resolution| match resolution.nanos() {
+            None => whole,
+            Some(_) if whole => has_hours && filter.selects_within_services(),
+            Some(nanos) => !has_hours || filter.select().range.cut(known.range()).nanos() > nanos / 2,
+        };
+        let resolutions = Vec::from_iter(self.roll_ups(dataset, filter, joining).map(|it| it.0).filter(is_likely));
         let mut tables: Vec<Table> =
             resolutions.iter().flat_map(|r| [Table::RollUp(*r), Table::RollUpSamples(*r)]).collect();
         tables.extend((!whole).then_some(Table::Profiles));
         tables.extend(self.uses_span_filters(filter).then_some(Table::SpanFilters));
         // A tree has no totals for single series.
-        let lacks_totals = resolutions.iter().all(|r| *r == Resolution::Tree && filter.selects_within_services());
+        let lacks_totals = resolutions.iter().all(|r| *r != Resolution::Block && filter.selects_within_services());
         tables.extend((!whole || lacks_totals).then_some(Table::Samples));
-        self.open_ahead(tables).await;
+        tables
     }
 
-    pub(crate) async fn open_ahead(&self, tables: Vec<Table>) {
+    /// Preloads footers concurrently instead of one after the other. Errors are ignored here, because they occur again when
+    /// the footer is used.
+    pub(crate) async fn open_ahead(&self, mut tables: Vec<Table>) {
+        tables.sort_unstable();
+        tables.dedup();
         drop(futures::future::join_all(tables.into_iter().map(|table| self.open_file_for(None, table))).await);
     }
 
@@ -79,7 +88,9 @@ impl Block {
     async fn load_footer(&self, table: Table) -> Result<OpenFile, Fault> {
         let file = self.meta.file(table)?;
         let key = self.key(&file.path);
-        let (is_small, has_small_tail) = (file.size <= WHOLE_FILE_BYTES, file.tail_bytes <= WHOLE_TAIL_BYTES);
+        let is_recent = table == Table::Profiles && self.meta.level <= 1;
+        let max_whole_bytes = if is_recent { WHOLE_RECENT_PROFILES_BYTES } else { WHOLE_FILE_BYTES };
+        let (is_small, has_small_tail) = (file.size <= max_whole_bytes, file.tail_bytes <= WHOLE_TAIL_BYTES);
         let bytes = if is_small { file.size } else { file.tail_bytes.min(WHOLE_TAIL_BYTES).min(file.size) };
         let mut fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(file.size - bytes..file.size))).await?;
         if !has_small_tail {

@@ -3,11 +3,12 @@
 use flamestore_model::labels::names;
 use flamestore_model::{Fault, Filter, Label, LabelQuery, LabelSet, LabelsWanted, Matcher, StackFilter};
 
+use crate::layout::Table;
 use crate::meta::DatasetMeta;
 use crate::read::batches::{Keeps, MAX_PARALLEL_BATCHES};
 use crate::read::pick::Detail;
 use crate::read::pieces::Matching;
-use crate::read::sums::ProfileSamples;
+use crate::read::sums::SampleRanges;
 use crate::read::{Block, hidden};
 
 impl Block {
@@ -27,19 +28,22 @@ impl Block {
             let mut matching = self.matching_of(some, filter).await?;
             if !filter.looks_at_samples() {
                 for Matching { rows, pieces, .. } in &mut matching {
-                    let certain = pieces.extract_if(.., |piece| {
-                        filter.takes_some(rows[piece.row].range)
-                            && hidden::times(&self.hidden, rows, piece.row).is_empty()
-                    });
-                    query.wanted.each(certain.map(|piece| rows.labels(piece.row)), &mut found);
+                    let mut is_certain = vec![false; rows.len()];
+                    for piece in pieces.iter().filter(|piece| filter.takes_some(piece.range)) {
+                        is_certain[piece.row] = hidden::times(&self.hidden, rows, piece.row).is_empty();
+                    }
+                    pieces.retain(|piece| !is_certain[piece.row]);
+                    let certain = (0..rows.len()).filter(|row| is_certain[*row]);
+                    query.wanted.each(certain.map(|row| rows.labels(row)), &mut found);
                 }
             }
             let detail = if filter.looks_at_samples() { Detail::Profiles } else { Detail::Samples };
             let picked = self.pick(&matching, filter, detail).await?;
             let mut sums = Vec::new();
             if filter.looks_at_samples() {
-                sums =
-                    self.profile_sums(ProfileSamples::of(&matching, &picked), filter, &StackFilter::default()).await?;
+                sums = self
+                    .range_sums(Table::Samples, SampleRanges::of(&matching, &picked), filter, &StackFilter::default())
+                    .await?;
             }
             let mut sums = sums.into_iter();
             for (of, picked) in matching.iter().zip(&picked) {

@@ -15,7 +15,7 @@ use crate::read::columns::Checked;
 use crate::read::ids::decode_ids;
 use crate::read::object::united;
 use crate::read::pieces::{Matching, Piece, joined};
-use crate::read::series::SeriesRow;
+use crate::read::series::SeriesRows;
 use crate::read::source::rows::Column;
 use crate::read::{Block, annotations, hidden};
 use crate::refusal::corrupt;
@@ -34,6 +34,7 @@ pub(crate) enum Detail {
 /// The matching series and profiles of a dataset.
 #[derive(Debug, Default)]
 pub(crate) struct Picked {
+    /// One for each piece with a matching profile.
     pub(crate) series: Vec<PickedSeries>,
     /// The profiles in the order of their series. Empty if the caller needs only sample ranges. Durations are 0
     /// unless the [`Detail`] has them.
@@ -67,26 +68,30 @@ pub(crate) struct Selected<'a> {
 }
 
 impl Block {
-    /// Finds the series that may match in each dataset of a batch. The pieces have all their profiles.
+    /// Finds the series that may match in each dataset of a batch, and their pieces that overlap the range.
     pub(crate) async fn matching(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<Matching>, Fault> {
-        let inside = |r: &Range<u64>, all: Range<u64>| all.start <= r.start && r.end <= all.end;
+        self.matching_among(batch, &self.series_of(batch).await?, filter)
+    }
+
+    /// Like [`Block::matching`], with the series of each dataset.
+    pub(crate) fn matching_among(
+        &self,
+        batch: &[usize],
+        series: &[Arc<SeriesRows>],
+        filter: &Filter<'_>,
+    ) -> Result<Vec<Matching>, Fault> {
         let mut found = Vec::with_capacity(batch.len());
-        for (&dataset, rows) in batch.iter().zip(self.series_of(batch).await?) {
+        for (&dataset, rows) in batch.iter().zip(series) {
+            let count = if self.is_candidate(dataset, filter) { rows.len() } else { 0 };
+            let is_admitted = |i: &usize| filter.admits(rows[*i].range, &rows[*i].profile_type, &rows.labels(*i));
+            let pieces = (0..count).filter(is_admitted).flat_map(|i| rows.pieces(i));
+            let mut pieces = Vec::from_iter(pieces.filter(|piece| piece.range.overlaps(filter.select().range)));
+            pieces.sort_by_key(|piece| piece.profiles.start);
             let known = self.rows_of(dataset);
-            let admitted = rows
-                .iter()
-                .enumerate()
-                .filter(|(i, row)| filter.admits(row.range, &row.profile_type, &rows.labels(*i)));
-            let pieces: Vec<Piece> = admitted
-                .map(|(i, row)| Piece { row: i, profiles: profile_rows(row), samples: sample_rows(row) })
-                .collect();
-            let outside = |piece: &Piece| {
-                !inside(&piece.profiles, known.profiles.range()) || !inside(&piece.samples, known.samples.range())
-            };
-            if pieces.iter().any(outside) {
+            if !pieces.iter().all(|piece| piece.is_inside(&known)) {
                 return Err(corrupt(&self.meta.key(Table::Series.file()), "a series points outside its dataset"));
             }
-            found.push(Matching { dataset, rows, pieces });
+            found.push(Matching { dataset, rows: rows.clone(), pieces });
         }
         Ok(found)
     }
@@ -108,9 +113,8 @@ impl Block {
             let decide = |piece: &Piece| {
                 let deleted = hidden::times(&self.hidden, &of.rows, piece.row);
                 // Profiles are read only if the series may match partly.
-                let must_read = detail != Detail::Samples
-                    || !deleted.is_empty()
-                    || !query.filter.takes_all(of.rows[piece.row].range);
+                let must_read =
+                    detail != Detail::Samples || !deleted.is_empty() || !query.filter.takes_all(piece.range);
                 WantedPiece { piece: piece.clone(), deleted: must_read.then_some(deleted) }
             };
             of.pieces.iter().map(decide).collect()
@@ -118,8 +122,7 @@ impl Block {
         let count = queries.first().map_or(0, |query| query.datasets.len());
         let by_dataset = (0..count).map(|at| queries.iter().map(|query| wanted(query, &query.datasets[at])).collect());
         let most_rows = |each: &Vec<Vec<WantedPiece>>| {
-            let rows =
-                |pieces: &Vec<WantedPiece>| to_read(pieces).map(|it| it.profiles.end - it.profiles.start).sum::<u64>();
+            let rows = |pieces: &Vec<WantedPiece>| to_read(pieces).map(Piece::profile_count).sum::<u64>();
             each.iter().map(rows).max().unwrap_or(0).saturating_mul(ROWS_PER_PROFILE)
         };
         let reads =
@@ -337,12 +340,4 @@ impl FilterColumns {
 
 fn to_read(pieces: &[WantedPiece]) -> impl Iterator<Item = &Piece> {
     pieces.iter().filter(|wanted| wanted.deleted.is_some()).map(|wanted| &wanted.piece)
-}
-
-fn profile_rows(row: &SeriesRow) -> Range<u64> {
-    row.first_profile..row.first_profile.saturating_add(row.profiles)
-}
-
-fn sample_rows(row: &SeriesRow) -> Range<u64> {
-    row.first_sample..row.first_sample.saturating_add(row.samples)
 }

@@ -15,7 +15,7 @@ use crate::read::ids::IdCursor;
 use crate::read::pieces::joined;
 use crate::read::runs::{RunStart, SeriesRun};
 use crate::read::source::rows::Column;
-use crate::read::sums::ProfileSamples;
+use crate::read::sums::SampleRanges;
 use crate::read::{Block, annotations, hidden};
 use crate::refusal::corrupt;
 
@@ -112,12 +112,12 @@ impl Block {
 
     /// Replaces the stored totals with the sums of the selected samples.
     async fn sum_samples(&self, runs: &mut [DecodedRun], query: &TreeQuery) -> Result<(), Fault> {
-        let of_dataset = |runs: &[DecodedRun]| ProfileSamples {
+        let of_dataset = |runs: &[DecodedRun]| SampleRanges {
             dataset: runs[0].dataset,
             rows: runs.iter().flat_map(|run| &run.samples).cloned().collect(),
         };
         let samples = runs.chunk_by(|a, b| a.dataset == b.dataset).map(of_dataset).collect();
-        let sums = self.profile_sums(samples, &Filter::new(&query.select), &query.stacks).await?;
+        let sums = self.range_sums(Table::Samples, samples, &Filter::new(&query.select), &query.stacks).await?;
         let mut later = &sums[..];
         for rows in runs.iter_mut().filter(|run| !run.samples.is_empty()).flat_map(|run| &mut run.parts) {
             let own;

@@ -7,7 +7,7 @@ use flamestore_model::{Fault, Filter, Labels, Select, TimeRange, TreeQuery};
 use flamestore_tasks::{blocking, try_blocking};
 use futures::StreamExt;
 
-use crate::layout::Table;
+use crate::layout::{Table, hour_of};
 use crate::read::batches::{Keeps, MAX_PARALLEL_BATCHES, batches_of};
 use crate::read::rows::{MAX_FETCHED_ROWS, ProfileIds};
 use crate::read::{Block, hidden};
@@ -17,11 +17,13 @@ use crate::read::{Block, hidden};
 pub struct SeriesRun {
     pub(super) dataset: u32,
     pub(super) profiles: Range<u64>,
-    /// The samples from its first profile to the end of its series. Only reads of samples advance the start.
+    /// The samples from its first profile to the end of the run. Only reads of samples advance the start.
     pub(super) samples: Range<u64>,
     pub(super) deleted: Box<[TimeRange]>,
     /// No profile is outside of this time.
     pub range: TimeRange,
+    /// Set if its series is sorted by hour. The runs of an hour share their pages.
+    pub hour: Option<i64>,
     /// `None` in a block of a version before 0.5, until [`Block::find_instances`].
     pub instance: Option<SeriesInstance>,
     /// Whether its totals are the sums of the selected samples, and not the stored ones.
@@ -56,7 +58,7 @@ pub struct RunStart {
 }
 
 impl Block {
-    /// Lists the series that some disjoint queries select, in the order of their rows.
+    /// Lists the runs of the series that some disjoint queries select, in the order of their rows.
     pub async fn series_runs(&self, queries: &[TreeQuery]) -> Result<Vec<(Labels, SeriesRun)>, Fault> {
         let mut found = Vec::new();
         for query in queries {
@@ -64,17 +66,20 @@ impl Block {
             let batches = self.candidate_batches(filter, Keeps::Series);
             let ahead = self.open_ahead(Vec::from_iter((!batches.is_empty()).then_some(Table::Profiles)));
             for of in futures::join!(self.matching_of(&batches, filter), ahead).0? {
+                let mut labels = vec![None; of.rows.len()];
                 for piece in of.pieces {
                     let run = SeriesRun {
                         dataset: of.dataset as u32,
                         profiles: piece.profiles,
                         samples: piece.samples,
                         deleted: hidden::times(&self.hidden, &of.rows, piece.row).into(),
-                        range: of.rows[piece.row].range,
+                        range: piece.range,
+                        hour: piece.is_hour.then(|| hour_of(piece.range.from_nanos)),
                         instance: of.rows[piece.row].instance,
                         sums_samples: query.reads_samples(),
                     };
-                    found.push((query.labels_of(of.rows.labels(piece.row)), run));
+                    let labels = labels[piece.row].get_or_insert_with(|| query.labels_of(of.rows.labels(piece.row)));
+                    found.push((labels.clone(), run));
                 }
             }
         }

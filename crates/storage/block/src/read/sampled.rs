@@ -9,10 +9,10 @@ use futures::FutureExt;
 
 use crate::layout::Table;
 use crate::read::Block;
-use crate::read::batches::batches_of;
+use crate::read::batches::{Needed, batches_of};
 use crate::read::pick::Detail;
 use crate::read::pieces::Matching;
-use crate::read::samples::{Ids, SampleBatch};
+use crate::read::samples::{SampleBatch, Wanted};
 use crate::refusal::corrupt;
 
 /// Consecutive profiles of a block, which [`Block::samples`] reads together.
@@ -53,7 +53,7 @@ impl Block {
             }
             Ok(listed)
         };
-        let listed = self.read_profiles(filter, |matching| list(matching).boxed()).await?;
+        let listed = self.read_profiles(filter, Needed::AllProfiles, |matching| list(matching).boxed()).await?;
         Ok(batches_of(max_rows, listed, |it| it.samples.end - it.samples.start).into_iter().map(SampleRead).collect())
     }
 
@@ -75,7 +75,7 @@ impl Block {
         };
         let filter = Filter::new(&query.select);
         let empty = ranges.iter().map(|rows| Vec::with_capacity((rows.end - rows.start) as usize)).collect();
-        let scan = self.scan(Table::Samples, &ranges, &filter, Ids::AsFiltered, empty, add);
+        let scan = self.scan(Table::Samples, &ranges, &filter, Wanted::Stacks, empty, add);
         let (samples, names) = futures::try_join!(scan.boxed(), self.own_names_of(&datasets).boxed())?;
         let (stacks, object) = (query.stacks.clone(), self.meta.key(Table::Samples.file()));
         try_blocking(move || {

@@ -4,98 +4,124 @@ use std::ops::Range;
 
 use flamestore_model::{Fault, Filter, Links};
 use flamestore_tasks::try_blocking;
-use parquet::data_type::{FixedLenByteArray, FixedLenByteArrayType, Int32Type, Int64Type};
+use parquet::data_type::{DataType, FixedLenByteArray, FixedLenByteArrayType, Int32Type, Int64Type};
 
-use crate::layout::Table;
+use crate::layout::{SPAN_FILTER_SAMPLES, SPAN_ID, TRACE_ID, Table};
 use crate::read::Block;
 use crate::read::columns::{Checked, Cursor, Decoded};
-use crate::read::pieces::joined;
+use crate::read::pieces::{joined, overlaps};
+use crate::read::sums::row_count;
 use crate::refusal::corrupt;
 
-/// Number of rows that are fetched at once and kept compressed in memory.
-pub const FETCH_ROWS: u64 = 2 << 20;
+/// The rows that are fetched at once take about this much in their file.
+const FETCH_BYTES: u64 = 16 << 20;
 /// Number of rows that are decoded at once. Their columns fit into the cache of a core.
 const DECODE_ROWS: u64 = 8 << 10;
+/// Fewer samples are read at once, without asking the span filters first.
+const MIN_FILTERED_ROWS: u64 = 4 * SPAN_FILTER_SAMPLES;
 
-/// Decoded samples of one range.
+/// A sample with a span or a trace. 0 means none.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Linked {
+    /// Its position in its batch.
+    pub(crate) at: usize,
+    pub(crate) span: u64,
+    pub(crate) trace: u128,
+}
+
+/// Decoded samples of one range. The columns that the scan does not read are empty.
 pub(crate) struct SampleBatch<'s> {
+    pub(crate) first_row: u64,
     stacks: &'s [i32],
-    values: &'s [i64],
-    links: &'s Links,
-    /// Same length as `stacks`. Empty if they were not requested or the file has none.
-    spans: &'s [u64],
-    /// Like `spans`.
-    traces: &'s [u128],
+    pub(crate) values: &'s [i64],
+    /// The matching samples that have an id. `None` if ids are not read.
+    pub(crate) linked: Option<&'s [Linked]>,
 }
 
 impl SampleBatch<'_> {
-    /// Calls `f` with the stack and the value of every matching sample.
+    /// Calls `f` with the stack and the value of every matching sample. The scan must read [`Wanted::Stacks`].
     pub(crate) fn each(&self, mut f: impl FnMut(u32, i64) -> Result<(), Fault>) -> Result<(), Fault> {
-        let mut samples = self.stacks.iter().zip(self.values);
-        if self.links.is_empty() {
-            return samples.try_for_each(|(stack, value)| f(*stack as u32, *value));
+        match self.linked {
+            None => self.stacks.iter().zip(self.values).try_for_each(|(stack, value)| f(*stack as u32, *value)),
+            Some(linked) => linked.iter().try_for_each(|it| f(self.stacks[it.at] as u32, self.values[it.at])),
         }
-        for (i, (stack, value)) in samples.enumerate() {
-            let (span, trace) = self.ids(i);
-            if self.links.hold(span, trace) {
-                f(*stack as u32, *value)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Calls `f` with the span, the trace (0 means none) and the value of every matching sample with a span. The scan
-    /// must read ids ([`Ids::All`]).
-    pub(crate) fn each_span(&self, mut f: impl FnMut(u64, u128, i64)) {
-        for (i, value) in self.values.iter().enumerate() {
-            let (span, trace) = self.ids(i);
-            if span != 0 && self.links.hold(span, trace) {
-                f(span, trace, *value);
-            }
-        }
-    }
-
-    fn ids(&self, i: usize) -> (u64, u128) {
-        (self.spans.get(i).copied().unwrap_or(0), self.traces.get(i).copied().unwrap_or(0))
     }
 }
 
-/// The ids that a scan reads in addition to stacks and values.
+/// The columns that a scan reads in addition to the ids that its filter needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Ids {
-    /// Only the ids that the filter needs.
-    AsFiltered,
-    All,
+pub(crate) enum Wanted {
+    Nothing,
+    /// With their values.
+    Stacks,
+    /// With their traces and values.
+    Spans,
+}
+
+/// The columns of a scan.
+#[derive(Clone, Copy)]
+struct Paths {
+    stacks: Option<&'static str>,
+    values: Option<&'static str>,
+    spans: Option<&'static str>,
+    traces: Option<&'static str>,
+}
+
+impl Paths {
+    fn of(wanted: Wanted, links: &Links) -> Self {
+        Paths {
+            stacks: (wanted == Wanted::Stacks).then_some("stacktrace_id"),
+            values: (wanted != Wanted::Nothing).then_some("value"),
+            spans: (wanted == Wanted::Spans || links.looks_at_spans()).then_some(SPAN_ID.path),
+            traces: (wanted == Wanted::Spans || links.looks_at_traces()).then_some(TRACE_ID.path),
+        }
+    }
 }
 
 impl Block {
     /// Scans the samples (or totals of a roll-up) of `ranges`, which must be sorted. `visit` is called with the state,
-    /// the index of the range and a batch of some thousand samples.
+    /// the index of the range and a batch of some thousand samples. Batches without a matching sample are skipped.
     pub(crate) async fn scan<S: Send + 'static>(
         &self,
         table: Table,
         ranges: &[Range<u64>],
         filter: &Filter<'_>,
-        ids: Ids,
+        wanted: Wanted,
+        state: S,
+        visit: impl Fn(&mut S, usize, SampleBatch<'_>) -> Result<(), Fault> + Send + Sync + 'static,
+    ) -> Result<S, Fault> {
+        let mut parts: Vec<(usize, Range<u64>)> = ranges.iter().cloned().enumerate().collect();
+        if table == Table::Samples && self.uses_span_filters(filter) && row_count(ranges) >= MIN_FILTERED_ROWS {
+            let found = Box::pin(self.rows_with_ids(ranges, filter.links())).await?;
+            let parts_of = |(at, rows): (usize, Range<u64>)| overlaps(&found, rows).map(move |rows| (at, rows));
+            parts = parts.into_iter().flat_map(parts_of).collect();
+        }
+        self.scan_parts(table, parts, filter.links(), wanted, state, visit).await
+    }
+
+    /// Like [`Block::scan`] without span filters. Each range has the index that `visit` gets.
+    pub(crate) async fn scan_parts<S: Send + 'static>(
+        &self,
+        table: Table,
+        parts: Vec<(usize, Range<u64>)>,
+        links: &Links,
+        wanted: Wanted,
         mut state: S,
         visit: impl Fn(&mut S, usize, SampleBatch<'_>) -> Result<(), Fault> + Send + Sync + 'static,
     ) -> Result<S, Fault> {
-        let mut paths = vec!["stacktrace_id", "value"];
-        let wanted = |filtered: bool| filtered || ids == Ids::All;
-        paths.extend(wanted(filter.links().looks_at_spans()).then_some("span_id"));
-        paths.extend(wanted(filter.links().looks_at_traces()).then_some("trace_id"));
-        let visit = std::sync::Arc::new(visit);
-        let mut ranges: Vec<(usize, Range<u64>)> = ranges.iter().cloned().enumerate().collect();
-        if table == Table::Samples && self.uses_span_filters(filter) {
-            ranges = Box::pin(self.with_wanted_ids(ranges, filter.links())).await?;
+        if parts.iter().all(|(_, rows)| rows.is_empty()) {
+            return Ok(state);
         }
-        for portion in split_batches(ranges) {
+        let paths = Paths::of(wanted, links);
+        let names = Vec::from_iter([paths.stacks, paths.values, paths.spans, paths.traces].into_iter().flatten());
+        let visit = std::sync::Arc::new(visit);
+        for portion in split_batches(parts, self.rows_in(FETCH_BYTES, table).await?) {
             let rows = joined(portion.iter().map(|(_, rows)| rows.clone()));
-            let columns = self.columns(table, &paths, &rows).await?;
-            let (links, visit) = (filter.links().clone(), visit.clone());
+            let columns = self.columns(table, &names, &rows).await?;
+            let (links, visit) = (links.clone(), visit.clone());
             state = try_blocking(move || {
                 let columns = columns.check()?;
-                let mut scan = Scan::new(&columns, &links, ids);
+                let mut scan = Scan::new(&columns, &links, paths);
                 for (i, rows) in portion {
                     scan.range(rows, |wanted| visit(&mut state, i, wanted))?;
                 }
@@ -105,10 +131,16 @@ impl Block {
         }
         Ok(state)
     }
+
+    /// The number of average rows of a table that take some bytes, and at least one.
+    pub(crate) async fn rows_in(&self, bytes: u64, table: Table) -> Result<u64, Fault> {
+        let rows = self.open_file(table).await?.footer.rows();
+        Ok((bytes.saturating_mul(rows) / self.meta.file(table)?.size.max(1)).max(1))
+    }
 }
 
-/// Splits ranges into batches of at most [`FETCH_ROWS`] rows. Each part has the index of its range.
-fn split_batches(ranges: Vec<(usize, Range<u64>)>) -> Vec<Vec<(usize, Range<u64>)>> {
+/// Splits ranges into batches of at most `max_rows`. Each part has the index of its range.
+fn split_batches(ranges: Vec<(usize, Range<u64>)>, max_rows: u64) -> Vec<Vec<(usize, Range<u64>)>> {
     let mut batches: Vec<Vec<(usize, Range<u64>)>> = Vec::new();
     let mut left = 0;
     for (i, range) in ranges {
@@ -116,9 +148,9 @@ fn split_batches(ranges: Vec<(usize, Range<u64>)>) -> Vec<Vec<(usize, Range<u64>
         while at < range.end {
             if left == 0 {
                 batches.push(Vec::new());
-                left = FETCH_ROWS;
+                left = max_rows;
             }
-            let end = range.end.min(at + left);
+            let end = range.end.min(at.saturating_add(left));
             if let Some(batch) = batches.last_mut() {
                 batch.push((i, at..end));
             }
@@ -129,34 +161,61 @@ fn split_batches(ranges: Vec<(usize, Range<u64>)>) -> Vec<Vec<(usize, Range<u64>
     batches
 }
 
+/// A column, and its rows that were decoded last.
+struct Decoder<T: DataType> {
+    /// `None` if it is not read.
+    path: Option<&'static str>,
+    cursor: Option<Cursor<T>>,
+    decoded: Decoded<T::T>,
+}
+
+impl<T: DataType> Decoder<T> {
+    fn new(path: Option<&'static str>) -> Self {
+        Decoder { path, cursor: None, decoded: Decoded::none() }
+    }
+
+    fn read(&mut self, columns: &Checked, group: usize, rows: &Range<u64>) -> Result<(), Fault> {
+        let Some(path) = self.path else { return Ok(()) };
+        self.decoded.values.clear();
+        self.decoded.definition_levels.clear();
+        Cursor::at(&mut self.cursor, columns, path, group, rows.start)?.read(rows.end - rows.start, &mut self.decoded)
+    }
+
+    /// Like [`Decoder::read`], for a column without nulls.
+    fn read_required(&mut self, columns: &Checked, group: usize, rows: &Range<u64>) -> Result<(), Fault> {
+        self.read(columns, group, rows)?;
+        match self.path {
+            Some(path) if self.decoded.values.len() as u64 != rows.end - rows.start => {
+                Err(corrupt(columns.name(), format_args!("column {path} does not have one value per row")))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
 struct Scan<'c> {
     columns: &'c Checked,
     links: &'c Links,
-    ids: Ids,
-    stack: Option<Cursor<Int32Type>>,
-    value: Option<Cursor<Int64Type>>,
-    span: Option<Cursor<FixedLenByteArrayType>>,
-    trace: Option<Cursor<FixedLenByteArrayType>>,
-    stacks: Decoded<i32>,
-    values: Decoded<i64>,
-    spans: Vec<u64>,
-    traces: Vec<u128>,
+    reads_ids: bool,
+    stacks: Decoder<Int32Type>,
+    values: Decoder<Int64Type>,
+    spans: Decoder<FixedLenByteArrayType>,
+    traces: Decoder<FixedLenByteArrayType>,
+    linked: Vec<Linked>,
 }
 
 impl<'c> Scan<'c> {
-    fn new(columns: &'c Checked, links: &'c Links, ids: Ids) -> Self {
+    fn new(columns: &'c Checked, links: &'c Links, paths: Paths) -> Self {
         Scan {
             columns,
             links,
-            ids,
-            stack: None,
-            value: None,
-            span: None,
-            trace: None,
-            stacks: Decoded { values: Vec::new(), definition_levels: Vec::new(), repetition_levels: Vec::new() },
-            values: Decoded { values: Vec::new(), definition_levels: Vec::new(), repetition_levels: Vec::new() },
-            spans: Vec::new(),
-            traces: Vec::new(),
+            reads_ids: paths.spans.or(paths.traces).is_some(),
+            stacks: Decoder::new(paths.stacks),
+            values: Decoder::new(paths.values),
+            // A file without such ids lacks their column.
+            spans: Decoder::new(paths.spans.filter(|path| columns.has(path))),
+            traces: Decoder::new(paths.traces.filter(|path| columns.has(path))),
+            linked: Vec::new(),
         }
     }
 
@@ -167,66 +226,48 @@ impl<'c> Scan<'c> {
     ) -> Result<(), Fault> {
         let columns = self.columns;
         for (group, rows) in columns.footer().by_group(&rows) {
-            let mut at = rows.start;
-            while at < rows.end {
-                let n = DECODE_ROWS.min(rows.end - at);
-                self.read_links(group, at, n)?;
-                let ids =
-                    |i: usize| (self.spans.get(i).copied().unwrap_or(0), self.traces.get(i).copied().unwrap_or(0));
-                if !self.links.is_empty() && !(0..n as usize).map(ids).any(|(span, trace)| self.links.hold(span, trace))
-                {
-                    at += n;
+            for start in rows.clone().step_by(DECODE_ROWS as usize) {
+                let rows = start..rows.end.min(start + DECODE_ROWS);
+                if self.reads_ids && !self.find_linked(group, &rows)? {
                     continue;
                 }
-                self.stacks.values.clear();
-                self.values.values.clear();
-                Cursor::at(&mut self.stack, columns, "stacktrace_id", group, at)?.read(n, &mut self.stacks)?;
-                Cursor::at(&mut self.value, columns, "value", group, at)?.read(n, &mut self.values)?;
+                self.stacks.read_required(columns, group, &rows)?;
+                self.values.read_required(columns, group, &rows)?;
                 visit(SampleBatch {
-                    stacks: &self.stacks.values,
-                    values: &self.values.values,
-                    links: self.links,
-                    spans: &self.spans,
-                    traces: &self.traces,
+                    first_row: columns.footer().group_rows[group] + start,
+                    stacks: &self.stacks.decoded.values,
+                    values: &self.values.decoded.values,
+                    linked: self.reads_ids.then_some(&self.linked),
                 })?;
-                at += n;
             }
         }
         Ok(())
     }
 
-    /// Reads the ids of the same rows. Files without the column have none.
-    fn read_links(&mut self, group: usize, at: u64, n: u64) -> Result<(), Fault> {
-        self.spans.clear();
-        self.traces.clear();
-        let wanted = |filtered: bool| filtered || self.ids == Ids::All;
-        if wanted(self.links.looks_at_spans()) && self.columns.has("span_id") {
-            let ids = optional_ids(&mut self.span, self.columns, "span_id", group, at, n)?;
-            for id in ids {
-                self.spans.push(id.map_or(Ok(0), |id| Ok(u64::from_be_bytes(bytes(&id, self.columns)?)))?);
+    /// Returns whether a matching sample has an id.
+    fn find_linked(&mut self, group: usize, rows: &Range<u64>) -> Result<bool, Fault> {
+        let columns = self.columns;
+        self.spans.read(columns, group, rows)?;
+        self.traces.read(columns, group, rows)?;
+        self.linked.clear();
+        let (spans, traces) = (&self.spans.decoded, &self.traces.decoded);
+        let (mut next_span, mut next_trace) = (0, 0);
+        for at in 0..(rows.end - rows.start) as usize {
+            if next_span >= spans.values.len() && next_trace >= traces.values.len() {
+                break;
+            }
+            let (span, trace) = (spans.take(at, &mut next_span), traces.take(at, &mut next_trace));
+            if span.is_none() && trace.is_none() {
+                continue;
+            }
+            let span = span.map_or(Ok(0), |id| bytes(id, columns).map(u64::from_be_bytes))?;
+            let trace = trace.map_or(Ok(0), |id| bytes(id, columns).map(u128::from_be_bytes))?;
+            if self.links.hold(span, trace) {
+                self.linked.push(Linked { at, span, trace });
             }
         }
-        if wanted(self.links.looks_at_traces()) && self.columns.has("trace_id") {
-            let ids = optional_ids(&mut self.trace, self.columns, "trace_id", group, at, n)?;
-            for id in ids {
-                self.traces.push(id.map_or(Ok(0), |id| Ok(u128::from_be_bytes(bytes(&id, self.columns)?)))?);
-            }
-        }
-        Ok(())
+        Ok(!self.linked.is_empty())
     }
-}
-
-fn optional_ids(
-    cursor: &mut Option<Cursor<FixedLenByteArrayType>>,
-    columns: &Checked,
-    path: &str,
-    group: usize,
-    at: u64,
-    n: u64,
-) -> Result<Vec<Option<FixedLenByteArray>>, Fault> {
-    let mut out = Decoded { values: Vec::new(), definition_levels: Vec::new(), repetition_levels: Vec::new() };
-    Cursor::at(cursor, columns, path, group, at)?.read(n, &mut out)?;
-    Ok(out.optional())
 }
 
 fn bytes<const N: usize>(id: &FixedLenByteArray, columns: &Checked) -> Result<[u8; N], Fault> {
@@ -239,12 +280,13 @@ mod tests {
 
     #[test]
     fn batches_are_limited_and_complete() {
-        let ranges = [0..10, 10..10, 20..20 + 2 * FETCH_ROWS, 30 + 2 * FETCH_ROWS..31 + 2 * FETCH_ROWS];
-        let batches = split_batches(ranges.into_iter().enumerate().collect());
-        assert!(batches.iter().all(|batch| batch.iter().map(|(_, r)| r.end - r.start).sum::<u64>() <= FETCH_ROWS));
+        const MAX_ROWS: u64 = 100;
+        let ranges = [0..10, 10..10, 20..20 + 2 * MAX_ROWS, 30 + 2 * MAX_ROWS..31 + 2 * MAX_ROWS];
+        let batches = split_batches(ranges.into_iter().enumerate().collect(), MAX_ROWS);
+        assert!(batches.iter().all(|batch| batch.iter().map(|(_, r)| r.end - r.start).sum::<u64>() <= MAX_ROWS));
         let rows: Vec<_> = batches.concat();
         assert_eq!(rows.first(), Some(&(0, 0..10)));
-        assert_eq!(rows.iter().map(|(_, r)| r.end - r.start).sum::<u64>(), 11 + 2 * FETCH_ROWS);
+        assert_eq!(rows.iter().map(|(_, r)| r.end - r.start).sum::<u64>(), 11 + 2 * MAX_ROWS);
         assert!(rows.iter().all(|(i, _)| *i != 1));
     }
 }

@@ -1,5 +1,8 @@
 //! Reads and caches the series of a dataset.
 
+mod places;
+
+use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_flamegraph::quantity::SeriesInstance;
@@ -7,13 +10,15 @@ use flamestore_model::{Fault, LabelsRef, PackedLabels, TimeRange};
 use flamestore_tasks::try_blocking;
 use parquet::data_type::ByteArray;
 
-use crate::layout::Table;
+use crate::layout::{HOURS, Table};
 use crate::meta::{DatasetMeta, DatasetRows};
 use crate::read::Block;
 use crate::read::batches::contents;
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::{Checked, Decoded};
+use crate::read::pieces::Piece;
 use crate::refusal::corrupt;
+use places::Places;
 
 /// Number of series whose labels are decoded at once.
 const LABEL_ROWS: u64 = 256;
@@ -23,9 +28,7 @@ pub(crate) struct SeriesRow {
     pub(crate) profile_type: Arc<str>,
     /// Times of the first and the last profile.
     pub(crate) range: TimeRange,
-    pub(crate) first_profile: u64,
     pub(crate) profiles: u64,
-    pub(crate) first_sample: u64,
     pub(crate) samples: u64,
     /// Blocks of versions before 0.5 lack it.
     pub(crate) instance: Option<SeriesInstance>,
@@ -35,6 +38,7 @@ pub(crate) struct SeriesRow {
 pub(crate) struct SeriesRows {
     rows: Vec<SeriesRow>,
     labels: PackedLabels,
+    places: Places,
 }
 
 impl std::ops::Deref for SeriesRows {
@@ -46,7 +50,12 @@ impl std::ops::Deref for SeriesRows {
 
 impl SeriesRows {
     pub(crate) fn bytes(&self) -> usize {
-        self.rows.capacity() * size_of::<SeriesRow>() + self.labels.bytes()
+        self.rows.capacity() * size_of::<SeriesRow>() + self.labels.bytes() + self.places.bytes()
+    }
+
+    /// The rows of a series, in the order of their time.
+    pub(crate) fn pieces(&self, row: usize) -> impl Iterator<Item = Piece> {
+        self.places.pieces(row, &self.rows[row])
     }
 
     pub(crate) fn labels(&self, row: usize) -> LabelsRef<'_> {
@@ -54,7 +63,7 @@ impl SeriesRows {
     }
 }
 
-pub(crate) const PATHS: [&str; 12] = [
+const PATHS: [&str; 12] = [
     "profile_type",
     "labels.key_value.key",
     "labels.key_value.value",
@@ -74,7 +83,8 @@ impl Block {
     pub(crate) async fn series_of(&self, datasets: &[usize]) -> Result<Vec<Arc<SeriesRows>>, Fault> {
         let load = async |missing: Vec<usize>| {
             let rows: Vec<_> = missing.iter().map(|dataset| self.rows_of(*dataset).series.range()).collect();
-            let columns = self.columns(Table::Series, &PATHS, &rows).await?;
+            let paths = [&PATHS[..], &HOURS.map(|column| column.path)].concat();
+            let columns = self.columns(Table::Series, &paths, &rows).await?;
             try_blocking(move || {
                 let columns = columns.check()?;
                 rows.into_iter().map(|rows| Ok(Entry::Series(Arc::new(decode(&columns, rows)?)))).collect()
@@ -97,7 +107,7 @@ impl Block {
 }
 
 /// Decodes rows of series.parquet.
-pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<SeriesRows, Fault> {
+pub(crate) fn decode(columns: &Checked, range: Range<u64>) -> Result<SeriesRows, Fault> {
     let mut labels = PackedLabels::default();
     for start in range.clone().step_by(LABEL_ROWS as usize) {
         let rows = start..range.end.min(start + LABEL_ROWS);
@@ -109,9 +119,7 @@ pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<S
     let min_time = columns.i64s("min_time", rows)?;
     let max_time = columns.i64s("max_time", rows)?;
     let profiles = columns.u32s("profile_count", rows)?;
-    let first_profile = columns.u32s("first_profile", rows)?;
     let samples = columns.i64s("sample_count", rows)?;
-    let first_sample = columns.i64s("first_sample", rows)?;
     let instances = instances(columns, rows)?;
     if labels.len() != min_time.len() || types.len() != min_time.len() {
         return Err(corrupt(columns.name(), "the numbers of series and label sets differ"));
@@ -125,18 +133,17 @@ pub(crate) fn decode(columns: &Checked, range: std::ops::Range<u64>) -> Result<S
         out.push(SeriesRow {
             profile_type: last_type.clone(),
             range: TimeRange { from_nanos: min_time[i], to_nanos: max_time[i] },
-            first_profile: u64::from(first_profile[i] as u32),
             profiles: u64::from(profiles[i] as u32),
-            first_sample: first_sample[i] as u64,
             samples: samples[i] as u64,
             instance: instances.get(i).copied(),
         });
     }
-    Ok(SeriesRows { rows: out, labels })
+    let places = Places::decode(columns, rows, &out)?;
+    Ok(SeriesRows { rows: out, labels, places })
 }
 
 /// The result is empty if the file has no instances.
-fn instances(columns: &Checked, rows: &[std::ops::Range<u64>]) -> Result<Vec<SeriesInstance>, Fault> {
+fn instances(columns: &Checked, rows: &[Range<u64>]) -> Result<Vec<SeriesInstance>, Fault> {
     if !columns.has("instance.id") {
         return Ok(Vec::new());
     }

@@ -4,14 +4,18 @@ use std::ops::Range;
 
 use flamestore_model::{Fault, Filter, Links};
 use flamestore_tasks::try_blocking;
+use futures::FutureExt;
 use parquet::bloom_filter::Sbbf;
 
 use crate::layout::{SPAN_FILTER_SAMPLES, Table};
 use crate::read::Block;
+use crate::read::batches::read_all;
+use crate::read::pieces::{Matching, joined, overlaps};
+use crate::read::samples::{SampleBatch, Wanted};
 use crate::refusal::corrupt;
 
-/// Number of filters that are fetched at once. Each has at most 96 KiB.
-const FETCH_FILTERS: usize = 128;
+/// The filters of one request take about this much. Several requests run at the same time.
+const FETCH_BYTES: u64 = 4 << 20;
 /// With more ids than this, most filters match by chance.
 const MAX_IDS: usize = 256;
 /// The size of a filter is a multiple of this.
@@ -26,39 +30,55 @@ impl Block {
             && self.meta.files.iter().any(|file| file.path == Table::SpanFilters.file())
     }
 
-    /// Returns the parts of sorted ranges of samples that may have the wanted ids. Each part keeps the number of its range.
-    pub(crate) async fn with_wanted_ids(
-        &self,
-        ranges: Vec<(usize, Range<u64>)>,
-        links: &Links,
-    ) -> Result<Vec<(usize, Range<u64>)>, Fault> {
-        let mut filters: Vec<u64> = ranges.iter().flat_map(|(_, rows)| filters_of(rows)).collect();
+    /// Drops the pieces in which no sample has the wanted ids, so that their profiles are not read.
+    pub(crate) async fn keep_pieces_with_ids(&self, datasets: &mut [Matching], links: &Links) -> Result<(), Fault> {
+        let all = joined(datasets.iter().flat_map(|of| &of.pieces).map(|piece| piece.samples.clone()));
+        let found = self.rows_with_ids(&all, links).await?;
+        for of in datasets {
+            of.pieces.retain(|piece| overlaps(&found, piece.samples.clone()).next().is_some());
+        }
+        Ok(())
+    }
+
+    /// Returns sorted ranges around the samples with the wanted ids. Filters match by chance too, so it reads the ids behind them.
+    pub(crate) async fn rows_with_ids(&self, sorted: &[Range<u64>], links: &Links) -> Result<Vec<Range<u64>>, Fault> {
+        let mut filters: Vec<u64> = sorted.iter().flat_map(filters_of).collect();
         filters.dedup();
-        let mut matching = Vec::new();
-        for filters in filters.chunks(FETCH_FILTERS) {
-            let rows: Vec<Range<u64>> = filters.iter().map(|filter| *filter..filter + 1).collect();
-            let (columns, links) = (self.columns(Table::SpanFilters, &["bloom_filter"], &rows).await?, links.clone());
-            let check = move || {
-                let columns = columns.check()?;
-                let mut matching = Vec::new();
-                for row in rows {
-                    let filter = columns.texts("bloom_filter", std::slice::from_ref(&row))?.values.pop();
-                    let filter = filter.filter(|filter| filter.len().is_multiple_of(BLOCK_BYTES));
-                    let filter = filter.ok_or_else(|| corrupt(columns.name(), "a filter has a wrong size"))?;
-                    matching.extend(may_have(filter.data(), &links).then_some(row.start));
-                }
-                Ok(matching)
-            };
-            matching.extend(try_blocking(check).await?);
+        if filters.is_empty() {
+            return Ok(Vec::new());
         }
+        let per_fetch = self.rows_in(FETCH_BYTES, Table::SpanFilters).await? as usize;
+        let reads = filters.chunks(per_fetch).map(|filters| self.matching_filters(filters, links).boxed());
         let mut parts = Vec::new();
-        for (number, rows) in ranges {
-            for filter in filters_of(&rows).filter(|filter| matching.binary_search(filter).is_ok()) {
-                let first = filter * SPAN_FILTER_SAMPLES;
-                parts.push((number, rows.start.max(first)..rows.end.min(first + SPAN_FILTER_SAMPLES)));
-            }
+        for filter in read_all(reads.collect()).await? {
+            let first = filter * SPAN_FILTER_SAMPLES;
+            parts.extend(overlaps(sorted, first..first + SPAN_FILTER_SAMPLES).map(|rows| (0, rows)));
         }
-        Ok(parts)
+        let add = |found: &mut Vec<Range<u64>>, _, samples: SampleBatch<'_>| {
+            let linked = samples.linked.unwrap_or_default();
+            let rows = linked.first().zip(linked.last()).map(|(first, last)| (first.at as u64, last.at as u64 + 1));
+            found.extend(rows.map(|(start, end)| samples.first_row + start..samples.first_row + end));
+            Ok(())
+        };
+        self.scan_parts(Table::Samples, parts, links, Wanted::Nothing, Vec::new(), add).await
+    }
+
+    async fn matching_filters(&self, filters: &[u64], links: &Links) -> Result<Vec<u64>, Fault> {
+        let rows: Vec<Range<u64>> = filters.iter().map(|filter| *filter..filter + 1).collect();
+        let columns = self.columns(Table::SpanFilters, &["bloom_filter"], &joined(rows.clone())).await?;
+        let links = links.clone();
+        try_blocking(move || {
+            let columns = columns.check()?;
+            let mut matching = Vec::new();
+            for row in rows {
+                let filter = columns.texts("bloom_filter", std::slice::from_ref(&row))?.values.pop();
+                let filter = filter.filter(|filter| filter.len().is_multiple_of(BLOCK_BYTES));
+                let filter = filter.ok_or_else(|| corrupt(columns.name(), "a filter has a wrong size"))?;
+                matching.extend(may_have(filter.data(), &links).then_some(row.start));
+            }
+            Ok(matching)
+        })
+        .await
     }
 }
 

@@ -1,4 +1,4 @@
-//! Sums the matching samples of a batch of datasets: by stack, by profile or by span.
+//! Sums the matching samples of a batch of datasets: by stack, or by ranges of rows such as those of each profile.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -9,38 +9,105 @@ use flamestore_stacks::Symbols;
 use flamestore_stacks::wanted::wanted;
 use flamestore_tasks::blocking;
 use futures::FutureExt;
+use futures::future::try_join_all;
+use parking_lot::Mutex;
 
 use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::{batches, read_all};
 use crate::read::pick::{Detail, Picked, Selected};
 use crate::read::pieces::{Matching, joined};
-use crate::read::rollup::Totals;
-use crate::read::samples::{Ids, SampleBatch};
+use crate::read::rollup::{Joining, by_table};
+use crate::read::samples::{SampleBatch, Wanted};
 use crate::refusal::corrupt;
 
-/// The sums of a profile by span and trace.
-pub(crate) type SpanSums = BTreeMap<(u64, u128), i64>;
-
-/// The totals of the matching samples of a dataset by stack id, limited to `i64::MAX`. `None` if no profile matches.
-pub(crate) type StackSums = Option<Vec<i64>>;
-
-/// The rows of samples and totals that a query reads of one dataset.
-struct Reads {
-    dataset: usize,
-    rows: Vec<(Table, Vec<Range<u64>>)>,
+/// The totals of the matching samples of a dataset, limited to `i64::MAX`.
+#[derive(Debug)]
+pub(crate) enum StackSums {
+    /// No profile matches.
+    Nothing,
+    ByStack(Vec<i64>),
+    /// The samples themselves, if they are far fewer than the stacks of the dataset.
+    Listed {
+        samples: Vec<(u32, i64)>,
+        stacks: usize,
+    },
 }
 
-/// The rows of the samples of each of some profiles of a dataset.
-pub(crate) struct ProfileSamples {
+impl StackSums {
+    /// Returns false if the dataset has no such stack.
+    fn add(&mut self, stack: u32, value: i64) -> bool {
+        match self {
+            StackSums::Nothing => false,
+            StackSums::ByStack(sums) => {
+                sums.get_mut(stack as usize).map(|sum| *sum = sum.saturating_add(value)).is_some()
+            }
+            StackSums::Listed { samples, stacks } => {
+                samples.push((stack, value));
+                (stack as usize) < *stacks
+            }
+        }
+    }
+
+    /// `None` if no profile matches.
+    pub(crate) fn by_stack(self) -> Option<Vec<i64>> {
+        match self {
+            StackSums::Nothing => None,
+            StackSums::ByStack(sums) => Some(sums),
+            StackSums::Listed { samples, stacks } => {
+                let mut sums = vec![0i64; stacks];
+                for (stack, value) in samples {
+                    sums[stack as usize] = sums[stack as usize].saturating_add(value);
+                }
+                Some(sums)
+            }
+        }
+    }
+}
+
+/// The rows of samples and totals that a query reads of one dataset.
+pub(crate) struct SumsPlan {
+    pub(crate) dataset: usize,
+    stacks: usize,
+    rows: BTreeMap<Table, Vec<Range<u64>>>,
+}
+
+impl SumsPlan {
+    fn row_count(&self) -> u64 {
+        self.rows.values().map(|rows| row_count(rows)).sum()
+    }
+
+    fn listed_bytes(&self) -> usize {
+        (self.row_count() as usize).saturating_mul(size_of::<(u32, i64)>())
+    }
+
+    /// The memory of the sums.
+    pub(crate) fn bytes(&self) -> usize {
+        self.listed_bytes().min(self.stacks.saturating_mul(size_of::<i64>()))
+    }
+
+    fn empty_sums(&self) -> StackSums {
+        if self.rows.is_empty() {
+            StackSums::Nothing
+        } else if self.bytes() == self.listed_bytes() {
+            StackSums::Listed { samples: Vec::with_capacity(self.row_count() as usize), stacks: self.stacks }
+        } else {
+            StackSums::ByStack(vec![0; self.stacks])
+        }
+    }
+}
+
+/// Sorted ranges of rows of a dataset, each of which gets a sum.
+pub(crate) struct SampleRanges {
     pub(crate) dataset: usize,
     pub(crate) rows: Vec<Range<u64>>,
 }
 
-impl ProfileSamples {
+impl SampleRanges {
+    /// The samples of each picked profile.
     pub(crate) fn of(matching: &[Matching], picked: &[Picked]) -> Vec<Self> {
         let each = matching.iter().zip(picked);
-        each.map(|(of, picked)| ProfileSamples { dataset: of.dataset, rows: picked.samples.clone() }).collect()
+        each.map(|(of, picked)| SampleRanges { dataset: of.dataset, rows: picked.samples.clone() }).collect()
     }
 }
 
@@ -66,94 +133,97 @@ fn disjoint(wanted: &[(Range<u64>, usize)]) -> (Vec<Range<u64>>, Vec<Vec<usize>>
 }
 
 impl Block {
-    /// Returns the sums of each dataset for each filter. Samples that several filters select are read once. Several
-    /// filters can select neither profiles, spans nor traces by id.
-    pub(crate) async fn stack_sums(
+    /// Returns the plan of each dataset for each filter: first all plans of the first dataset. Several filters can select
+    /// neither profiles, spans nor traces by id.
+    pub(crate) async fn plan_sums(
         &self,
         batch: &[usize],
         filters: &[&Filter<'_>],
-    ) -> Result<Vec<Vec<StackSums>>, Fault> {
-        let (Some(&first), Some(&filter)) = (batch.first(), filters.first()) else {
-            return Ok(vec![Vec::new(); filters.len()]);
+        joining: Joining,
+    ) -> Result<Vec<SumsPlan>, Fault> {
+        let mut tables = Vec::new();
+        for filter in filters {
+            let first = batch.iter().find(|dataset| self.is_candidate(**dataset, filter));
+            tables.extend(first.into_iter().flat_map(|dataset| self.tables_for_sums(*dataset, filter, joining)));
+        }
+        let series = futures::join!(self.series_of(batch), self.open_ahead(tables)).0?;
+        let roll_up = async |filter: &Filter<'_>| {
+            let mut matching = self.matching_among(batch, &series, filter)?;
+            Ok::<_, Fault>((self.roll_up(&mut matching, filter, joining).await?, matching))
         };
-        let rolled_up = async {
-            let mut each = Vec::with_capacity(filters.len());
-            for filter in filters {
-                let mut matching = self.matching(batch, filter).await?;
-                each.push((self.roll_up(&mut matching, filter).await?, matching));
-            }
-            Ok::<_, Fault>(each)
-        };
-        let (rolled_up, ()) = futures::join!(rolled_up, self.footers_ahead(first, filter));
-        let (mut totals, matching): (Vec<_>, Vec<_>) = rolled_up?.into_iter().unzip();
+        let rolled_up: Vec<_> = filters.iter().map(|filter| roll_up(filter).boxed()).collect();
+        let (totals, matching): (Vec<_>, Vec<_>) = try_join_all(rolled_up).await?.into_iter().unzip();
         let selected: Vec<_> =
             matching.iter().zip(filters).map(|(datasets, filter)| Selected { datasets, filter }).collect();
         let mut picked = self.pick_each(&selected, Detail::Samples).await?;
-        let reads_of = |(at, &dataset): (usize, &usize)| -> Vec<Reads> {
-            let of_filter = |(totals, picked): (&mut Vec<Totals>, &mut Vec<Picked>)| {
+        let mut plans = Vec::with_capacity(batch.len() * filters.len());
+        for (at, &dataset) in batch.iter().enumerate() {
+            for (totals, picked) in totals.iter().zip(&mut picked) {
+                let mut rows = by_table(&totals[at]);
                 let samples = std::mem::take(&mut picked[at].samples);
-                let samples = (!samples.is_empty()).then(|| (Table::Samples, joined(samples)));
-                let totals = totals[at].drain(..).map(|(resolution, rows)| (Table::RollUpSamples(resolution), rows));
-                Reads { dataset, rows: totals.chain(samples).collect() }
-            };
-            totals.iter_mut().zip(&mut picked).map(of_filter).collect()
-        };
-        let rows = |each: &Vec<Reads>| each.iter().flat_map(|reads| &reads.rows).map(|(_, rows)| row_count(rows)).sum();
-        let scans = batches(batch.iter().enumerate().map(reads_of), rows).into_iter();
-        let scans =
-            scans.map(|reads| self.scan_stack_sums(reads.into_iter().flatten().collect(), filter).boxed()).collect();
-        let mut by_filter = vec![Vec::new(); filters.len()];
-        for (at, sums) in read_all(scans).await?.into_iter().enumerate() {
-            by_filter[at % filters.len()].push(sums);
-        }
-        Ok(by_filter)
-    }
-
-    async fn scan_stack_sums(&self, reads: Vec<Reads>, filter: &Filter<'_>) -> Result<Vec<StackSums>, Fault> {
-        let mut sums = Vec::with_capacity(reads.len());
-        // For each table, the ranges, each with the position of its sums.
-        let mut by_table: BTreeMap<Table, Vec<(Range<u64>, usize)>> = BTreeMap::new();
-        for (position, Reads { dataset, rows }) in reads.into_iter().enumerate() {
-            sums.push(if rows.is_empty() { None } else { Some(vec![0i64; self.stack_count(dataset)?]) });
-            for (table, rows) in rows {
-                by_table.entry(table).or_default().extend(rows.into_iter().map(|rows| (rows, position)));
+                rows.extend((!samples.is_empty()).then(|| (Table::Samples, joined(samples))));
+                plans.push(SumsPlan { dataset, stacks: self.stack_count(dataset)?, rows });
             }
         }
-        for (table, wanted) in by_table {
-            let (object, (ranges, positions)) = (self.meta.key(table.file()), disjoint(&wanted));
-            let add = move |sums: &mut Vec<StackSums>, range: usize, samples: SampleBatch<'_>| {
-                for position in &positions[range] {
-                    let Some(sums) = &mut sums[*position] else { continue };
-                    samples.each(|stack, value| {
-                        let sum =
-                            sums.get_mut(stack as usize).ok_or_else(|| corrupt(&object, "a stack id is too large"))?;
-                        *sum = sum.saturating_add(value);
-                        Ok(())
-                    })?;
-                }
-                Ok(())
-            };
-            sums = self.scan(table, &ranges, filter, Ids::AsFiltered, sums, add).await?;
-        }
-        Ok(sums)
+        Ok(plans)
     }
 
-    /// Returns the sum of the matching samples of each profile of all datasets, or `None` if it has none.
-    pub(crate) async fn profile_sums(
+    /// Returns the sums of each plan. Rows that consecutive plans of a dataset share are read once.
+    pub(crate) async fn stack_sums(&self, plans: &[SumsPlan], filter: &Filter<'_>) -> Result<Vec<StackSums>, Fault> {
+        let by_dataset = plans.chunk_by(|a, b| a.dataset == b.dataset);
+        let scans = batches(by_dataset, |plans| plans.iter().map(SumsPlan::row_count).sum()).into_iter();
+        read_all(
+            scans.map(|plans| self.scan_stack_sums(plans.into_iter().flatten().collect(), filter).boxed()).collect(),
+        )
+        .await
+    }
+
+    async fn scan_stack_sums(&self, plans: Vec<&SumsPlan>, filter: &Filter<'_>) -> Result<Vec<StackSums>, Fault> {
+        // For each table, the ranges, each with the position of its sums.
+        let mut by_table: BTreeMap<Table, Vec<(Range<u64>, usize)>> = BTreeMap::new();
+        for (position, plan) in plans.iter().enumerate() {
+            for (table, rows) in &plan.rows {
+                by_table.entry(*table).or_default().extend(rows.iter().map(|rows| (rows.clone(), position)));
+            }
+        }
+        let sums = Arc::new(Mutex::new(Vec::from_iter(plans.iter().map(|plan| plan.empty_sums()))));
+        let mut scans = Vec::new();
+        for (table, wanted) in by_table {
+            let (object, (ranges, positions)) = (self.meta.key(table.file()), disjoint(&wanted));
+            let too_large = move || corrupt(&object, "a stack id is too large");
+            let sums = sums.clone();
+            let add = move |(): &mut (), range: usize, samples: SampleBatch<'_>| {
+                let mut sums = sums.lock();
+                positions[range].iter().try_for_each(|position| {
+                    let sums = &mut sums[*position];
+                    samples.each(|stack, value| if sums.add(stack, value) { Ok(()) } else { Err(too_large()) })
+                })
+            };
+            scans.push(async move { self.scan(table, &ranges, filter, Wanted::Stacks, (), add).await }.boxed());
+        }
+        try_join_all(scans).await?;
+        Ok(std::mem::take(&mut *sums.lock()))
+    }
+
+    /// Returns the sum of the matching rows of each range of all datasets, or `None` if it has none.
+    pub(crate) async fn range_sums(
         &self,
-        datasets: Vec<ProfileSamples>,
+        table: Table,
+        datasets: Vec<SampleRanges>,
         filter: &Filter<'_>,
         stacks: &StackFilter,
     ) -> Result<Vec<Option<i64>>, Fault> {
         let datasets = datasets.into_iter().filter(|of| !of.rows.is_empty());
         let symbol_rows = |dataset: usize| if stacks.wants_all() { 0 } else { self.symbol_rows(dataset) };
         let all = batches(datasets, |of| row_count(&of.rows).saturating_add(symbol_rows(of.dataset)));
-        read_all(all.into_iter().map(|batch| self.scan_profile_sums(batch, filter, stacks).boxed()).collect()).await
+        read_all(all.into_iter().map(|batch| self.scan_range_sums(table, batch, filter, stacks).boxed()).collect())
+            .await
     }
 
-    async fn scan_profile_sums(
+    async fn scan_range_sums(
         &self,
-        batch: Vec<ProfileSamples>,
+        table: Table,
+        batch: Vec<SampleRanges>,
         filter: &Filter<'_>,
         stacks: &StackFilter,
     ) -> Result<Vec<Option<i64>>, Fault> {
@@ -164,9 +234,9 @@ impl Block {
             ranges.extend(of.rows);
             positions.resize(ranges.len(), position);
         }
-        let object = self.meta.key(Table::Samples.file());
-        let add = move |totals: &mut Vec<Option<i64>>, profile: usize, samples: SampleBatch<'_>| {
-            let Some((total, position)) = totals.get_mut(profile).zip(positions.get(profile)) else { return Ok(()) };
+        let object = self.meta.key(table.file());
+        let add = move |totals: &mut Vec<Option<i64>>, range: usize, samples: SampleBatch<'_>| {
+            let Some((total, position)) = totals.get_mut(range).zip(positions.get(range)) else { return Ok(()) };
             let (wanted, mut sum, mut is_found) = (wanted.get(*position), total.unwrap_or(0), total.is_some());
             samples.each(|stack, value| {
                 let is_wanted = wanted.map_or(Some(&true), |wanted| wanted.get(stack as usize));
@@ -178,7 +248,7 @@ impl Block {
             *total = is_found.then_some(sum);
             Ok(())
         };
-        self.scan(Table::Samples, &ranges, filter, Ids::AsFiltered, vec![None; ranges.len()], add).await
+        self.scan(table, &ranges, filter, Wanted::Stacks, vec![None; ranges.len()], add).await
     }
 
     /// The result is empty if all stacks are wanted.
@@ -192,21 +262,6 @@ impl Block {
             names.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
         };
         blocking(move || names.into_iter().map(evaluate).collect()).await
-    }
-
-    /// Returns the sums of the matching samples of each picked profile of all datasets.
-    pub(crate) async fn span_sums(&self, picked: &[Picked], filter: &Filter<'_>) -> Result<Vec<SpanSums>, Fault> {
-        let ranges: Vec<Range<u64>> = picked.iter().flat_map(|picked| picked.samples.iter().cloned()).collect();
-        let add = |sums: &mut Vec<SpanSums>, profile: usize, samples: SampleBatch<'_>| {
-            if let Some(sums) = sums.get_mut(profile) {
-                samples.each_span(|span, trace, value| {
-                    let sum = sums.entry((span, trace)).or_insert(0);
-                    *sum = sum.saturating_add(value);
-                });
-            }
-            Ok(())
-        };
-        self.scan(Table::Samples, &ranges, filter, Ids::All, vec![SpanSums::new(); ranges.len()], add).await
     }
 
     /// The number of rows of both trees of a dataset.

@@ -1,23 +1,21 @@
 //! Verifies a whole block and reports all damage.
 
+mod rows;
 mod sums;
 
-use std::collections::VecDeque;
 use std::error::Error;
 use std::ops::Range;
-use std::sync::Arc;
 
 use flamestore_model::Fault;
 use flamestore_tasks::try_blocking;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::layout::{SPAN_FILTER_SAMPLES, Table};
-use crate::meta::{DatasetRows, FileMeta, META_FILE};
+use crate::meta::{FileMeta, META_FILE};
 use crate::read::Block;
 use crate::read::columns::Checked;
-use crate::read::series::SeriesRows;
 use crate::refusal::corrupt;
-use sums::{RollUpRows, SUM_PATHS, Tally};
+use rows::{Checker, PROFILE_PATHS, SAMPLE_PATHS};
 
 /// Number of bytes that are fetched at once, rounded up to whole pieces.
 pub const CHUNK_BYTES: u64 = 4 << 20;
@@ -202,23 +200,13 @@ impl Block {
             self.columns(Table::Series, &["series_id", "total_value"], std::slice::from_ref(&series_rows)).await?;
         let totals = try_blocking(move || series_totals(&columns.check()?, &series_rows)).await?;
         let tallies = Box::pin(self.tallies(dataset)).await?;
-        let mut checker = Checker::new(series, totals, rows, stacks, tallies);
+        let mut checker = Checker::new(&series, totals, rows, stacks, tallies);
         for batch in batches(rows.profiles.range(), PROFILE_ROWS) {
             let columns = self.columns(Table::Profiles, &PROFILE_PATHS, std::slice::from_ref(&batch)).await?;
             checker = try_blocking(move || checker.profiles(&columns.check()?, &batch)).await?;
             for batch in batches(checker.open_samples(), SAMPLE_ROWS) {
                 let columns = self.columns(Table::Samples, &SAMPLE_PATHS, std::slice::from_ref(&batch)).await?;
-                let mut sums = Vec::new();
-                for wanted in checker.wanted(&batch) {
-                    sums.push((self.columns(wanted.table, &SUM_PATHS, &wanted.rows).await?, wanted));
-                }
-                checker = try_blocking(move || {
-                    for (sums, wanted) in sums {
-                        checker.hold(&sums.check()?, &wanted)?;
-                    }
-                    checker.samples(&columns.check()?, &batch)
-                })
-                .await?;
+                checker = try_blocking(move || checker.samples(&columns.check()?, &batch)).await?;
             }
         }
         checker.finish(&self.meta.key(Table::Series.file()))
@@ -270,193 +258,4 @@ fn series_totals(columns: &Checked, rows: &Range<u64>) -> Result<Vec<i64>, Fault
         }
     }
     columns.i64s("total_value", std::slice::from_ref(rows))
-}
-
-const PROFILE_PATHS: [&str; 7] =
-    ["series_id", "profile_row", "time", "duration_nanos", "profile_id", "total_value", "sample_count"];
-const SAMPLE_PATHS: [&str; 5] = ["profile_row", "stacktrace_id", "value", "span_id", "trace_id"];
-
-/// Compares the counts and totals in one table with the rows of the next one.
-struct Checker {
-    series: Arc<SeriesRows>,
-    series_totals: Vec<i64>,
-    rows: DatasetRows,
-    stacks: usize,
-    /// Index of the current series.
-    at: usize,
-    seen: SeriesTotals,
-    /// Profiles whose samples were not all read yet.
-    open: VecDeque<OpenProfile>,
-    next_sample: u64,
-    /// The first sample of the next profile.
-    first_sample: u64,
-    tallies: Vec<Tally>,
-}
-
-struct OpenProfile {
-    /// `profile_row`
-    row: u64,
-    /// Number of remaining samples.
-    left: u64,
-    total: i64,
-    /// The sum of its samples so far.
-    seen: i64,
-}
-
-#[derive(Default)]
-struct SeriesTotals {
-    profiles: u64,
-    samples: u64,
-    total: i64,
-    last: Option<(i64, Vec<u8>)>,
-}
-
-impl Checker {
-    fn new(
-        series: Arc<SeriesRows>,
-        series_totals: Vec<i64>,
-        rows: DatasetRows,
-        stacks: usize,
-        tallies: Vec<Tally>,
-    ) -> Self {
-        let next_sample = rows.samples.first;
-        Checker {
-            series,
-            series_totals,
-            rows,
-            stacks,
-            at: 0,
-            seen: SeriesTotals::default(),
-            open: Default::default(),
-            next_sample,
-            first_sample: next_sample,
-            tallies,
-        }
-    }
-
-    fn profiles(mut self, columns: &Checked, rows: &Range<u64>) -> Result<Self, Fault> {
-        let one = std::slice::from_ref(rows);
-        let wrong = |row: u64, what: &str| Err(corrupt(columns.name(), format_args!("row {row}: {what}")));
-        let ids = columns.u32s("series_id", one)?;
-        let numbers = columns.u32s("profile_row", one)?;
-        let times = columns.i64s("time", one)?;
-        let totals = columns.i64s("total_value", one)?;
-        let counts = columns.u32s("sample_count", one)?;
-        let profile_ids = columns.fixed("profile_id", one)?;
-        columns.i64s("duration_nanos", one)?;
-        for (i, row) in rows.clone().enumerate() {
-            self.close_series(columns.name(), false)?;
-            let Some(series) = self.series.get(self.at) else {
-                return wrong(row, "no series has this profile");
-            };
-            if u64::from(numbers[i] as u32) != row {
-                return wrong(row, "its profile_row is wrong");
-            }
-            if u64::from(ids[i] as u32) != self.rows.series.first + self.at as u64 {
-                return wrong(row, "its series_id is wrong");
-            }
-            if !series.range.contains(times[i]) {
-                return wrong(row, "its time is outside of the time range of its series");
-            }
-            let key = (times[i], profile_ids[i].data().to_vec());
-            if self.seen.last.as_ref().is_some_and(|last| *last > key) {
-                return wrong(row, "it follows a later profile of the same series");
-            }
-            self.seen.last = Some(key);
-            let samples = u64::from(counts[i] as u32);
-            let sample_rows = self.first_sample..self.first_sample.saturating_add(samples);
-            for tally in &mut self.tallies {
-                tally.profile(row, u64::from(ids[i] as u32), times[i], &sample_rows, totals[i])?;
-            }
-            self.first_sample = sample_rows.end;
-            self.seen.profiles += 1;
-            self.seen.samples += samples;
-            self.seen.total = self.seen.total.saturating_add(totals[i]);
-            if samples > 0 {
-                self.open.push_back(OpenProfile { row, left: samples, total: totals[i], seen: 0 });
-            } else if totals[i] != 0 {
-                return wrong(row, "it has a total but no samples");
-            }
-        }
-        Ok(self)
-    }
-
-    /// Moves to the next series if the current one is complete, and checks its counts.
-    fn close_series(&mut self, name: &str, last: bool) -> Result<(), Fault> {
-        while let Some(series) = self.series.get(self.at) {
-            if self.seen.profiles < series.profiles && !last {
-                return Ok(());
-            }
-            let seen = std::mem::take(&mut self.seen);
-            let declared = (series.profiles, series.samples, self.series_totals.get(self.at).copied());
-            if declared != (seen.profiles, seen.samples, Some(seen.total)) {
-                let id = self.rows.series.first + self.at as u64;
-                return Err(corrupt(
-                    name,
-                    format_args!("the profiles of series {id} do not match its counts and total"),
-                ));
-            }
-            self.at += 1;
-        }
-        Ok(())
-    }
-
-    /// The rows of the samples of the open profiles.
-    fn open_samples(&self) -> Range<u64> {
-        let samples = self.open.iter().map(|open| open.left).fold(0, u64::saturating_add);
-        self.next_sample..self.next_sample.saturating_add(samples).min(self.rows.samples.range().end)
-    }
-
-    fn wanted(&self, samples: &Range<u64>) -> Vec<RollUpRows> {
-        self.tallies.iter().enumerate().filter_map(|(i, tally)| tally.wanted(i, samples)).collect()
-    }
-
-    fn hold(&mut self, sums: &Checked, wanted: &RollUpRows) -> Result<(), Fault> {
-        self.tallies.get_mut(wanted.tally).map_or(Ok(()), |tally| tally.hold(sums, &wanted.rows))
-    }
-
-    fn samples(mut self, columns: &Checked, rows: &Range<u64>) -> Result<Self, Fault> {
-        let one = std::slice::from_ref(rows);
-        let wrong = |row: u64, what: &str| Err(corrupt(columns.name(), format_args!("row {row}: {what}")));
-        let profiles = columns.u32s("profile_row", one)?;
-        let stacks = columns.u32s("stacktrace_id", one)?;
-        let values = columns.i64s("value", one)?;
-        for optional in ["span_id", "trace_id"] {
-            if columns.has(optional) {
-                columns.optional_fixed(optional, one)?;
-            }
-        }
-        for (i, row) in rows.clone().enumerate() {
-            let Some(open) = self.open.front_mut() else {
-                return wrong(row, "no profile has this sample");
-            };
-            if u64::from(profiles[i] as u32) != open.row {
-                return wrong(row, "its profile_row is wrong");
-            }
-            if stacks[i] as u32 as usize >= self.stacks {
-                return wrong(row, "it refers to a missing stack");
-            }
-            for tally in &mut self.tallies {
-                tally.sample(row, stacks[i] as u32, values[i])?;
-            }
-            open.left -= 1;
-            open.seen = open.seen.saturating_add(values[i]);
-            if open.left == 0 {
-                if open.seen != open.total {
-                    return wrong(row, "the values of its profile do not add up to the total");
-                }
-                self.open.pop_front();
-            }
-        }
-        self.next_sample = rows.end;
-        Ok(self)
-    }
-
-    fn finish(mut self, name: &str) -> Result<(), Fault> {
-        self.close_series(name, true)?;
-        if !self.open.is_empty() || self.next_sample != self.rows.samples.range().end {
-            return Err(corrupt(name, "the samples do not match the counts of the profiles"));
-        }
-        self.tallies.iter().try_for_each(Tally::finish)
-    }
 }

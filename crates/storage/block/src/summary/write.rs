@@ -115,7 +115,7 @@ pub struct WrittenSummary {
 
 impl SummaryWriter {
     pub fn new(spill: &Scratch) -> Result<Self, Fault> {
-        let options = EncodeOptions { packing: Packing::Dense, spill: Some(spill.clone()) };
+        let options = EncodeOptions { version: 1, packing: Packing::Dense, spill: Some(spill.clone()) };
         let services = Files::new(SectionScope::Service, &options)?;
         Ok(SummaryWriter { options, services, groups: None, is_empty: true, has_addresses: false })
     }

@@ -6,16 +6,16 @@ pub(crate) const MIN_PIECE_BYTES: u64 = 64 << 10;
 pub(crate) const MAX_PIECE_BYTES: u64 = 256 << 10;
 /// Files from this size on have larger pieces.
 const LARGE_FILE_BYTES: u64 = 64 << 20;
-/// Number of small pieces in a large one.
-const SMALL_PER_LARGE: usize = (MAX_PIECE_BYTES / MIN_PIECE_BYTES) as usize;
 
-/// The checksums of the bytes written so far.
+/// The checksums of the bytes written so far. The size of the pieces is known only at the end, and computing a checksum is
+/// faster than combining others.
 #[derive(Debug, Default)]
 pub(crate) struct Pieces {
-    /// The checksum of each complete small piece.
-    done: Vec<u32>,
-    /// The checksum and the size of the incomplete last piece.
-    open: (u32, usize),
+    size: u64,
+    whole: u32,
+    /// The last piece of each size may be incomplete.
+    small: Vec<u32>,
+    large: Vec<u32>,
 }
 
 /// The size and the checksums of a file for `meta.json`.
@@ -30,34 +30,22 @@ pub(crate) struct Checksums {
 impl Pieces {
     pub(crate) fn add(&mut self, mut bytes: &[u8]) {
         while !bytes.is_empty() {
-            let (crc, have) = self.open;
-            let n = bytes.len().min(MIN_PIECE_BYTES as usize - have);
-            let (now, rest) = bytes.split_at(n);
-            self.open = (crc32c::crc32c_append(crc, now), have + n);
-            if self.open.1 as u64 == MIN_PIECE_BYTES {
-                self.done.push(self.open.0);
-                self.open = (0, 0);
+            let now;
+            (now, bytes) = bytes.split_at(bytes.len().min((MIN_PIECE_BYTES - self.size % MIN_PIECE_BYTES) as usize));
+            self.whole = crc32c::crc32c_append(self.whole, now);
+            for (pieces, piece_bytes) in [(&mut self.small, MIN_PIECE_BYTES), (&mut self.large, MAX_PIECE_BYTES)] {
+                let open = pieces.pop_if(|_| !self.size.is_multiple_of(piece_bytes));
+                pieces.push(crc32c::crc32c_append(open.unwrap_or(0), now));
             }
-            bytes = rest;
+            self.size += now.len() as u64;
         }
     }
 
     pub(crate) fn finish(self) -> Checksums {
-        let Pieces { done: mut small, open } = self;
-        let size = small.len() as u64 * MIN_PIECE_BYTES + open.1 as u64;
-        if open.1 > 0 {
-            small.push(open.0);
-        }
-        let len_of = |i: usize| (size - i as u64 * MIN_PIECE_BYTES).min(MIN_PIECE_BYTES) as usize;
-        let join =
-            |pieces: std::ops::Range<usize>| pieces.fold(0, |all, i| crc32c::crc32c_combine(all, small[i], len_of(i)));
-        let crc32c = join(0..small.len());
-        if size < LARGE_FILE_BYTES {
-            return Checksums { size, crc32c, piece_bytes: MIN_PIECE_BYTES, piece_crc32c: small };
-        }
-        let starts = (0..small.len()).step_by(SMALL_PER_LARGE);
-        let piece_crc32c = starts.map(|i| join(i..(i + SMALL_PER_LARGE).min(small.len()))).collect();
-        Checksums { size, crc32c, piece_bytes: MAX_PIECE_BYTES, piece_crc32c }
+        let Pieces { size, whole, small, large } = self;
+        let (piece_bytes, piece_crc32c) =
+            if size < LARGE_FILE_BYTES { (MIN_PIECE_BYTES, small) } else { (MAX_PIECE_BYTES, large) };
+        Checksums { size, crc32c: whole, piece_bytes, piece_crc32c }
     }
 }
 

@@ -8,6 +8,7 @@ use flamestore_model::{Fault, Labels, ProfileId};
 use foldhash::fast::RandomState;
 use hashbrown::{HashMap, HashSet};
 
+use crate::write::hours::{HourSurvey, SeriesHour};
 use crate::write::input::ProfileInput;
 use crate::write::instances::InstanceSurvey;
 use crate::write::stream::{DatasetStream, Pass, ProfileSink};
@@ -22,7 +23,7 @@ const MIN_REPEATS: usize = 4;
 pub(crate) const MAX_DISTINCT: usize = 128 << 10;
 
 /// One profile type of a dataset. Its rows are consecutive in each file.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Run {
     pub(crate) profile_type: String,
     pub(crate) series: usize,
@@ -30,6 +31,8 @@ pub(crate) struct Run {
     pub(crate) samples: u64,
     /// Whether a dictionary is used for the values.
     pub(crate) few_values: bool,
+    /// Empty unless its rows are sorted by hour. They are sorted by series and time.
+    pub(crate) hours: Vec<SeriesHour>,
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -65,6 +68,8 @@ pub(crate) struct Survey {
 struct SurveyState {
     labels: HashMap<String, HashSet<String, RandomState>, RandomState>,
     distinct: Distinct,
+    /// `None` if the block cannot be sorted by hour.
+    hours: Option<HourSurvey>,
     instances: InstanceSurvey,
     series: Option<(String, Labels)>,
     /// Time and id of the last profile of the current series.
@@ -73,13 +78,12 @@ struct SurveyState {
 
 impl Survey {
     /// Reads all profiles once and checks their order.
-    pub(crate) fn of(dataset: &mut dyn DatasetStream) -> Result<Self, Fault> {
+    pub(crate) fn of(dataset: &mut dyn DatasetStream, may_sort_by_hour: bool) -> Result<Self, Fault> {
         let mut survey = Survey { service: dataset.service_name().to_owned(), ..Survey::default() };
+        survey.seen.hours = may_sort_by_hour.then(HourSurvey::default);
         dataset.profiles(Pass::Survey, &mut survey)?;
+        survey.end_run();
         let seen = std::mem::take(&mut survey.seen);
-        if let Some(run) = survey.runs.last_mut() {
-            run.few_values = seen.distinct.few(run.samples);
-        }
         survey.labels = seen.labels.into_iter().map(|(name, values)| (name, values.len() as u64)).collect();
         survey.instances = seen.instances.finish(dataset)?;
         Ok(survey)
@@ -89,23 +93,25 @@ impl Survey {
         Fault::internal(format!("block input: {what} in service {:?}", self.service))
     }
 
+    fn end_run(&mut self) {
+        let Some(run) = self.runs.last_mut() else { return };
+        run.few_values = std::mem::take(&mut self.seen.distinct).few(run.samples);
+        run.hours = self.seen.hours.as_mut().map(HourSurvey::end_type).unwrap_or_default();
+    }
+
     /// Starts a series at its first profile, and a run at its first series.
     fn begin(&mut self) -> Result<(), Fault> {
-        let Some((profile_type, labels)) = &self.seen.series else {
+        let Some((profile_type, labels)) = self.seen.series.clone() else {
             return Err(self.broken("a profile has no series"));
         };
-        if self.runs.last().is_none_or(|run| run.profile_type != *profile_type) {
-            let distinct = std::mem::take(&mut self.seen.distinct);
-            if let Some(run) = self.runs.last_mut() {
-                run.few_values = distinct.few(run.samples);
-            }
-            let profile_type = profile_type.clone();
-            self.runs.push(Run { profile_type, series: 0, profiles: 0, samples: 0, few_values: false });
+        if self.runs.last().is_none_or(|run| run.profile_type != profile_type) {
+            self.end_run();
+            self.runs.push(Run { profile_type, ..Run::default() });
         }
         if let Some(run) = self.runs.last_mut() {
             run.series += 1;
         }
-        for label in labels {
+        for label in &labels {
             let values = match self.seen.labels.get_mut(&*label.name) {
                 Some(values) => values,
                 None => self.seen.labels.entry(label.name.to_string()).or_default(),
@@ -152,6 +158,9 @@ impl ProfileSink for Survey {
         if let Some(run) = self.runs.last_mut() {
             run.profiles += 1;
             run.samples += samples;
+        }
+        if let Some(hours) = &mut self.seen.hours {
+            hours.add(self.series.len() - 1, profile.time_nanos, samples);
         }
         self.profiles += 1;
         self.samples += samples;

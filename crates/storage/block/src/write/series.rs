@@ -4,24 +4,34 @@ use flamestore_flamegraph::quantity::SeriesInstance;
 use flamestore_model::{Fault, Labels};
 use parquet::data_type::ByteArray;
 
-use crate::layout::{Optional, Table};
+use crate::layout::{BY_HOUR_SINCE, HOURS, Optional, Table};
+use crate::write::hours::{Place, SeriesHour};
 use crate::write::input::ProfileInput;
 use crate::write::runs::SeriesSurvey;
 use crate::write::table::{EncodeOptions, Encoded, TableWriter};
 
+/// The index of the first column of [`HOURS`].
+const FIRST_OF_HOURS: usize = 16;
+
+/// The rows of a series in profiles.parquet and samples.parquet.
+pub(crate) enum SeriesPlace {
+    Together(Place),
+    ByHour(Vec<(SeriesHour, Place)>),
+}
+
 pub(crate) struct Series {
     table: TableWriter,
+    has_hours: bool,
     next_id: u32,
     /// The id of the first series of the current dataset.
     first_id: u32,
-    first_profile: u32,
-    first_sample: u64,
 }
 
 impl Series {
     pub(crate) fn new(options: &EncodeOptions) -> Result<Self, Fault> {
-        let table = TableWriter::new(Table::Series, options)?;
-        Ok(Series { table, next_id: 0, first_id: 0, first_profile: 0, first_sample: 0 })
+        let has_hours = options.version >= BY_HOUR_SINCE;
+        let table = TableWriter::with(Table::Series, options, Optional { hours: has_hours, ..Optional::default() })?;
+        Ok(Series { table, has_hours, next_id: 0, first_id: 0 })
     }
 
     pub(crate) fn dataset(&mut self) -> Result<(), Fault> {
@@ -37,6 +47,7 @@ impl Series {
         labels: &Labels,
         survey: &SeriesSurvey,
         instance: &SeriesInstance,
+        place: &SeriesPlace,
     ) -> Result<u32, Fault> {
         let id = self.next_id;
         let g = self.table.next_row()?;
@@ -49,17 +60,34 @@ impl Series {
         g.i64(7, survey.max_time);
         // Cannot overflow: the number of profiles of the block was checked.
         g.u32(8, survey.profiles as u32);
-        g.u32(9, self.first_profile);
         g.u64(10, survey.samples);
-        g.u64(11, self.first_sample);
         g.i64(12, survey.total);
         g.u32(13, self.first_id + instance.id);
         g.bool(14, instance.has_unique_times);
         g.bool(15, instance.has_durations);
+        let hours = match place {
+            SeriesPlace::Together(place) => {
+                g.u32(9, place.profile);
+                g.u64(11, place.sample);
+                &[][..]
+            }
+            SeriesPlace::ByHour(hours) => hours,
+        };
+        if self.has_hours {
+            g.set_present(9, hours.is_empty());
+            g.set_present(11, hours.is_empty());
+            g.list(FIRST_OF_HOURS..FIRST_OF_HOURS + HOURS.len(), hours.len());
+        }
+        for (hour, place) in hours {
+            g.i64(FIRST_OF_HOURS, hour.range.from_nanos);
+            g.i64(FIRST_OF_HOURS + 1, hour.range.to_nanos);
+            g.u32(FIRST_OF_HOURS + 2, hour.profiles);
+            g.u32(FIRST_OF_HOURS + 3, place.profile);
+            g.u64(FIRST_OF_HOURS + 4, hour.samples);
+            g.u64(FIRST_OF_HOURS + 5, place.sample);
+        }
         g.rows(1)?;
         self.next_id = id.checked_add(1).ok_or_else(changed)?;
-        self.first_profile = self.first_profile.checked_add(survey.profiles as u32).ok_or_else(changed)?;
-        self.first_sample += survey.samples;
         Ok(id)
     }
 
@@ -75,29 +103,27 @@ impl Series {
 pub(crate) struct ProfileRows {
     table: TableWriter,
     annotations: bool,
-    next_row: u32,
 }
 
 impl ProfileRows {
     /// `annotations` must be true if any profile has an annotation.
     pub(crate) fn new(options: &EncodeOptions, annotations: bool) -> Result<Self, Fault> {
         let table = TableWriter::with(Table::Profiles, options, Optional { annotations, ..Optional::default() })?;
-        Ok(ProfileRows { table, annotations, next_row: 0 })
+        Ok(ProfileRows { table, annotations })
     }
 
     pub(crate) fn dataset(&mut self) -> Result<(), Fault> {
         self.table.dataset()
     }
 
-    /// Writes a profile and returns its row.
     pub(crate) fn profile(
         &mut self,
         service: &ByteArray,
         profile_type: &ByteArray,
         series: u32,
+        row: u32,
         profile: &ProfileInput<'_>,
-    ) -> Result<u32, Fault> {
-        let row = self.next_row;
+    ) -> Result<(), Fault> {
         let g = self.table.next_row()?;
         g.text(0, service);
         g.text(1, profile_type);
@@ -111,9 +137,7 @@ impl ProfileRows {
         if self.annotations {
             g.map(9, 10, profile.annotations.iter().map(|a| (&*a.key, &*a.value)));
         }
-        g.rows(1)?;
-        self.next_row = row.checked_add(1).ok_or_else(changed)?;
-        Ok(row)
+        g.rows(1)
     }
 
     pub(crate) fn held_bytes(&self) -> usize {

@@ -1,5 +1,6 @@
 //! Writes a Parquet file. All columns of a row group are encoded concurrently, row by row.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -16,7 +17,7 @@ use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPrope
 use parquet::file::writer::{SerializedFileWriter, SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::{ColumnDescPtr, ColumnPath, TypePtr};
 
-use crate::layout::{Column, Encode, Optional, Packing, REVISION, Table, VERSION};
+use crate::layout::{Column, Encode, Optional, Packing, REVISION, Table};
 use crate::meta::FileMeta;
 use crate::refusal::unwritable;
 use crate::write::pieces::Checksums;
@@ -34,6 +35,8 @@ const DICTIONARY_BYTES: usize = MAX_DISTINCT * size_of::<i64>();
 /// Options for encoding the files of a block.
 #[derive(Debug, Clone)]
 pub(crate) struct EncodeOptions {
+    /// The version of the block.
+    pub(crate) version: u32,
     pub(crate) packing: Packing,
     /// The folder for large files. If `None`, they stay in memory.
     pub(crate) spill: Option<Scratch>,
@@ -64,7 +67,7 @@ impl Encoded {
 
 pub(crate) struct TableWriter {
     table: Table,
-    packing: Packing,
+    options: EncodeOptions,
     columns: Vec<Column>,
     file: SerializedFileWriter<Sink>,
     open: Option<Group>,
@@ -80,10 +83,10 @@ impl TableWriter {
         let mut columns = table.columns();
         columns.extend(optional.columns());
         let schema: TypePtr = table.schema(optional)?;
-        let properties = properties(table, &columns, &[], options.packing).map_err(unwritable(table.file()))?;
+        let properties = properties(table, &columns, &[], options).map_err(unwritable(table.file()))?;
         let sink = Sink::new(options.spill.clone());
         let file = SerializedFileWriter::new(sink, schema, properties).map_err(unwritable(table.file()))?;
-        Ok(TableWriter { table, packing: options.packing, columns, file, open: None })
+        Ok(TableWriter { table, options: options.clone(), columns, file, open: None })
     }
 
     /// Heap memory of the open row group, and of the file if it is not on disk.
@@ -95,7 +98,7 @@ impl TableWriter {
     pub(crate) fn open(&mut self, dictionaries: &[usize]) -> Result<(), Fault> {
         self.close()?;
         let fault = unwritable(self.table.file());
-        let properties = properties(self.table, &self.columns, dictionaries, self.packing).map_err(&fault)?;
+        let properties = properties(self.table, &self.columns, dictionaries, &self.options).map_err(&fault)?;
         let schema = self.file.schema_descr();
         let columns =
             (0..self.columns.len()).map(|i| ColumnBuffer::new(schema.column(i), properties.clone())).collect();
@@ -151,22 +154,22 @@ impl TableWriter {
 }
 
 /// The version string has the form that parquet-java can parse. Otherwise it rejects pages encoded as DELTA_BYTE_ARRAY.
-fn created_by() -> String {
-    format!("flamestore version {VERSION}.0.{REVISION} (build {REVISION})")
+fn created_by(version: u32) -> String {
+    format!("flamestore version {version}.0.{REVISION} (build {REVISION})")
 }
 
 fn properties(
     table: Table,
     columns: &[Column],
     dictionaries: &[usize],
-    packing: Packing,
+    &EncodeOptions { version, packing, .. }: &EncodeOptions,
 ) -> parquet::errors::Result<WriterPropertiesPtr> {
-    let sorted = table.sorted_by().iter();
+    let sorted = table.sorted_by(version).iter();
     let sorted = sorted.map(|i| SortingColumn { column_idx: *i, descending: false, nulls_first: false }).collect();
     let mut b = WriterProperties::builder()
         .set_writer_version(WriterVersion::PARQUET_1_0)
-        .set_created_by(created_by())
-        .set_key_value_metadata(Some(vec![KeyValue::new("flamestore.version".into(), VERSION.to_string())]))
+        .set_created_by(created_by(version))
+        .set_key_value_metadata(Some(vec![KeyValue::new("flamestore.version".into(), version.to_string())]))
         .set_sorting_columns(Some(sorted))
         .set_max_row_group_row_count(None)
         .set_dictionary_enabled(false)
@@ -361,6 +364,14 @@ impl Group {
         self.columns[column].definition_levels.push(i16::from(present));
     }
 
+    /// Starts a list of structs, whose fields have these columns. The caller must add `len` values to each.
+    pub(crate) fn list(&mut self, columns: Range<usize>, len: usize) {
+        for column in &mut self.columns[columns] {
+            column.definition_levels.extend(std::iter::repeat_n(i16::from(len > 0), len.max(1)));
+            column.repetition_levels.extend((0..len.max(1)).map(|i| i16::from(i > 0)));
+        }
+    }
+
     /// Adds a map of text to text, which has two columns.
     pub(crate) fn map<'l>(
         &mut self,
@@ -368,18 +379,10 @@ impl Group {
         values: usize,
         pairs: impl ExactSizeIterator<Item = (&'l str, &'l str)>,
     ) {
-        if pairs.len() == 0 {
-            for column in [keys, values] {
-                self.columns[column].definition_levels.push(0);
-                self.columns[column].repetition_levels.push(0);
-            }
-        }
-        for (i, (key, value)) in pairs.enumerate() {
-            for (column, text) in [(keys, key), (values, value)] {
-                self.text(column, &ByteArray::from(text));
-                self.columns[column].definition_levels.push(1);
-                self.columns[column].repetition_levels.push(i16::from(i > 0));
-            }
+        self.list(keys..values + 1, pairs.len());
+        for (key, value) in pairs {
+            self.text(keys, &ByteArray::from(key));
+            self.text(values, &ByteArray::from(value));
         }
     }
 

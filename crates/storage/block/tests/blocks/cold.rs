@@ -154,8 +154,8 @@ fn a_cold_query_on_large_files_needs_three_round_trips_and_a_warm_one_two() {
         assert_eq!(answer, naive::tree(&datasets, &cut()));
         // Footers and small files; then pages of profiles, stacks and nodes; then those of samples.
         assert!(waited <= 3 && gets <= 14, "{gets} requests in {waited} rounds");
-        // The footers of profiles and samples were preloaded.
-        assert_eq!((cold.requests, cold.cached_tables), (gets as u64, 2), "{cold:?}");
+        // The footers of profiles and samples were preloaded, and the latter is used twice.
+        assert_eq!((cold.requests, cold.cached_tables), (gets as u64, 3), "{cold:?}");
 
         let (answer, waited, gets) = rounds.count(tree(&block, &cut())).await;
         let warm = answer.unwrap().1;

@@ -133,8 +133,8 @@ fn the_meta_round_trips_and_newer_versions_are_refused() {
     let meta = written(&[made::dataset("a", 1, SIZE)]).meta;
     let json = meta.to_json().unwrap();
     assert_eq!(Meta::from_json(&json).unwrap(), meta);
-    let newer = String::from_utf8(json.clone()).unwrap().replacen("\"version\":1", "\"version\":2", 1);
-    assert!(Meta::from_json(newer.as_bytes()).unwrap_err().message.contains("version 2"));
+    let newer = String::from_utf8(json.clone()).unwrap().replacen("\"version\":1", "\"version\":3", 1);
+    assert!(Meta::from_json(newer.as_bytes()).unwrap_err().message.contains("version 3"));
     let text = String::from_utf8(json).unwrap();
     for bad in ["", "{}", "[]", &text[..text.len() / 2], &text.replace("\"piece_bytes\":65536", "\"piece_bytes\":0")] {
         assert_eq!(Meta::from_json(bad.as_bytes()).unwrap_err().kind, Kind::Corrupt);

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, Meta, upload};
 use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
-use flamestore_model::{LabelsWanted, Matcher, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{LabelsWanted, Matcher, Select, SpanQuery, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 
@@ -15,7 +15,7 @@ use crate::{everything, labels, naive, rolled, stored, written};
 const SMALL: Size = Size { functions: 40, stacks: 60, pods: 4, profiles: 40, samples: 30, links: true };
 
 /// Runs a query with an empty cache. Returns its result, and the number of pages that it has decoded.
-async fn cold<T>(bucket: &Bucket, meta: &Arc<Meta>, query: impl AsyncFnOnce(&Block) -> T) -> (T, u64) {
+pub(crate) async fn cold<T>(bucket: &Bucket, meta: &Arc<Meta>, query: impl AsyncFnOnce(&Block) -> T) -> (T, u64) {
     let cache = BlockCache::new(256 << 20);
     let block = Block::open(bucket.clone(), TenantId::anonymous(), meta.clone(), cache.clone()).unwrap();
     (query(&block).await, cache.decoded_pages())
@@ -31,7 +31,7 @@ async fn pages(block: &Block, files: &[&str]) -> u64 {
     pages
 }
 
-async fn tree(block: &Block, query: &TreeQuery) -> naive::Stacks {
+pub(crate) async fn tree(block: &Block, query: &TreeQuery) -> naive::Stacks {
     let mut tree = TreeMerger::default();
     block.add_tree(query, &mut tree).await.unwrap();
     naive::stacks_of(&tree.finish())
@@ -59,7 +59,8 @@ async fn a_query_over_a_hundred_services_decodes_no_page_twice() {
     let (_, decoded) = cold(&bucket, meta, async |b| b.points(&part).await.unwrap()).await;
     assert!(decoded <= pages(&block, &["series", "profiles"]).await, "{decoded}");
 
-    let (_, decoded) = cold(&bucket, meta, async |b| b.spans(&part.select).await.unwrap()).await;
+    let (_, decoded) =
+        cold(&bucket, meta, async |b| b.spans(&SpanQuery::all(part.select.clone())).await.unwrap()).await;
     assert!(decoded <= pages(&block, &["series", "profiles", "samples"]).await, "{decoded}");
 
     let (found, decoded) = cold(&bucket, meta, async |b| tree(b, &part).await).await;

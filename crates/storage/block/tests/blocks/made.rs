@@ -1,6 +1,6 @@
 //! Generates datasets for tests.
 
-use flamestore_model::{Labels, ProfileId};
+use flamestore_model::{Annotation, Labels, ProfileId};
 use flamestore_stacks::tables::NO_MAPPING;
 use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
 use std::collections::HashMap;
@@ -64,6 +64,23 @@ pub(crate) fn dataset(service: &str, seed: u64, size: Size) -> Dataset {
     }
     let mut dataset = Dataset { service: service.to_owned(), symbols, series };
     dataset.sort();
+    dataset
+}
+
+/// Creates a dataset whose types of CPU have enough samples to be sorted by hour. Their first two pods run for four hours,
+/// and the third one for a part of the second hour.
+pub(crate) fn over_hours(service: &str, seed: u64) -> Dataset {
+    const SIZE: Size = Size { functions: 30, stacks: 90, pods: 3, profiles: 5, samples: 500, links: true };
+    let mut rng = Rng(seed);
+    let mut dataset = dataset(service, seed, SIZE);
+    let stacks = dataset.symbols.stacks.parent.len() as u64;
+    for (at, series) in dataset.series.iter_mut().enumerate().skip(SIZE.pods as usize) {
+        let (kind, pod) = (at / SIZE.pods as usize, at as u64 % SIZE.pods);
+        let ticks = if pod < 2 { (3..960).step_by(8) } else { (300..400).step_by(8) };
+        series.profiles = ticks.map(|tick| profile(&mut rng, SIZE, stacks, kind, pod, tick)).collect();
+        series.profiles[1].annotations = vec![Annotation::new("note", "ä\0")];
+        series.profiles[2] = Profile { time_nanos: series.profiles[2].time_nanos, ..Profile::default() };
+    }
     dataset
 }
 

@@ -7,12 +7,14 @@ mod corruption;
 mod fleet;
 mod golden;
 mod held;
+mod hourly;
 mod made;
 mod naive;
 mod revision;
 mod rolled;
 mod round_trip;
 mod shuffled;
+mod spans;
 mod summaries;
 mod verified;
 
@@ -28,6 +30,7 @@ fn block_meta() -> BlockMeta {
         ulid: flamestore_block::ulid::block_id(1_763_697_600_000, &[b"test"]),
         tenant: TenantId::anonymous(),
         level: 0,
+        max_version: flamestore_block::VERSION,
         origin: Origin { ingester: "ingester-0".into(), epoch: 7 },
         sources: vec![],
         origins: vec![],

@@ -81,6 +81,7 @@ pub(crate) fn tree(datasets: &[Dataset], query: &TreeQuery) -> Stacks {
             }
         }
     }
+    out.retain(|_, value| *value != 0);
     out
 }
 

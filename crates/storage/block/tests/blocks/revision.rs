@@ -20,24 +20,24 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_8 = [
-        ("series.parquet", 187407383),
-        ("profiles.parquet", 3451963597),
-        ("samples.parquet", 3368820089),
-        ("stacktraces.parquet", 3111553972),
-        ("fn_tree.parquet", 1529858950),
-        ("locations.parquet", 3338499064),
-        ("functions.parquet", 3298963388),
-        ("rollup_tree.parquet", 2874303862),
-        ("rollup_tree_samples.parquet", 51908872),
-        ("rollup_block.parquet", 4034513788),
-        ("rollup_block_samples.parquet", 3544670215),
-        ("rollup_1h.parquet", 3132257804),
-        ("rollup_1h_samples.parquet", 154970011),
+    let of_revision_9 = [
+        ("series.parquet", 498037240),
+        ("profiles.parquet", 3615908836),
+        ("samples.parquet", 2550947125),
+        ("stacktraces.parquet", 3825627426),
+        ("fn_tree.parquet", 200248266),
+        ("locations.parquet", 2856996126),
+        ("functions.parquet", 1640323610),
+        ("rollup_tree.parquet", 3651208576),
+        ("rollup_tree_samples.parquet", 1406685508),
+        ("rollup_block.parquet", 2190125962),
+        ("rollup_block_samples.parquet", 2206670923),
+        ("rollup_1h.parquet", 3359708922),
+        ("rollup_1h_samples.parquet", 1509746647),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (8, of_revision_8.as_slice()),
+        (9, of_revision_9.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }

@@ -15,14 +15,8 @@ use crate::{block_meta, everything, naive, open};
 
 const SIZE: Size = Size { functions: 12, stacks: 30, pods: 3, profiles: 0, samples: 1, links: false };
 const MINUTE: i64 = 60_000_000_000;
-const FILES: [&str; 6] = [
-    "rollup_block.parquet",
-    "rollup_block_samples.parquet",
-    "rollup_1h.parquet",
-    "rollup_1h_samples.parquet",
-    "rollup_5m.parquet",
-    "rollup_5m_samples.parquet",
-];
+const FILES: [&str; 4] =
+    ["rollup_block.parquet", "rollup_block_samples.parquet", "rollup_1h.parquet", "rollup_1h_samples.parquet"];
 
 /// Creates many profiles with few stacks, with times of a few hours around zero. If `wild` is set, values can be very
 /// large.
@@ -201,28 +195,17 @@ fn a_long_range_reads_roll_ups_and_few_samples() {
         assert!(FILES.iter().all(|file| paths.contains(file)), "{paths:?}");
         // Each query must work without the files in the last column.
         for (from, to, selector, unread) in [
-            (
-                i64::MIN,
-                i64::MAX,
-                "{}",
-                &["samples.parquet", "rollup_1h_samples.parquet", "rollup_5m_samples.parquet", "profiles.parquet"][..],
-            ),
+            (i64::MIN, i64::MAX, "{}", &["samples.parquet", "rollup_1h_samples.parquet", "profiles.parquet"][..]),
             (
                 i64::MIN,
                 i64::MAX,
                 "{pod=\"a-1\"}",
-                &["samples.parquet", "rollup_1h.parquet", "rollup_5m.parquet", "profiles.parquet"],
+                &["samples.parquet", "rollup_1h_samples.parquet", "profiles.parquet"],
             ),
-            (at(0, 0), at(120, -1), "{}", &["samples.parquet", "rollup_block.parquet", "rollup_5m_samples.parquet"]),
-            (at(60, 0), i64::MAX, "{}", &["samples.parquet", "rollup_block.parquet", "rollup_5m_samples.parquet"]),
-            (at(5, 0), at(125, -1), "{}", &["samples.parquet", "rollup_block.parquet"]),
-            (at(5, 0), at(55, -1), "{}", &["samples.parquet", "rollup_block.parquet", "rollup_1h_samples.parquet"]),
-            (
-                at(6, 0),
-                at(9, 0),
-                "{}",
-                &["rollup_block.parquet", "rollup_1h_samples.parquet", "rollup_5m_samples.parquet"],
-            ),
+            (at(0, 0), at(120, -1), "{}", &["samples.parquet", "rollup_block.parquet"]),
+            (at(0, 0), at(120, -1), "{pod=\"a-1\"}", &["samples.parquet", "rollup_block.parquet"]),
+            (at(60, 0), i64::MAX, "{}", &["samples.parquet", "rollup_block.parquet"]),
+            (at(6, 0), at(9, 0), "{}", &["rollup_block.parquet", "rollup_1h_samples.parquet"]),
         ] {
             let mut query = everything();
             query.select.profile_type = Some(ProfileType::parse(TYPES[1]).unwrap());

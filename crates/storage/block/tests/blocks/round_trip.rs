@@ -11,7 +11,8 @@ use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::LabelsWanted;
 use flamestore_model::labels::names;
 use flamestore_model::{
-    FrameFilter, FramePatterns, Kind, Labels, ProfileId, ProfileType, Selector, StackFilter, TimeRange, TreeQuery,
+    FrameFilter, FramePatterns, Kind, Labels, Point, ProfileId, ProfileType, Selector, SpanQuery, StackFilter,
+    TimeRange, TreeQuery,
 };
 use flamestore_objstore::observe::{BucketCall, BucketObserver};
 use proptest::prelude::*;
@@ -24,6 +25,19 @@ const SMALL: Size = Size { functions: 12, stacks: 40, pods: 3, profiles: 6, samp
 /// With this size, files are too large to be fetched completely, and samples have several row groups.
 const LARGE: Size = Size { functions: 3000, stacks: 20_000, pods: 3, profiles: 200, samples: 300, links: false };
 
+/// Joins the parts of each series.
+fn by_series<T>(parts: impl Iterator<Item = (Labels, Vec<T>)>) -> BTreeMap<Labels, Vec<T>> {
+    let mut all = BTreeMap::<Labels, Vec<T>>::new();
+    parts.for_each(|(labels, rows)| all.entry(labels).or_default().extend(rows));
+    all
+}
+
+/// Returns the sums that are not zero.
+fn totals(series: BTreeMap<Labels, Vec<Point>>) -> Vec<(Labels, i64)> {
+    let sum = |points: Vec<Point>| points.iter().map(|point| point.total).fold(0, i64::saturating_add);
+    series.into_iter().map(|(labels, points)| (labels, sum(points))).filter(|(_, sum)| *sum != 0).collect()
+}
+
 pub(crate) async fn same_answers(block: &Block, datasets: &[Dataset], query: &TreeQuery) {
     let mut tree = TreeMerger::default();
     block.add_tree(query, &mut tree).await.unwrap();
@@ -35,15 +49,20 @@ pub(crate) async fn same_answers(block: &Block, datasets: &[Dataset], query: &Tr
     assert_eq!(naive::frames_of(&merge), expected, "profile of {query:?}");
 
     let points = block.points(query).await.unwrap();
-    let points: BTreeMap<Labels, _> = points.into_iter().map(|s| (s.labels, s.points)).collect();
+    let points = by_series(points.into_iter().map(|s| (s.labels, s.points)));
     assert_eq!(points, naive::points(datasets, query), "points of {query:?}");
     let timed = TreeQuery { timed: true, ..query.clone() };
     let points = Box::pin(block.points(&timed)).await.unwrap();
-    let points: BTreeMap<Labels, _> = points.into_iter().map(|s| (s.labels, s.points)).collect();
+    let points = by_series(points.into_iter().map(|s| (s.labels, s.points)));
     assert_eq!(points, naive::points(datasets, &timed), "points of {timed:?}");
 
-    let spans = block.spans(&query.select).await.unwrap();
-    let spans: BTreeMap<Labels, _> = spans.into_iter().map(|s| (s.labels, s.observed)).collect();
+    let joined = Box::pin(block.points(&TreeQuery { joins_points: true, ..query.clone() })).await.unwrap();
+    assert!(joined.iter().flat_map(|s| &s.points).all(|point| query.select.range.contains(point.time_nanos)));
+    let joined = by_series(joined.into_iter().map(|s| (s.labels, s.points)));
+    assert_eq!(totals(joined), totals(naive::points(datasets, query)), "totals of {query:?}");
+
+    let spans = block.spans(&SpanQuery::all(query.select.clone())).await.unwrap();
+    let spans = by_series(spans.into_iter().map(|s| (s.labels, s.observed)));
     assert_eq!(spans, naive::spans(datasets, &query.select), "spans of {query:?}");
 
     let exact = block.cost(&query.select, true).await.unwrap();
@@ -225,7 +244,7 @@ fn a_large_profile_type_is_split_into_row_groups() {
         let deepest = naive::tree(&datasets, &everything()).into_keys().last().unwrap();
         let below = TreeQuery { stacks: StackFilter::at(deepest), ..everything() };
         let points = block.points(&below).await.unwrap();
-        let points: BTreeMap<Labels, _> = points.into_iter().map(|s| (s.labels, s.points)).collect();
+        let points = by_series(points.into_iter().map(|s| (s.labels, s.points)));
         assert_eq!(points, naive::points(&datasets, &below));
     });
 }

@@ -11,7 +11,7 @@ use crate::{open, rolled, stored};
 
 const SIZE: Size = Size { functions: 300, stacks: 900, pods: 3, profiles: 60, samples: 90, links: true };
 
-async fn damages(bucket: &Bucket, meta: &Meta) -> Vec<BlockDamage> {
+pub(crate) async fn damages(bucket: &Bucket, meta: &Meta) -> Vec<BlockDamage> {
     let (mut found, read) = (Vec::new(), AtomicU64::new(0));
     let progress = |bytes| {
         read.fetch_add(bytes, Relaxed);
@@ -98,8 +98,12 @@ async fn inconsistent_tables_are_detected_despite_correct_checksums() {
 #[tokio::test]
 async fn wrong_roll_ups_are_detected_despite_correct_checksums() {
     let mut noticed = 0;
-    for seed in 0..4 {
-        let first = if seed < 3 { rolled::dataset("a", seed, false) } else { rolled::with_many_lines() };
+    for seed in 0..5 {
+        let first = match seed {
+            0..3 => rolled::dataset("a", seed, false),
+            3 => rolled::with_many_lines(),
+            _ => made::over_hours("a", seed),
+        };
         let truth = [first, rolled::dataset("b", seed + 50, seed % 2 == 0)];
         let (bucket, good) = rolled::stored(&truth).await;
         assert_eq!(damages(&bucket, good.meta()).await, [], "seed {seed}");

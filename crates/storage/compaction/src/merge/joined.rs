@@ -77,7 +77,7 @@ impl Joined {
     /// Counts the memory for reading a table of all sources until the result is dropped.
     fn reading(&self) -> memory::CountedMemory {
         self.drop_pages();
-        let bytes: u64 = self.sources.iter().map(|source| memory::reader_bytes(source.rows())).sum();
+        let bytes: u64 = self.sources.iter().map(|source| memory::reader_bytes(source.meta(), source.rows())).sum();
         self.memory.hold(usize::try_from(bytes).unwrap_or(usize::MAX))
     }
 }

@@ -109,13 +109,16 @@ impl Drop for CountedMemory {
     }
 }
 
-/// Maximum memory for reading one table of a dataset: one page of each column, twice.
-pub(crate) fn reader_bytes(rows: &DatasetRows) -> u64 {
+/// Maximum memory for reading one table of a dataset: one page of each column, twice. Profiles and samples need
+/// that for each place of a series.
+pub(crate) fn reader_bytes(block: &Meta, rows: &DatasetRows) -> u64 {
     let pages = |rows: u64, most: u64, width: u64| rows.min(most) * width * 2;
     let trees = pages(rows.stacktraces.count, PAGE_ROWS, 12).max(pages(rows.fn_tree.count, PAGE_ROWS, 8));
     let functions = pages(rows.functions.count, PORTION_ROWS, 100);
     let locations = pages(rows.locations.count, PAGE_ROWS, 24);
-    let profiles = pages(rows.samples.count, PAGE_ROWS, 16) + pages(rows.profiles.count, PORTION_ROWS, 40);
+    let places = block.places_of_series();
+    let profiles =
+        pages(rows.samples.count, places * PAGE_ROWS, 16) + pages(rows.profiles.count, places * PORTION_ROWS, 40);
     trees.max(functions).max(locations).max(profiles + pages(rows.series.count, 1 << 8, 600))
 }
 

@@ -3,6 +3,7 @@
 mod fleet;
 #[path = "../../../block/tests/blocks/held.rs"]
 mod held;
+mod hourly;
 #[path = "../../../block/tests/blocks/made.rs"]
 mod made;
 #[path = "../shared/many.rs"]
@@ -16,7 +17,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, BlockMeta, Hidden, Meta, Origin, Ulid, Written, upload};
-use flamestore_compaction::{MergeOutput, MergeResources, merge};
+use flamestore_compaction::{BlockLimits, MergeOutput, MergeResources, merge};
 use flamestore_memory::Scratch;
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
@@ -26,6 +27,7 @@ fn block_meta(number: u64) -> BlockMeta {
         ulid: flamestore_block::ulid::block_id(number, &[b"test"]),
         tenant: TenantId::anonymous(),
         level: 0,
+        max_version: flamestore_block::VERSION,
         origin: Origin { ingester: "i".into(), epoch: number },
         sources: vec![],
         origins: vec![],
@@ -46,9 +48,18 @@ fn open(bucket: &Bucket, meta: Meta, hidden: Vec<Hidden>) -> Block {
 }
 
 async fn merged(sources: &[Block], spill: &Scratch, max_bytes: u64) -> Result<MergeOutput, Fault> {
+    merged_within(BlockLimits::default(), sources, spill, max_bytes).await
+}
+
+async fn merged_within(
+    limits: BlockLimits,
+    sources: &[Block],
+    spill: &Scratch,
+    max_bytes: u64,
+) -> Result<MergeOutput, Fault> {
     let resources = MergeResources {
         pacing: flamestore_tasks::Pacing::default(),
-        limits: Default::default(),
+        limits,
         max_bytes,
         spill: spill.clone(),
         memory: flamestore_memory::Budget::unlimited(),

@@ -12,7 +12,7 @@ use crate::{block_meta, files, merged, open, runtime, shuffled, stored};
 
 const SMALL: Size = Size { functions: 30, stacks: 90, pods: 3, profiles: 12, samples: 9, links: true };
 
-fn write(datasets: &[Dataset], meta: &BlockMeta) -> Option<Written> {
+pub(crate) fn write(datasets: &[Dataset], meta: &BlockMeta) -> Option<Written> {
     let some = |d: &&Dataset| d.series.iter().any(|s| !s.profiles.is_empty());
     let inputs: Vec<&dyn DatasetInput> = datasets.iter().filter(some).map(|d| d as _).collect();
     (!inputs.is_empty()).then(|| write_block(&inputs, meta).unwrap())
@@ -20,7 +20,7 @@ fn write(datasets: &[Dataset], meta: &BlockMeta) -> Option<Written> {
 
 /// Returns one part of the profiles, interned in a different order. Profiles with the same time and id stay together.
 /// If `twice` is set, some of them are also in the next part.
-fn part(all: &[Dataset], parts: u64, number: u64, seed: u64, twice: bool) -> Vec<Dataset> {
+pub(crate) fn part(all: &[Dataset], parts: u64, number: u64, seed: u64, twice: bool) -> Vec<Dataset> {
     let mut part = all.to_vec();
     for series in part.iter_mut().flat_map(|d| &mut d.series) {
         let name = series.labels.fingerprint().0;
@@ -87,6 +87,7 @@ fn check(seed: u64, parts: u64, twice: bool, hide: bool, max_bytes: u64) {
             &BlockMeta {
                 ulid: meta.ulid,
                 level: 1,
+                max_version: flamestore_block::VERSION,
                 sources: meta.sources.clone(),
                 origins: meta.origins.clone(),
                 origin: meta.origin.clone(),

@@ -7,9 +7,9 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 use std::sync::Arc;
 
-use flamestore_block::{Block, BlockCache, BlockMeta, Meta, Written, upload};
+use flamestore_block::{Block, BlockCache, BlockMeta, FLUSHED_VERSION, Meta, Written, upload};
 use flamestore_compaction::plan::{MAX_SOURCES, memory};
-use flamestore_compaction::{MergeResources, merge};
+use flamestore_compaction::{BlockLimits, MergeResources, merge};
 use flamestore_memory::{Budget, Scratch};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
@@ -33,7 +33,7 @@ impl Parts {
             max_bytes: max_bytes as u64,
             spill: Scratch::new(&dir.0, "pyroscopedb.data_path"),
             memory: Budget::unlimited(),
-            limits: Default::default(),
+            limits: BlockLimits { max_version: FLUSHED_VERSION, ..BlockLimits::default() },
             pacing,
         };
         Ok(Parts { disk: Bucket::filesystem(&dir.0)?, blocks: Mutex::default(), resources, _dir: dir })
@@ -51,7 +51,7 @@ impl Parts {
 
     /// Merges the parts of a tenant into `block`, in several passes if they are too many for the memory.
     pub(super) async fn merge(&self, block: BlockMeta) -> Result<Option<Written>, Fault> {
-        let BlockMeta { ulid, tenant, origin, sources, origins, level } = block;
+        let BlockMeta { ulid, tenant, origin, sources, origins, level, .. } = block;
         let no_deletions = BTreeSet::new();
         loop {
             let (batch, is_last) = self.next_batch(&tenant);

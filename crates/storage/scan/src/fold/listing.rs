@@ -16,8 +16,9 @@ use crate::block_reads::spawned;
 use crate::select::memory::reserve;
 use crate::snapshot::{restricted, selected_datasets};
 
-/// Services are listed together while their blocks have at most this many series, of all profile types. Store-gateways that
-/// share the instances of a query must agree on it, so a change needs a new protocol.
+/// Services are listed together while their blocks have at most this many series, of all profile types. One that is sorted
+/// by hour counts for each hour. Store-gateways that share the instances of a query must agree on it, so a change needs a new
+/// protocol.
 const MAX_LISTED_SERIES: u64 = 128 << 10;
 
 /// Consecutive services. Blocks store neighbours in the same pages.
@@ -46,8 +47,11 @@ impl RowScan<'_> {
         self.reads.account.blocks(blocks.len() as u64);
 
         let mut series: BTreeMap<&str, u64> = others.iter().map(|service| (*service, 0)).collect();
-        for dataset in selected_datasets(&blocks, select) {
-            *series.entry(&dataset.service_name).or_default() += dataset.rows.series.count;
+        for block in &blocks {
+            let places = block.meta().places_of_series();
+            for dataset in selected_datasets(std::slice::from_ref(block), select) {
+                *series.entry(&dataset.service_name).or_default() += dataset.rows.series.count * places;
+            }
         }
         let mut batches = Vec::new();
         for services in batches_of(MAX_LISTED_SERIES, series, |(_, count)| *count) {

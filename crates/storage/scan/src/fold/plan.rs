@@ -33,12 +33,13 @@ impl ReadPlan {
         divide_instances(runs, bytes, self.max_bytes)
     }
 
-    /// Divides the blocks into periods. Blocks that overlap much stay together, because their instances would wait.
+    /// Divides the blocks into periods. Blocks that overlap much stay together, because their instances would wait. An hour of
+    /// a block that is sorted by hour counts as a block.
     pub(super) fn by_blocks(self, runs: Runs) -> Vec<Runs> {
         let mut lengths = Vec::new();
         // The times and the sizes of the blocks of the last period.
         let mut period = Vec::<(TimeRange, usize)>::new();
-        for of_block in runs.chunk_by(|a, b| a.block == b.block) {
+        for of_block in runs.chunk_by(|a, b| (a.block, a.run.hour) == (b.block, b.run.hour)) {
             let times = self.times(of_block);
             let bytes = self.bytes(of_block);
             let is_full = period.iter().map(|(_, bytes)| bytes).sum::<usize>() + bytes > self.max_bytes;
@@ -79,13 +80,13 @@ impl ReadPlan {
         self.bytes_by_instance(runs).values().sum()
     }
 
-    /// Assumes that the longest series of an instance in a block has all its profiles.
+    /// Assumes that the longest series of an instance in a block or in its hour has all its profiles.
     fn bytes_by_instance(self, runs: &[Unread<SeriesPlace>]) -> BTreeMap<u32, usize> {
         let mut bytes = BTreeMap::new();
-        let mut profiles = HashMap::<u64, usize>::default();
+        let mut profiles = HashMap::<_, usize>::default();
         for unread in runs {
             let rows = unread.run.rows_within(self.range) as usize;
-            let known = profiles.entry(origin_of(unread)).or_default();
+            let known = profiles.entry((origin_of(unread), unread.run.hour)).or_default();
             let new_profiles = rows.saturating_sub(*known);
             *known += new_profiles;
             *bytes.entry(unread.target.instance).or_default() +=

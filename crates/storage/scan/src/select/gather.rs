@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use flamestore_block::Block;
+use flamestore_block::{Block, Ulid};
 use flamestore_contract::Answer;
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, Missing, TenantId, TimeRange};
@@ -33,6 +33,28 @@ impl ReadContext {
         query: &G::Query,
     ) -> Result<Answer<G>, Fault> {
         self.gather_within(tenant, snapshot, query, self.bounds.clone()).await
+    }
+
+    /// Returns the blocks that a query would read now, because the result cache has nothing for them.
+    pub(super) fn uncached_blocks<G: Gather>(
+        &self,
+        tenant: &TenantId,
+        blocks: &[Arc<Block>],
+        query: &G::Query,
+    ) -> Vec<Ulid> {
+        let query = BlockQuery::<G>::new(self, tenant, query, blocks, self.bounds.clone());
+        let mut groups = query.groups();
+        let mut found = Vec::new();
+        while let Some(group) = groups.pop() {
+            if query.key(&group).is_some_and(|key| self.results.has(&key)) {
+                continue;
+            }
+            if group.parts.is_empty() {
+                found.extend(query.of(&group).iter().map(|block| block.meta().ulid));
+            }
+            groups.extend(group.parts);
+        }
+        found
     }
 
     pub(super) async fn gather_within<G: Gather>(

@@ -5,9 +5,11 @@ use std::sync::Arc;
 
 use flamestore_block::Block;
 use flamestore_contract::{Answer, AnswerPart, AnswerSender, QueryResult};
-use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
+use flamestore_flamegraph::heatmap::{Observation, ObservedSeries, OmittedSpans};
 use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, Label, Labels, Note, Point, Select, SeriesPoints, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{
+    Fault, Label, Labels, Note, Point, Select, SeriesPoints, SpanQuery, TenantId, TimeRange, TreeQuery,
+};
 use flamestore_stacks::Reinterner;
 use flamestore_stacks::wanted::wanted;
 use foldhash::fast::RandomState;
@@ -117,6 +119,10 @@ impl<T: Clone> Rows<T> {
         }
     }
 
+    fn into_values(self) -> impl Iterator<Item = (Labels, Vec<T>)> {
+        self.by_labels.into_values()
+    }
+
     fn shrink_to_fit(&mut self) {
         self.by_labels.values_mut().for_each(|(_, rows)| rows.shrink_to_fit());
     }
@@ -188,8 +194,8 @@ impl Gather for PointTable {
     type Query = TreeQuery;
     type Part = Self;
 
-    fn costs(_: &Self::Query) -> Costs {
-        Costs::OF_PROFILES
+    fn costs(query: &TreeQuery) -> Costs {
+        Costs::of_list(!query.timed && (query.joins_points || query.select.filters_samples()))
     }
 
     fn select(query: &TreeQuery) -> &Select {
@@ -283,53 +289,69 @@ impl Gather for PointTable {
 }
 
 #[derive(Clone)]
-pub(crate) struct SpanTable(Rows<Observation>);
+pub(crate) struct SpanTable {
+    observed: Rows<Observation>,
+    omitted: Rows<OmittedSpans>,
+}
 
 impl SpanTable {
     fn insert(&mut self, found: Vec<ObservedSeries>) {
-        found.into_iter().for_each(|series| self.0.insert(series.labels, series.observed));
+        for ObservedSeries { labels, observed, omitted } in found {
+            if omitted.count > 0 {
+                self.omitted.insert(labels.clone(), vec![omitted]);
+            }
+            self.observed.insert(labels, observed);
+        }
     }
 }
 
 impl List for SpanTable {
     fn into_result(self) -> QueryResult {
-        let series = |(labels, observed)| ObservedSeries { labels, observed };
-        QueryResult::Spans(self.0.by_labels.into_values().map(series).collect())
+        let mut all =
+            Vec::from_iter(self.observed.into_values().map(|(labels, rows)| ObservedSeries::new(labels, rows)));
+        for (labels, parts) in self.omitted.into_values() {
+            let count = parts.iter().map(|part| part.count).sum();
+            let total = parts.iter().map(|part| part.total).fold(0, i64::saturating_add);
+            all.push(ObservedSeries { labels, observed: Vec::new(), omitted: OmittedSpans { count, total } });
+        }
+        QueryResult::Spans(all)
     }
 }
 
 impl Gather for SpanTable {
-    type Query = Select;
+    type Query = SpanQuery;
     type Part = Self;
 
-    fn costs(_: &Self::Query) -> Costs {
-        Costs::OF_PROFILES
+    fn costs(query: &SpanQuery) -> Costs {
+        Costs::of_list(query.select.filters_samples())
     }
 
-    fn select(query: &Select) -> &Select {
-        query
+    fn select(query: &SpanQuery) -> &Select {
+        &query.select
     }
 
-    fn during(query: &Select, range: TimeRange) -> Select {
-        Select { range, ..query.clone() }
+    fn during(query: &SpanQuery, range: TimeRange) -> SpanQuery {
+        SpanQuery { select: Select { range, ..query.select.clone() }, ..*query }
     }
 
     fn empty() -> Self {
-        SpanTable(Rows::none())
+        SpanTable { observed: Rows::none(), omitted: Rows::none() }
     }
 
-    fn add_head(&mut self, query: &Select, head: &DatasetHead) {
-        self.insert(head.spans(query));
+    fn add_head(&mut self, query: &SpanQuery, head: &DatasetHead) {
+        self.insert(head.spans(&query.select));
     }
 
-    async fn of_block(query: &Select, block: &Block) -> Result<Self, Fault> {
+    async fn of_block(query: &SpanQuery, block: &Block) -> Result<Self, Fault> {
         let mut table = Self::empty();
         table.insert(block.spans(query).await?);
         Ok(table)
     }
 
     fn add(&mut self, part: Arc<Self>) {
-        self.0.add(Arc::unwrap_or_clone(part).0);
+        let SpanTable { observed, omitted } = Arc::unwrap_or_clone(part);
+        self.observed.add(observed);
+        self.omitted.add(omitted);
     }
 
     fn into_part(self) -> Self {
@@ -337,20 +359,24 @@ impl Gather for SpanTable {
     }
 
     fn bytes(&self) -> usize {
-        self.0.bytes()
+        self.observed.bytes() + self.omitted.bytes()
     }
 
     fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
         if !bounds.is_large(self.bytes()) {
             return Ok(());
         }
-        let full = std::mem::replace(&mut self.0, Rows::none());
-        full.ranges(bounds, |observed| observed.time_nanos).into_iter().try_for_each(|range| {
+        let full = std::mem::replace(&mut self.observed, Rows::none());
+        for range in full.ranges(bounds, |observed| observed.time_nanos) {
             let within = |(labels, rows): &(Labels, Vec<Observation>)| {
                 let observed: Vec<_> = rows.iter().filter(|it| range.contains(it.time_nanos)).copied().collect();
-                (!observed.is_empty()).then(|| ObservedSeries { labels: labels.clone(), observed })
+                (!observed.is_empty()).then(|| ObservedSeries::new(labels.clone(), observed))
             };
-            bounds.send(QueryResult::Spans(full.by_labels.values().filter_map(within).collect()))
-        })
+            bounds.send(QueryResult::Spans(full.by_labels.values().filter_map(within).collect()))?;
+        }
+        if self.omitted.count == 0 {
+            return Ok(());
+        }
+        bounds.send(std::mem::replace(self, Self::empty()).into_result())
     }
 }

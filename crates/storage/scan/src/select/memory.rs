@@ -60,6 +60,15 @@ impl Costs {
     pub(super) const OF_SAMPLES: Costs =
         Costs { per_profile: Costs::OF_PROFILES.per_profile, ..Costs::OF_FLAME_GRAPHS };
 
+    pub(super) fn of_tree(has_origins: bool) -> Costs {
+        if has_origins { Costs::OF_ORIGINS } else { Costs::OF_FLAME_GRAPHS }
+    }
+
+    /// A short list has a row for each series, or for each profile with some id. It is read like a flame graph.
+    pub(super) fn of_list(is_short: bool) -> Costs {
+        if is_short { Costs::OF_FLAME_GRAPHS } else { Costs::OF_PROFILES }
+    }
+
     fn of(self, stacks: u64, function_nodes: u64, functions: u64, profiles: u64) -> usize {
         let Costs { per_stack, per_function_node, per_function, per_profile } = self;
         let parts = [

@@ -5,72 +5,27 @@ use std::io;
 use std::sync::Arc;
 
 use flamestore_block::{Block, QueryPlace, SumsAhead};
-use flamestore_contract::Query;
 use flamestore_flamegraph::runs::{heaviest, merge_runs};
 use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Scratch, ScratchFile};
-use flamestore_model::{Fault, Select, StackFilter, TenantId, TreeQuery};
+use flamestore_model::{Fault, Select, StackFilter, TreeQuery};
 use flamestore_stacks::{Reinterner, sum_by_id};
 
 use crate::naming::SharedHead;
-use crate::read_context::ReadContext;
-use crate::results::{Key, PartCache, canonical_query};
+use crate::results::canonical_query;
 use crate::select::Gather;
 use crate::select::memory::{Bounds, Costs};
 
 /// Maximum number of runs. Before another one is written, they are merged into one.
 const MAX_RUNS: usize = 32;
-/// The kind of query in the keys of cached results.
-const KIND: &str = "tree";
 
-/// The queries for trees of one read. They decode the samples of a block once.
-pub(crate) struct TreeBatch {
-    tenant: TenantId,
-    /// The index of each query in the read, its selection and its canonical text.
-    queries: Vec<(usize, Select, Option<Arc<str>>)>,
-    results: Arc<PartCache>,
-    ahead: SumsAhead,
-}
-
-/// A query for a tree, with its batch and its index in the read.
+/// A query for a tree.
 #[derive(Clone)]
 pub(crate) struct PlacedTree {
     pub(super) query: TreeQuery,
-    pub(super) place: Option<(Arc<TreeBatch>, usize)>,
-}
-
-impl TreeBatch {
-    /// Returns `None` unless there are several queries for trees.
-    pub(crate) fn of(context: &ReadContext, tenant: &TenantId, queries: &[Query]) -> Option<Arc<Self>> {
-        let trees = queries.iter().enumerate().filter_map(|(index, query)| match query {
-            Query::Tree(query) => Some((index, query)),
-            _ => None,
-        });
-        trees.clone().nth(1)?;
-        let entry = |(index, query): (usize, &TreeQuery)| {
-            (index, query.select.clone(), canonical_query(KIND, query).map(Arc::from))
-        };
-        Some(Arc::new(TreeBatch {
-            tenant: tenant.clone(),
-            queries: trees.map(entry).collect(),
-            results: context.results.clone(),
-            ahead: SumsAhead::new(context.bounds.large_bytes(), context.bounds.memory.empty()),
-        }))
-    }
-
-    /// Returns the queries after one that need a block, and have no cached result for it.
-    fn later(&self, own: usize, block: &Block) -> Vec<(usize, &Select)> {
-        let is_cached = |select: &Select, text: &Arc<str>| {
-            self.results.has(&Key::new(&self.tenant, text.clone(), select.range, &[block]))
-        };
-        let later = self.queries.iter().filter(|(index, select, text)| {
-            *index > own
-                && select.range.overlaps(block.meta().range())
-                && !text.iter().any(|text| is_cached(select, text))
-        });
-        later.map(|(index, select, _)| (*index, select)).collect()
-    }
+    /// The sums that were computed ahead, and its index in the read.
+    pub(super) place: Option<(Arc<SumsAhead>, usize)>,
 }
 
 /// The sum of several trees, in memory and in runs.
@@ -148,7 +103,7 @@ impl Gather for TreeSum {
     type Part = TreePart;
 
     fn costs(PlacedTree { query, .. }: &PlacedTree) -> Costs {
-        if query.origins { Costs::OF_ORIGINS } else { Costs::OF_FLAME_GRAPHS }
+        Costs::of_tree(query.origins)
     }
 
     fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
@@ -156,7 +111,7 @@ impl Gather for TreeSum {
     }
 
     fn canonical_query(PlacedTree { query, .. }: &PlacedTree) -> Option<String> {
-        canonical_query(KIND, query)
+        canonical_query("tree", query)
     }
 
     fn empty() -> Self {
@@ -186,9 +141,7 @@ impl Gather for TreeSum {
 
     async fn of_block(PlacedTree { query, place }: &PlacedTree, block: &Block) -> Result<Self, Fault> {
         let mut sum = TreeSum { stacks: query.stacks.clone(), ..TreeSum::default() };
-        let later = || place.as_ref().map_or_else(Vec::new, |(batch, index)| batch.later(*index, block));
-        let place =
-            place.as_ref().map(|(batch, index)| QueryPlace { ahead: &batch.ahead, index: *index, later: &later });
+        let place = place.as_ref().map(|(ahead, index)| QueryPlace { ahead, index: *index });
         block.add_shared_tree(query, place, &mut sum.merger, &mut sum.shared).await?;
         Ok(sum)
     }

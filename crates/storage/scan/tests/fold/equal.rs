@@ -34,7 +34,8 @@ struct World {
 }
 
 impl World {
-    /// Two ingesters write blocks for the same times. Late profiles are in a further block, or not flushed yet.
+    /// Two ingesters write blocks for the same times. Late profiles are in a further block, or not flushed yet. With an
+    /// odd seed, the blocks are long, and one is sorted by hour.
     async fn new(seed: u64) -> World {
         let rng = SeededRng::new(seed);
         let block_nanos = [HOUR, LENGTH][seed as usize % 2];
@@ -50,8 +51,11 @@ impl World {
             }
         }
         let mut store = Store::new();
-        for rows in blocks.values() {
+        for (key, rows) in &blocks {
+            let is_large = block_nanos == LENGTH && *key == (0, 0);
+            store.samples_per_row = if is_large { 100 } else { 1 };
             store.write(rows).await;
+            assert_eq!(store.blocks.last().unwrap().version, if is_large { 2 } else { 1 });
             if below(&rng, 3) == 0 {
                 store.hide_instances().await;
             }
@@ -179,6 +183,20 @@ async fn check_series(world: &World, seed: u64) {
     );
 }
 
+/// The trees of one read share their reads of blocks.
+async fn check_trees(world: &World, seed: u64) {
+    let trees = [(); 6].map(|()| TreeQuery::whole(world.select()));
+    let total = |query: &TreeQuery| {
+        let all = points(&world.stored, query);
+        let selected = all.iter().filter(|series| query.select.selector.matches(&series.labels));
+        selected.flat_map(|series| &series.points).map(|point| point.total).sum::<i64>()
+    };
+    let (answers, _) = world.store.answers(&trees.clone().map(Query::Tree), world.pick(&MEMORIES)).await;
+    for (query, answer) in trees.iter().zip(answers) {
+        assert_eq!(answer.tree().unwrap().value.total(), total(query), "seed {seed}, {query:?}");
+    }
+}
+
 #[tokio::test]
 async fn blocks_memory_and_shares_do_not_change_a_sum() {
     for seed in 0..std::env::var("FOLD_SEEDS").map_or(2, |count| count.parse().unwrap()) {
@@ -186,6 +204,7 @@ async fn blocks_memory_and_shares_do_not_change_a_sum() {
         for _ in 0..12 {
             check_quantities(&world, seed).await;
             check_series(&world, seed).await;
+            check_trees(&world, seed).await;
         }
     }
 }

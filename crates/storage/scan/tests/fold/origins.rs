@@ -2,27 +2,9 @@
 
 use flamestore_contract::Query;
 use flamestore_model::{Labels, Point, ProfileId, Select, TimeRange, TreeQuery};
-use flamestore_stacks::tables::NO_MAPPING;
-use flamestore_stacks::{Function, Line, Location, Symbols};
 
 use crate::senders::{CPU, START};
-use crate::store::{Row, Store};
-
-/// Returns one stack with a function of its own in each frame.
-fn deep_stack(frames: u32) -> Symbols {
-    let mut symbols = Symbols::default();
-    for id in 0..frames {
-        let name = symbols.strings.push(&format!("f{id}"));
-        symbols.functions.push(Function { name, system_name: name, filename: 0, start_line: 0 });
-        symbols.lines.push(Line { function: id, line: 0 });
-        let location = Location { mapping: NO_MAPPING, address: 0, is_folded: false, first_line: id, end_line: id + 1 };
-        symbols.locations.push(location);
-        symbols.stacks.parent.push(id);
-        symbols.stacks.location.push(id);
-        symbols.stacks.fn_node.push(symbols.fn_tree.push(id, name));
-    }
-    symbols
-}
+use crate::store::{Row, Store, deep_stack};
 
 #[tokio::test]
 async fn a_tree_lacks_its_origins_if_only_the_names_fit_into_memory() {

@@ -14,6 +14,10 @@ const PAGE_ROWS: u64 = 16 << 10;
 
 /// Each series uses a millionth of a core.
 async fn stored(pods: usize, span_names: usize, profiles: i64) -> Store {
+    stored_in(Store::new(), pods, span_names, profiles).await
+}
+
+async fn stored_in(mut store: Store, pods: usize, span_names: usize, profiles: i64) -> Store {
     let rng = SeededRng::new(1);
     let mut rows = Vec::new();
     for pod in 0..pods {
@@ -38,7 +42,6 @@ async fn stored(pods: usize, span_names: usize, profiles: i64) -> Store {
             }));
         }
     }
-    let mut store = Store::new();
     store.write(&rows).await;
     store
 }
@@ -53,13 +56,24 @@ fn timeline() -> Query {
 
 #[tokio::test]
 async fn a_timeline_whose_rows_exceed_its_memory_decodes_few_pages_twice() {
-    let store = stored(16, 3, 5000).await;
+    assert_few_pages_twice(1, 2 << 20).await;
+}
+
+/// The memory has room for the rows of five hours, which fill about four pages.
+#[tokio::test]
+async fn a_timeline_of_a_block_that_is_sorted_by_hour_decodes_few_pages_twice() {
+    assert_few_pages_twice(2, 4 << 20).await;
+}
+
+async fn assert_few_pages_twice(version: u32, max_bytes: usize) {
+    let store = stored_in(Store { max_version: version, ..Store::new() }, 16, 3, 5000).await;
+    assert_eq!(store.blocks[0].version, version);
     let rows = store.blocks[0].stats.profiles;
     let file_bytes = store.blocks[0].files.iter().find(|file| file.path == "profiles.parquet").unwrap().size;
     let grid = Grid { start_ms: START / 1_000_000, end_ms: DAY.to_nanos / 1_000_000, step_ms: 60_000 };
     let series = SeriesQuery::new(TreeQuery::whole(Select::everything(DAY)), grid, SeriesOptions::default());
     for (query, columns) in [(timeline(), 3), (Query::Series(series), 2)] {
-        let (answer, pages) = store.answer(query, 2 << 20).await;
+        let (answer, pages) = store.answer(query, max_bytes).await;
         assert!(pages < 2 * columns * rows.div_ceil(PAGE_ROWS), "{pages} pages of {columns} columns");
         assert!(answer.reads.bytes < 2 * file_bytes, "{} of {file_bytes} bytes", answer.reads.bytes);
     }

@@ -8,10 +8,11 @@ use parquet::data_type::{FixedLenByteArray, FixedLenByteArrayType, Int32Type, In
 
 use super::DatasetSource;
 use super::rows::{Column, Portions};
-use crate::layout::Table;
+use crate::layout::{MAX_HOURS, Table};
 use crate::read::columns::{Checked, Decoded};
+use crate::read::pieces::Piece;
 use crate::read::series::{SeriesRows, decode};
-use crate::read::{Hidden, annotations, hidden};
+use crate::read::{annotations, hidden};
 use crate::refusal::corrupt;
 use crate::write::ProfileInput;
 
@@ -19,6 +20,9 @@ use crate::write::ProfileInput;
 const SERIES: u64 = 1 << 8;
 /// Number of profiles that are decoded at once.
 const PROFILES: u64 = 1 << 10;
+
+const WRONG_PROFILE_COUNTS: &str = "the profiles do not match the counts of the series";
+const WRONG_SAMPLE_COUNTS: &str = "the samples do not match the counts of the profiles";
 
 /// Time and id of a profile, which are available before its samples are read.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,17 +33,26 @@ pub struct ProfileHead {
 
 /// A cursor over series, their profiles and the samples of the current profile. Deleted profiles are skipped.
 pub struct ProfileReader {
-    hidden: Arc<[Hidden]>,
-    /// Number of stacks of the dataset, including the root.
-    stacks: u64,
+    source: DatasetSource,
     series: SeriesColumns,
-    profiles: ProfileColumns,
-    samples: SampleColumns,
-    /// The numbers of remaining profiles and samples of the current series.
+    /// One for each hour if the current profile type is sorted by hour, and otherwise one.
+    cursors: Vec<Cursor>,
+    /// The index of the cursor of the current piece.
+    cursor: usize,
+    /// The pieces of the current series that have not begun.
+    pieces: std::vec::IntoIter<Piece>,
+    /// The numbers of remaining profiles and samples of the current piece.
     left: (u64, u64),
+    /// The numbers of profiles and samples of all pieces that have begun.
+    begun: (u64, u64),
     deleted: Vec<TimeRange>,
     duration_nanos: i64,
     head: Option<ProfileHead>,
+}
+
+struct Cursor {
+    profiles: ProfileColumns,
+    samples: SampleColumns,
 }
 
 struct SeriesColumns {
@@ -66,7 +79,6 @@ struct ProfileColumns {
 struct SampleColumns {
     columns: Arc<Checked>,
     next: u64,
-    end: u64,
     /// Number of samples of the current profile that were not read yet.
     waiting: u64,
     stacks: (Column<Int32Type>, Decoded<i32>),
@@ -78,9 +90,9 @@ struct SampleColumns {
     trace_ids: Vec<u128>,
 }
 
-impl ProfileReader {
-    pub(super) fn new(of: &DatasetSource) -> Result<Self, Fault> {
-        let (columns, rows) = (of.columns(Table::Profiles)?, of.range(Table::Profiles));
+impl Cursor {
+    fn at(of: &DatasetSource, piece: &Piece) -> Result<Self, Fault> {
+        let (columns, rows) = (of.columns(Table::Profiles)?, piece.profiles.start..of.range(Table::Profiles).end);
         let profiles = ProfileColumns {
             next: rows.start,
             times: (Column::from(&columns, "time", rows.start), Decoded::none()),
@@ -91,11 +103,10 @@ impl ProfileReader {
             portions: Portions::of(rows, PROFILES),
             columns,
         };
-        let (columns, rows) = (of.columns(Table::Samples)?, of.range(Table::Samples));
+        let (columns, rows) = (of.columns(Table::Samples)?, &piece.samples);
         let ids = |path| columns.has(path).then(|| (Column::from(&columns, path, rows.start), Decoded::none()));
         let samples = SampleColumns {
             next: rows.start,
-            end: rows.end,
             waiting: 0,
             stacks: (Column::from(&columns, "stacktrace_id", rows.start), Decoded::none()),
             values: (Column::from(&columns, "value", rows.start), Decoded::none()),
@@ -106,46 +117,82 @@ impl ProfileReader {
             trace_ids: Vec::new(),
             columns,
         };
+        Ok(Cursor { profiles, samples })
+    }
+
+    fn is_at(&self, piece: &Piece) -> bool {
+        (self.profiles.next, self.samples.next) == (piece.profiles.start, piece.samples.start)
+    }
+}
+
+impl ProfileReader {
+    pub(super) fn new(of: &DatasetSource) -> Result<Self, Fault> {
         let (columns, left) = (of.columns(Table::Series)?, of.range(Table::Series));
-        let series = SeriesColumns { columns, left, portion: None, at: 0, labels: Labels::default() };
         Ok(ProfileReader {
-            hidden: of.source.hidden.clone(),
-            stacks: of.rows.stacktraces.count + 1,
-            series,
-            profiles,
-            samples,
+            source: of.clone(),
+            series: SeriesColumns { columns, left, portion: None, at: 0, labels: Labels::default() },
+            cursors: Vec::new(),
+            cursor: 0,
+            pieces: Vec::new().into_iter(),
             left: (0, 0),
+            begun: (0, 0),
             deleted: Vec::new(),
             duration_nanos: 0,
             head: None,
         })
     }
 
+    fn damaged(&self, what: &str) -> Fault {
+        corrupt(&self.source.meta().key(Table::Profiles.file()), what)
+    }
+
     /// Moves to the next series and skips the rest of the current one. Returns false at the end.
     pub fn next_series(&mut self) -> Result<bool, Fault> {
         while self.next_profile()?.is_some() {}
         let series = &mut self.series;
+        let last_type = series.portion.as_ref().map(|portion| portion[series.at].profile_type.clone());
         series.at += 1;
         if series.portion.as_ref().is_none_or(|portion| series.at >= portion.len()) {
             let n = SERIES.min(series.left.end - series.left.start);
             if n == 0 {
                 series.portion = None;
-                let unread = self.profiles.portions.more().0 || self.samples.next != self.samples.end;
-                let what = "the profiles do not match the counts of the series";
-                return if unread { Err(corrupt(self.profiles.columns.name(), what)) } else { Ok(false) };
+                let is_read = self.begun == (self.source.rows.profiles.count, self.source.rows.samples.count);
+                return if is_read { Ok(false) } else { Err(self.damaged(WRONG_PROFILE_COUNTS)) };
             }
             series.portion = Some(decode(&series.columns, series.left.start..series.left.start + n)?);
             series.left.start += n;
             series.at = 0;
         }
         let Some(portion) = &series.portion else { return Ok(false) };
-        let Some(row) = portion.get(series.at) else { return Ok(false) };
-        if (row.first_profile, row.first_sample) != (self.profiles.next, self.samples.next) {
-            return Err(corrupt(self.profiles.columns.name(), "the profiles of its series are not contiguous"));
+        let pieces = Vec::from_iter(portion.pieces(series.at));
+        if last_type.as_ref() != Some(&portion[series.at].profile_type) {
+            self.cursors.retain(|cursor| pieces.iter().any(|piece| cursor.is_at(piece)));
         }
-        self.left = (row.profiles, row.samples);
-        self.deleted = hidden::times(&self.hidden, portion, series.at);
+        self.pieces = pieces.into_iter();
+        self.deleted = hidden::times(&self.source.source.hidden, portion, series.at);
         series.labels = portion.labels(series.at).to_labels();
+        Ok(true)
+    }
+
+    /// Moves to the next piece of the series. Returns false at its end.
+    fn next_piece(&mut self) -> Result<bool, Fault> {
+        if self.left.1 > 0 {
+            return Err(self.damaged(WRONG_SAMPLE_COUNTS));
+        }
+        let Some(piece) = self.pieces.next() else { return Ok(false) };
+        let rows = &self.source.rows;
+        let follows = (piece.profiles.start, piece.samples.start)
+            == (rows.profiles.first + self.begun.0, rows.samples.first + self.begun.1);
+        let found = self.cursors.iter().position(|cursor| cursor.is_at(&piece));
+        self.cursor = found.unwrap_or(self.cursors.len());
+        if !piece.is_inside(rows) || !(follows || piece.is_hour) || self.cursor > MAX_HOURS {
+            return Err(self.damaged("the profiles of its series are not contiguous"));
+        }
+        if found.is_none() {
+            self.cursors.push(Cursor::at(&self.source, &piece)?);
+        }
+        self.left = (piece.profile_count(), piece.samples.end - piece.samples.start);
+        self.begun = (self.begun.0 + self.left.0, self.begun.1 + self.left.1);
         Ok(true)
     }
 
@@ -158,32 +205,27 @@ impl ProfileReader {
     /// Moves to the next profile of the series.
     pub fn next_profile(&mut self) -> Result<Option<ProfileHead>, Fault> {
         self.head = None;
-        while self.left.0 > 0 {
-            self.samples.skip();
-            let Some((head, duration, samples)) = self.profiles.next()? else {
-                return Err(corrupt(
-                    self.profiles.columns.name(),
-                    "the profiles do not match the counts of the series",
-                ));
+        loop {
+            self.cursors.get_mut(self.cursor).into_iter().for_each(|cursor| cursor.samples.skip());
+            while self.left.0 == 0 {
+                if !self.next_piece()? {
+                    return Ok(None);
+                }
+            }
+            let cursor = &mut self.cursors[self.cursor];
+            let Some((head, duration, samples)) = cursor.profiles.next()? else {
+                return Err(self.damaged(WRONG_PROFILE_COUNTS));
             };
-            if samples > self.left.1 || samples > self.samples.end - self.samples.next {
-                return Err(corrupt(
-                    self.profiles.columns.name(),
-                    "the samples do not match the counts of the profiles",
-                ));
+            if samples > self.left.1 {
+                return Err(self.damaged(WRONG_SAMPLE_COUNTS));
             }
             self.left = (self.left.0 - 1, self.left.1 - samples);
-            self.samples.waiting = samples;
+            cursor.samples.waiting = samples;
             if !hidden::is_in(&self.deleted, head.time_nanos) {
                 (self.head, self.duration_nanos) = (Some(head), duration);
                 return Ok(self.head);
             }
         }
-        self.samples.skip();
-        if self.left.1 > 0 {
-            return Err(corrupt(self.profiles.columns.name(), "the samples do not match the counts of the profiles"));
-        }
-        Ok(None)
     }
 
     /// Reads the current profile. It can be read only once. Stack ids are those of this block; they are valid and
@@ -192,12 +234,13 @@ impl ProfileReader {
         let Some(head) = self.head.take() else {
             return Err(Fault::internal("a profile of a block was read twice"));
         };
-        self.samples.read(self.stacks)?;
+        self.cursors[self.cursor].samples.read(self.source.rows.stacktraces.count + 1)?;
+        let samples = &self.cursors[self.cursor].samples;
         Ok(ProfileInput {
-            stacks: &self.samples.stack_ids,
-            values: Values::Wide(&self.samples.values.1.values),
-            span_ids: &self.samples.span_ids,
-            trace_ids: &self.samples.trace_ids,
+            stacks: &samples.stack_ids,
+            values: Values::Wide(&samples.values.1.values),
+            span_ids: &samples.span_ids,
+            trace_ids: &samples.trace_ids,
             ..self.without_samples(head)
         })
     }
@@ -212,7 +255,7 @@ impl ProfileReader {
             values: Values::Wide(&[]),
             span_ids: &[],
             trace_ids: &[],
-            annotations: self.profiles.annotations(),
+            annotations: self.cursors[self.cursor].profiles.annotations(),
         }
     }
 }

@@ -1,239 +1,188 @@
-//! Compares roll-ups with samples.parquet while that is read.
+//! Compares roll-ups with the samples. It keeps a digest for each bucket, so the order of their rows does not matter.
 
-use std::collections::VecDeque;
 use std::ops::Range;
 
 use flamestore_model::Fault;
 use flamestore_tasks::try_blocking;
+use xxhash_rust::xxh3::xxh3_64;
 
+use super::{SAMPLE_ROWS, batches};
 use crate::layout::{Resolution, Table};
 use crate::meta::DatasetRows;
 use crate::read::Block;
 use crate::read::columns::Checked;
-use crate::read::pieces::joined;
-use crate::read::rollup::{self, Bucket};
+use crate::read::rollup::{self, Bucket, Buckets};
 use crate::refusal::corrupt;
 
-pub(super) const SUM_PATHS: [&str; 3] = ["rollup_row", "stacktrace_id", "value"];
+const SUM_PATHS: [&str; 3] = ["rollup_row", "stacktrace_id", "value"];
 
-/// The buckets of one resolution of a dataset, either for single series or for all series of a type. They are sorted
-/// and do not overlap.
+/// It is the same for some samples and for their totals by stack.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Digest {
+    /// Limited to `i64::MAX`.
+    pub(super) total: i64,
+    /// The sum of the values, each multiplied by an odd hash of its stack.
+    by_stack: u64,
+}
+
+impl Digest {
+    pub(super) fn add(&mut self, stack: u32, value: i64) {
+        let by_stack = (xxh3_64(&stack.to_le_bytes()) | 1).wrapping_mul(value.cast_unsigned());
+        self.merge(Digest { total: value, by_stack });
+    }
+
+    fn merge(&mut self, other: Digest) {
+        self.total = self.total.saturating_add(other.total);
+        self.by_stack = self.by_stack.wrapping_add(other.by_stack);
+    }
+}
+
+pub(super) struct CheckedProfile {
+    pub(super) row: u64,
+    /// The index of its series in the dataset.
+    pub(super) series: usize,
+    pub(super) time: i64,
+    pub(super) total: i64,
+    pub(super) samples: Range<u64>,
+    /// That of its samples so far.
+    pub(super) digest: Digest,
+}
+
+/// The buckets of one resolution of a dataset.
 pub(super) struct Tally {
-    table: Table,
+    resolution: Resolution,
     /// Key of the bucket file.
     name: String,
-    nanos: Option<i64>,
-    buckets: Vec<CheckedBucket>,
-    /// Index of the bucket of the next profile.
-    at_profile: usize,
-    at_sample: usize,
-    /// Totals of the buckets that start in the current samples: (bucket, stack, total).
-    held: VecDeque<(u64, u32, i64)>,
-    /// Totals of the current bucket: stack, stored total, and the sum of its samples so far, if there are any.
-    open: Vec<(u32, i64, Option<i64>)>,
+    /// The row of the first bucket in that file.
+    first_row: u64,
+    buckets: Buckets,
+    /// In the order of the file.
+    checked: Vec<CheckedBucket>,
+    /// The stack of the last total that was read.
+    last_stack: u32,
 }
 
-/// A bucket with its stored totals.
 struct CheckedBucket {
     bucket: Bucket,
-    row: u64,
-    series: Option<u32>,
     total: i64,
-    /// The sum of its profiles so far.
-    seen: i64,
-}
-
-/// The rows of totals that are needed to check some samples.
-pub(super) struct RollUpRows {
-    pub(super) tally: usize,
-    pub(super) table: Table,
-    pub(super) rows: Vec<Range<u64>>,
+    of_totals: Digest,
+    of_samples: Digest,
+    profiles: u64,
+    samples: u64,
 }
 
 impl Block {
-    /// Reads the buckets of a dataset. The result is empty if it has no roll-ups.
+    /// Reads the buckets of a dataset and their totals. The result is empty if it has no roll-ups.
     pub(super) async fn tallies(&self, dataset: usize) -> Result<Vec<Tally>, Fault> {
         let known = self.dataset(dataset)?.rows;
         let mut tallies = Vec::new();
-        for resolution in Resolution::ALL {
+        for resolution in Resolution::ALL.into_iter().filter(|it| known.of(Table::RollUp(*it)).count > 0) {
             let rows = known.of(Table::RollUp(resolution)).range();
-            if !rows.is_empty() {
-                let one = std::slice::from_ref(&rows);
-                let columns = self.columns(Table::RollUp(resolution), &rollup::PATHS_AND_TOTAL, one).await?;
-                tallies.extend(try_blocking(move || Tally::of(&columns.check()?, rows, &known, resolution)).await?);
+            let one = std::slice::from_ref(&rows);
+            let columns = self.columns(Table::RollUp(resolution), &rollup::PATHS_AND_TOTAL, one).await?;
+            let mut tally = try_blocking(move || Tally::of(&columns.check()?, rows, &known, resolution)).await?;
+            let table = Table::RollUpSamples(resolution);
+            for rows in batches(known.of(table).range(), SAMPLE_ROWS) {
+                let columns = self.columns(table, &SUM_PATHS, std::slice::from_ref(&rows)).await?;
+                tally = try_blocking(move || tally.add_totals(&columns.check()?, rows).map(|()| tally)).await?;
             }
+            tallies.push(tally);
         }
         Ok(tallies)
     }
 }
 
 impl Tally {
-    fn of(
-        columns: &Checked,
-        rows: Range<u64>,
-        known: &DatasetRows,
-        resolution: Resolution,
-    ) -> Result<Vec<Self>, Fault> {
+    fn of(columns: &Checked, rows: Range<u64>, known: &DatasetRows, resolution: Resolution) -> Result<Self, Fault> {
         let one = std::slice::from_ref(&rows);
         let wrong = |row: u64, what: &str| Err(corrupt(columns.name(), format_args!("row {row}: {what}")));
-        let series = columns.optional_u32s("series_id", one)?;
         let (numbers, totals) = (columns.u32s("rollup_row", one)?, columns.i64s("total_value", one)?);
-        let buckets = rollup::decode(columns, rows.clone(), known, resolution)?;
-        let (mut of_series, mut of_types) = (buckets.of_series.into_iter(), buckets.of_types.into_iter());
+        let all = rollup::decode(columns, rows.clone(), known, resolution)?;
         let sums = known.of(Table::RollUpSamples(resolution)).range();
-        let (mut tallies, mut next_sum) = ([Vec::new(), Vec::new()], sums.start);
-        for (i, row) in rows.enumerate() {
-            let (next, list) = match series[i] {
-                Some(_) => (of_series.next(), 0),
-                None => (of_types.next(), 1),
-            };
-            let Some(bucket) = next else { return wrong(row, "it refers to a missing bucket") };
-            if u64::from(numbers[i] as u32) != row {
+        let mut next_sum = sums.start;
+        let mut checked = Vec::new();
+        for (bucket, row) in all.iter().zip(rows.clone()) {
+            if u64::from(numbers[bucket.number] as u32) != row {
                 return wrong(row, "its rollup_row is wrong");
             }
             if bucket.sums.start != next_sum {
                 return wrong(row, "its totals do not follow those of the previous row");
             }
             next_sum = bucket.sums.end;
-            let sums = bucket.sums.end - bucket.sums.start;
-            let max_sums = (bucket.samples.end - bucket.samples.start).min(resolution.max_totals() as u64);
-            if bucket.profiles.is_empty() || sums > max_sums {
-                return wrong(row, "it has no profiles, or too many totals");
-            }
-            tallies[list].push(CheckedBucket {
-                bucket,
-                row,
-                series: series[i].map(|id| id as u32),
-                total: totals[i],
-                seen: 0,
-            });
+            let (bucket, total, empty) = (bucket.clone(), totals[bucket.number], Digest::default());
+            checked.push(CheckedBucket { bucket, total, of_totals: empty, of_samples: empty, profiles: 0, samples: 0 });
         }
         if next_sum != sums.end {
             return Err(corrupt(columns.name(), "the totals do not match the counts of the buckets"));
         }
-        let name = columns.name().to_owned();
-        let tally = |buckets| Tally {
-            table: Table::RollUpSamples(resolution),
-            name: name.clone(),
-            nanos: resolution.nanos(),
+        let buckets = Buckets::new(all, resolution, columns.name())?;
+        Ok(Tally {
+            resolution,
+            name: columns.name().to_owned(),
+            first_row: rows.start,
             buckets,
-            at_profile: 0,
-            at_sample: 0,
-            held: VecDeque::new(),
-            open: Vec::new(),
-        };
-        Ok(tallies.into_iter().filter(|buckets| !buckets.is_empty()).map(tally).collect())
+            checked,
+            last_stack: 0,
+        })
     }
 
-    fn wrong(&self, row: u64, what: &str) -> Fault {
-        corrupt(&self.name, format_args!("row {row}: {what}"))
+    fn wrong(&self, bucket: &Bucket, what: &str) -> Fault {
+        corrupt(&self.name, format_args!("row {}: {what}", self.first_row + bucket.number as u64))
     }
 
-    /// Checks the next profile. `samples` has its rows in samples.parquet.
-    pub(super) fn profile(
-        &mut self,
-        row: u64,
-        series: u64,
-        time: i64,
-        samples: &Range<u64>,
-        total: i64,
-    ) -> Result<(), Fault> {
-        let Some(checked) =
-            self.buckets.get_mut(self.at_profile).filter(|checked| checked.bucket.profiles.start <= row)
-        else {
-            return Ok(());
-        };
-        let (bucket, of) = (&checked.bucket, checked.row);
-        checked.seen = checked.seen.saturating_add(total);
-        let (first, last) = (row == bucket.profiles.start, row + 1 == bucket.profiles.end);
-        let adds_up = checked.seen == checked.total;
-        let in_time = self.nanos.is_none_or(|nanos| (bucket.time..bucket.time.saturating_add(nanos)).contains(&time));
-        let what = if (first && samples.start != bucket.samples.start) || (last && samples.end != bucket.samples.end) {
-            "its samples do not match its profiles"
-        } else if checked.series.is_some_and(|id| u64::from(id) != series) {
-            "it has a profile of another series"
-        } else if !in_time {
-            "it has a profile of another time"
-        } else if last && !adds_up {
-            "its total_value does not match its profiles"
-        } else {
-            self.at_profile += usize::from(last);
-            return Ok(());
-        };
-        Err(self.wrong(of, what))
-    }
-
-    /// The rows of totals of the buckets that start in these samples.
-    pub(super) fn wanted(&self, tally: usize, samples: &Range<u64>) -> Option<RollUpRows> {
-        let begin = |checked: &&CheckedBucket| {
-            !checked.bucket.samples.is_empty() && samples.contains(&checked.bucket.samples.start)
-        };
-        let rest = self.buckets.get(self.at_sample..).unwrap_or_default();
-        let near = rest.iter().take_while(|checked| checked.bucket.samples.start < samples.end);
-        let rows = joined(near.filter(begin).map(|checked| checked.bucket.sums.clone()));
-        (!rows.is_empty()).then_some(RollUpRows { tally, table: self.table, rows })
-    }
-
-    /// Adds the totals that [`Self::wanted`] requested.
-    pub(super) fn hold(&mut self, columns: &Checked, rows: &[Range<u64>]) -> Result<(), Fault> {
-        let (of, stacks) = (columns.u32s("rollup_row", rows)?, columns.u32s("stacktrace_id", rows)?);
-        let values = columns.i64s("value", rows)?;
-        let sums = of.into_iter().zip(stacks).zip(values);
-        self.held.extend(sums.map(|((row, stack), value)| (u64::from(row as u32), stack as u32, value)));
-        Ok(())
-    }
-
-    /// Checks the next sample.
-    pub(super) fn sample(&mut self, row: u64, stack: u32, value: i64) -> Result<(), Fault> {
-        while self.buckets.get(self.at_sample).is_some_and(|checked| checked.bucket.samples.is_empty()) {
-            self.at_sample += 1;
-        }
-        let Some(checked) = self.buckets.get(self.at_sample).filter(|checked| checked.bucket.samples.start <= row)
-        else {
-            return Ok(());
-        };
-        let (of, first, end) = (checked.row, checked.bucket.samples.start == row, checked.bucket.samples.end);
-        if first {
-            self.open(of)?;
-        }
-        let stack = if self.table.is_tree() { 0 } else { stack };
-        let found = self.open.binary_search_by_key(&stack, |(stack, _, _)| *stack).ok();
-        let Some((_, _, seen)) = found.and_then(|at| self.open.get_mut(at)) else {
-            return Err(self.wrong(of, "a stack of its samples has no total"));
-        };
-        *seen = Some(seen.unwrap_or(0).saturating_add(value));
-        if row + 1 == end {
-            if self.open.iter().any(|(_, sum, seen)| *seen != Some(*sum)) {
-                return Err(self.wrong(of, "its totals do not match its samples"));
+    fn add_totals(&mut self, columns: &Checked, rows: Range<u64>) -> Result<(), Fault> {
+        let one = std::slice::from_ref(&rows);
+        let (of, stacks) = (columns.u32s("rollup_row", one)?, columns.u32s("stacktrace_id", one)?);
+        let values = columns.i64s("value", one)?;
+        for (i, row) in rows.enumerate() {
+            let at = u64::from(of[i] as u32).wrapping_sub(self.first_row) as usize;
+            let Some(checked) = self.checked.get_mut(at).filter(|it| it.bucket.sums.contains(&row)) else {
+                return Err(corrupt(&self.name, format_args!("total {row} belongs to another bucket")));
+            };
+            let stack = stacks[i] as u32;
+            checked.of_totals.add(stack, values[i]);
+            if std::mem::replace(&mut self.last_stack, stack) >= stack && row > checked.bucket.sums.start {
+                return Err(self.wrong(&self.checked[at].bucket, "its totals are out of order"));
             }
-            self.at_sample += 1;
         }
         Ok(())
     }
 
-    /// Starts a bucket: moves its totals from `held` to `open`.
-    fn open(&mut self, row: u64) -> Result<(), Fault> {
-        self.open.clear();
-        while let Some((_, stack, value)) = self.held.front().copied().filter(|(of, _, _)| *of == row) {
-            self.held.pop_front();
-            if self.open.last().is_some_and(|(last, _, _)| *last >= stack) {
-                return Err(self.wrong(row, "its totals are out of order"));
+    pub(super) fn add(&mut self, profile: &CheckedProfile) -> Result<(), Fault> {
+        for bucket in self.buckets.of_profile(profile.series, profile.row) {
+            let is_in_time = |nanos: i64| (bucket.time..bucket.time.saturating_add(nanos)).contains(&profile.time);
+            if profile.row == bucket.profiles.start && profile.samples.start != bucket.samples.start {
+                return Err(self.wrong(bucket, "its samples do not match its profiles"));
             }
-            self.open.push((stack, value, None));
-        }
-        // The totals of a tree stand for other stacks too, so only their sum is checked.
-        if self.table.is_tree() {
-            self.open = vec![(0, self.open.iter().map(|(_, sum, _)| *sum).fold(0, i64::saturating_add), None)];
+            if bucket.series.is_some_and(|series| series != profile.series) {
+                return Err(self.wrong(bucket, "it has a profile of another series"));
+            }
+            if !self.resolution.nanos().is_none_or(is_in_time) {
+                return Err(self.wrong(bucket, "it has a profile of another time"));
+            }
+            let checked = &mut self.checked[bucket.number];
+            checked.of_samples.merge(profile.digest);
+            checked.profiles += 1;
+            checked.samples += profile.samples.end - profile.samples.start;
         }
         Ok(())
     }
 
     /// Ends the check after the last profile and sample.
     pub(super) fn finish(&self) -> Result<(), Fault> {
-        let empty = |checked: &CheckedBucket| checked.bucket.samples.is_empty();
-        let rest = self.buckets.get(self.at_sample..).unwrap_or_default();
-        if self.at_profile < self.buckets.len() || !self.held.is_empty() || !rest.iter().all(empty) {
-            return Err(corrupt(&self.name, "its buckets refer to missing profiles or samples"));
+        for CheckedBucket { bucket, total, of_totals, of_samples, profiles, samples } in &self.checked {
+            if [*profiles, *samples] != [&bucket.profiles, &bucket.samples].map(|rows| rows.end - rows.start) {
+                return Err(self.wrong(bucket, "it refers to missing profiles or samples"));
+            }
+            if *total != of_samples.total {
+                return Err(self.wrong(bucket, "its total_value does not match its profiles"));
+            }
+            // The totals of a tree stand for other stacks too, and limited totals are no sums.
+            let is_tree = bucket.series.is_none() && self.resolution != Resolution::Block;
+            let has_same_stacks = is_tree || *total == i64::MAX || of_totals.by_stack == of_samples.by_stack;
+            if of_totals.total != *total || !has_same_stacks {
+                return Err(self.wrong(bucket, "its totals do not match its samples"));
+            }
         }
         Ok(())
     }

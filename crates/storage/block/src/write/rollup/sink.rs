@@ -5,7 +5,7 @@ use parquet::data_type::ByteArray;
 
 use crate::layout::{Resolution, Table};
 use crate::meta::Rows;
-use crate::write::rollup::{Bucket, min_fold};
+use crate::write::rollup::Bucket;
 use crate::write::runs::{Distinct, MIN_GROUP_ROWS};
 use crate::write::series::changed;
 use crate::write::table::{EncodeOptions, Encoded, TableWriter};
@@ -81,15 +81,16 @@ impl Sink {
         waiting + self.buckets.held_bytes() + self.sums.held_bytes()
     }
 
-    /// Adds a bucket. Its totals must be sorted by stack and unique.
-    pub(crate) fn push(&mut self, row: Row, sums: &[(u32, i64)]) -> Result<(), Fault> {
+    /// Adds a bucket. Its totals must be sorted by stack and unique. The run is written if it has `min_fold` samples for each
+    /// of its rows.
+    pub(crate) fn push(&mut self, row: Row, sums: &[(u32, i64)], min_fold: u64) -> Result<(), Fault> {
         if self.run.keep == Some(false) {
             return Ok(());
         }
         // The samples of a type are counted with its series, if there are buckets for them.
-        let is_counted = row.series.is_none() && self.resolution != Resolution::Tree;
+        let is_counted = row.series.is_none() && self.resolution == Resolution::Block;
         self.run.samples += if is_counted { 0 } else { row.bucket.samples };
-        self.run.cost += BUCKET_COST + sums.len() as u64;
+        self.run.cost += (BUCKET_COST + sums.len() as u64) * min_fold;
         self.waiting.push(row);
         self.stacks.extend(sums.iter().map(|(stack, _)| *stack));
         self.values.extend(sums.iter().map(|(_, value)| *value));
@@ -141,7 +142,7 @@ impl Sink {
     /// buffered and future rows are dropped.
     fn decide(&mut self) {
         if self.run.keep.is_none() {
-            let keep = self.run.cost.saturating_mul(min_fold(self.resolution)) <= self.run.samples;
+            let keep = self.run.cost <= self.run.samples;
             self.run.keep = Some(keep);
             if !keep {
                 self.waiting.truncate(self.run.first_bucket);

@@ -3,8 +3,6 @@
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
-use crate::layout::Resolution;
-
 /// The totals of a bucket by stack id, limited to `i64::MAX`. A bucket with too many stacks is not written, and neither are
 /// the longer buckets that include it.
 pub(crate) struct Sums {
@@ -15,8 +13,8 @@ pub(crate) struct Sums {
 }
 
 impl Sums {
-    pub(crate) fn new(resolution: Resolution) -> Self {
-        Sums { by_stack: HashMap::default(), max_stacks: resolution.max_totals(), too_many: false, sorted: Vec::new() }
+    pub(crate) fn new(max_stacks: usize) -> Self {
+        Sums { by_stack: HashMap::default(), max_stacks, too_many: false, sorted: Vec::new() }
     }
 
     pub(crate) fn add_one(&mut self, stack: u32, value: i64) {
@@ -64,7 +62,7 @@ mod tests {
 
     #[test]
     fn sums_saturate_and_are_reset_by_take() {
-        let mut sums = Sums::new(Resolution::Hour);
+        let mut sums = Sums::new(100);
         sums.add(Some(&[(7, i64::MAX), (3, 1)]));
         sums.add_one(7, 1);
         assert_eq!(sums.take(), Some(&[(3, 1), (7, i64::MAX)][..]));
@@ -73,8 +71,8 @@ mod tests {
 
     #[test]
     fn a_bucket_with_too_many_stacks_is_dropped_with_those_that_include_it() {
-        let (mut part, mut whole) = (Sums::new(Resolution::Hour), Sums::new(Resolution::Hour));
-        (0..=Resolution::Hour.max_totals() as u32).for_each(|stack| part.add_one(stack, 1));
+        let (mut part, mut whole) = (Sums::new(100), Sums::new(100));
+        (0..=100).for_each(|stack| part.add_one(stack, 1));
         whole.add_one(1, 1);
         whole.add(part.take());
         whole.add(Some(&[(2, 2)]));

@@ -88,6 +88,7 @@ fn roll_ups_get_names() {
             ulid: flamestore_block::ulid::block_id(1, &[b"test"]),
             tenant: tenant(0),
             level: 1,
+            max_version: flamestore_block::VERSION,
             origin: Origin::default(),
             sources: Vec::new(),
             origins: Vec::new(),
