@@ -13,18 +13,12 @@ pub(crate) fn with_origins(query: TreeQuery) -> Query {
 }
 
 impl Results<'_> {
-    /// Returns the answer to a query [with origins](with_origins). `service` is empty if there are several. The request is
-    /// partial if a reader has left origins out.
+    /// Returns the answer to a query [with origins](with_origins). `service` is empty if there are several.
     pub(crate) async fn next_with_origins(&mut self, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
         let tree = self.next().await?.tree()?.value;
         let limits = self.session.limits.clone();
         let service = service.to_owned();
-        let separate = move || {
-            let own = OwnCode { prefixes: &limits.own_code, service: &service };
-            (tree.lacks_origins(), tree.with_origins_sharing(own, &totals))
-        };
-        let (lacks_origins, tree) = blocking(separate).await?;
-        self.session.note_truncation(lacks_origins);
-        Ok(tree)
+        blocking(move || tree.with_origins_sharing(OwnCode { prefixes: &limits.own_code, service: &service }, &totals))
+            .await
     }
 }

@@ -111,14 +111,16 @@ impl ReadContext {
         Ok(rest.map(|()| tree))
     }
 
-    /// Leaves the origins out if all symbols of a service do not fit into memory. The names alone then decide them.
+    /// Leaves the origins out if all symbols of a service do not fit into memory. The names alone then decide them, and
+    /// the answer is partial.
     async fn tree_sum(
         &self,
         tenant: &TenantId,
         snapshot: ReadSnapshot,
         mut placed: PlacedTree,
     ) -> Result<Answer<TreeSum>, Fault> {
-        if placed.query.origins {
+        let wants_origins = placed.query.origins;
+        if wants_origins {
             match Box::pin(self.gather(tenant, snapshot.clone(), &placed)).await {
                 Err(fault) if fault.id == FaultId::MergeTooLarge => {
                     tracing::warn!(%tenant, %fault, "cannot read the source files of a tree");
@@ -127,7 +129,9 @@ impl ReadContext {
                 answer => return answer,
             }
         }
-        self.gather(tenant, snapshot, &placed).await
+        let mut answer = self.gather(tenant, snapshot, &placed).await?;
+        answer.completeness.add_if(wants_origins, Missing::Stacks);
+        Ok(answer)
     }
 
     pub(crate) async fn profile(

@@ -1,7 +1,7 @@
 //! Tests a query for origins in a process that has little memory.
 
 use flamestore_contract::Query;
-use flamestore_model::{Labels, Point, ProfileId, Select, TimeRange, TreeQuery};
+use flamestore_model::{Labels, Missing, Point, ProfileId, Select, TimeRange, TreeQuery};
 
 use crate::senders::{CPU, START};
 use crate::store::{Row, Store, deep_stack};
@@ -16,6 +16,7 @@ async fn a_tree_lacks_its_origins_if_only_the_names_fit_into_memory() {
     let query = TreeQuery { origins: true, ..TreeQuery::whole(Select::everything(TimeRange::ALL)) };
     for (max_merge_bytes, lacks_origins) in [(1 << 20, false), (32 << 10, true)] {
         let (answer, _) = store.answer(Query::Tree(query.clone()), max_merge_bytes).await;
+        assert_eq!(answer.completeness.lacks(&Missing::Stacks), lacks_origins);
         let tree = answer.tree().unwrap().value;
         assert_eq!((tree.total(), tree.lacks_origins()), (7, lacks_origins));
     }
