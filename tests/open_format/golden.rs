@@ -100,8 +100,8 @@ fn push_round(client: &Client, start: i64, round: i64) {
 
 /// Pushes so many samples of two pods in three hours that a compacted block is sorted by hour.
 fn push_hours(client: &Client) {
-    let stack =
-        |bits: u32| (0..9).map(|bit| ["left", "right"][(bits >> bit) as usize % 2]).collect::<Vec<_>>().join(";");
+    let frame = |bits: u32, depth: u32| format!("{}{depth}", ["left", "right"][(bits >> depth) as usize % 2]);
+    let stack = |bits: u32| Vec::from_iter((0..9).map(|depth| frame(bits, depth))).join(";");
     for (pod, tick) in (0..2).flat_map(|pod| (0..30).map(move |tick| (pod, tick))) {
         let stacks: String = (0..512).map(|bits| format!("pod{pod};{} {}\n", stack(bits), 1 + tick % 3)).collect();
         let at = START + tick * 360 + pod;
