@@ -90,7 +90,8 @@ impl Block {
         let key = self.key(&file.path);
         let is_recent = table == Table::Profiles && self.meta.level <= 1;
         let max_whole_bytes = if is_recent { WHOLE_RECENT_PROFILES_BYTES } else { WHOLE_FILE_BYTES };
-        let (is_small, has_small_tail) = (file.size <= max_whole_bytes, file.tail_bytes <= WHOLE_TAIL_BYTES);
+        let is_small = file.size <= max_whole_bytes;
+        let has_small_tail = file.tail_bytes <= WHOLE_TAIL_BYTES;
         let bytes = if is_small { file.size } else { file.tail_bytes.min(WHOLE_TAIL_BYTES).min(file.size) };
         let mut fetched = self.fetch(key.clone(), file, std::slice::from_ref(&(file.size - bytes..file.size))).await?;
         if !has_small_tail {

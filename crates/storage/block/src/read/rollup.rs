@@ -99,7 +99,7 @@ pub(crate) fn by_table(totals: &[Totals]) -> BTreeMap<Table, Vec<Range<u64>>> {
     rows.into_iter().map(|(table, rows)| (table, united(rows))).collect()
 }
 
-/// What a query does not tell apart.
+/// The rows that a query may add up, because its answer does not distinguish them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Joining {
     /// The profiles of a series.
@@ -110,7 +110,7 @@ pub(crate) enum Joining {
     Lines,
 }
 
-/// The buckets of a resolution, and what they join.
+/// A resolution, and the rows that its buckets add up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RollUp(pub(crate) Resolution, Joining);
 
@@ -227,19 +227,23 @@ fn take_types<'b>(buckets: &'b [Bucket], pieces: &mut Vec<Piece>, filter: &Filte
     let mut taken = Vec::new();
     let mut left = Vec::new();
     let mut later = &pieces[..];
-    for Bucket { profiles, .. } in buckets {
+    for bucket in buckets {
+        let profiles = &bucket.profiles;
         let (before, rest) = later.split_at(later.partition_point(|piece| piece.profiles.start < profiles.start));
         let own;
         (own, later) = rest.split_at(rest.partition_point(|piece| piece.profiles.end <= profiles.end));
         left.extend_from_slice(before);
         let is_covered = own.iter().all(|piece| filter.takes_all(piece.range))
             && own.iter().map(Piece::profile_count).sum::<u64>() == profiles.end - profiles.start;
-        taken.push(is_covered);
-        left.extend_from_slice(if is_covered { &[] } else { own });
+        if is_covered {
+            taken.push(bucket);
+        } else {
+            left.extend_from_slice(own);
+        }
     }
     left.extend_from_slice(later);
     *pieces = left;
-    buckets.iter().zip(taken).filter_map(|(bucket, is_taken)| is_taken.then_some(bucket)).collect()
+    taken
 }
 
 /// Takes the series within the range of which no piece is taken yet.
@@ -376,7 +380,8 @@ mod tests {
         let buckets = [bucket(0, 0..5), bucket(100, 5..10), bucket(300, 12..20), bucket(300, 20..25)];
         let piece = Piece { row: 0, profiles: 0..20, samples: 0..200, range: TimeRange::ALL, is_hour: false };
         let range = TimeRange { from_nanos: range.0, to_nanos: range.1 };
-        let (mut taken, mut left) = (Vec::new(), Vec::new());
+        let mut taken = Vec::new();
+        let mut left = Vec::new();
         split(&buckets, 100, range, piece, &mut taken, &mut left);
         assert!(left.iter().all(|p| p.samples == (p.profiles.start * 10..p.profiles.end * 10)));
         (taken.into_iter().map(|bucket| bucket.sums.clone()).collect(), left.into_iter().map(|p| p.profiles).collect())

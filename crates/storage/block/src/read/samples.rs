@@ -118,7 +118,8 @@ impl Block {
         for portion in split_batches(parts, self.rows_in(FETCH_BYTES, table).await?) {
             let rows = joined(portion.iter().map(|(_, rows)| rows.clone()));
             let columns = self.columns(table, &names, &rows).await?;
-            let (links, visit) = (links.clone(), visit.clone());
+            let links = links.clone();
+            let visit = visit.clone();
             state = try_blocking(move || {
                 let columns = columns.check()?;
                 let mut scan = Scan::new(&columns, &links, paths);
@@ -250,13 +251,16 @@ impl<'c> Scan<'c> {
         self.spans.read(columns, group, rows)?;
         self.traces.read(columns, group, rows)?;
         self.linked.clear();
-        let (spans, traces) = (&self.spans.decoded, &self.traces.decoded);
-        let (mut next_span, mut next_trace) = (0, 0);
+        let spans = &self.spans.decoded;
+        let traces = &self.traces.decoded;
+        let mut next_span = 0;
+        let mut next_trace = 0;
         for at in 0..(rows.end - rows.start) as usize {
             if next_span >= spans.values.len() && next_trace >= traces.values.len() {
                 break;
             }
-            let (span, trace) = (spans.take(at, &mut next_span), traces.take(at, &mut next_trace));
+            let span = spans.take(at, &mut next_span);
+            let trace = traces.take(at, &mut next_trace);
             if span.is_none() && trace.is_none() {
                 continue;
             }

@@ -75,7 +75,8 @@ pub(crate) fn over_hours(service: &str, seed: u64) -> Dataset {
     let mut dataset = dataset(service, seed, SIZE);
     let stacks = dataset.symbols.stacks.parent.len() as u64;
     for (at, series) in dataset.series.iter_mut().enumerate().skip(SIZE.pods as usize) {
-        let (kind, pod) = (at / SIZE.pods as usize, at as u64 % SIZE.pods);
+        let kind = at / SIZE.pods as usize;
+        let pod = at as u64 % SIZE.pods;
         let ticks = if pod < 2 { (3..960).step_by(8) } else { (300..400).step_by(8) };
         series.profiles = ticks.map(|tick| profile(&mut rng, SIZE, stacks, kind, pod, tick)).collect();
         series.profiles[1].annotations = vec![Annotation::new("note", "ä\0")];

@@ -92,7 +92,8 @@ struct SampleColumns {
 
 impl Cursor {
     fn at(of: &DatasetSource, piece: &Piece) -> Result<Self, Fault> {
-        let (columns, rows) = (of.columns(Table::Profiles)?, piece.profiles.start..of.range(Table::Profiles).end);
+        let columns = of.columns(Table::Profiles)?;
+        let rows = piece.profiles.start..of.range(Table::Profiles).end;
         let profiles = ProfileColumns {
             next: rows.start,
             times: (Column::from(&columns, "time", rows.start), Decoded::none()),
@@ -103,7 +104,8 @@ impl Cursor {
             portions: Portions::of(rows, PROFILES),
             columns,
         };
-        let (columns, rows) = (of.columns(Table::Samples)?, &piece.samples);
+        let columns = of.columns(Table::Samples)?;
+        let rows = &piece.samples;
         let ids = |path| columns.has(path).then(|| (Column::from(&columns, path, rows.start), Decoded::none()));
         let samples = SampleColumns {
             next: rows.start,

@@ -109,7 +109,9 @@ impl Tally {
                 return wrong(row, "its totals do not follow those of the previous row");
             }
             next_sum = bucket.sums.end;
-            let (bucket, total, empty) = (bucket.clone(), totals[bucket.number], Digest::default());
+            let bucket = bucket.clone();
+            let total = totals[bucket.number];
+            let empty = Digest::default();
             checked.push(CheckedBucket { bucket, total, of_totals: empty, of_samples: empty, profiles: 0, samples: 0 });
         }
         if next_sum != sums.end {
@@ -132,7 +134,8 @@ impl Tally {
 
     fn add_totals(&mut self, columns: &Checked, rows: Range<u64>) -> Result<(), Fault> {
         let one = std::slice::from_ref(&rows);
-        let (of, stacks) = (columns.u32s("rollup_row", one)?, columns.u32s("stacktrace_id", one)?);
+        let of = columns.u32s("rollup_row", one)?;
+        let stacks = columns.u32s("stacktrace_id", one)?;
         let values = columns.i64s("value", one)?;
         for (i, row) in rows.enumerate() {
             let at = u64::from(of[i] as u32).wrapping_sub(self.first_row) as usize;

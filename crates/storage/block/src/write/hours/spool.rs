@@ -120,7 +120,8 @@ fn encode(series: u32, profile: &ProfileInput<'_>, out: &mut Vec<u8>) {
     profile.values.each(|i, value| {
         put_varint(out, profile.stacks[i].wrapping_sub(last_stack).into());
         put_varint(out, (value ^ last_value).cast_unsigned());
-        (last_stack, last_value) = (profile.stacks[i], value);
+        last_stack = profile.stacks[i];
+        last_value = value;
     });
     for i in (0..profile.stacks.len()).filter(|_| has_ids) {
         let span = profile.span_ids.get(i).copied().unwrap_or(0);

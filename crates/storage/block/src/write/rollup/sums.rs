@@ -71,7 +71,8 @@ mod tests {
 
     #[test]
     fn a_bucket_with_too_many_stacks_is_dropped_with_those_that_include_it() {
-        let (mut part, mut whole) = (Sums::new(100), Sums::new(100));
+        let mut part = Sums::new(100);
+        let mut whole = Sums::new(100);
         (0..=100).for_each(|stack| part.add_one(stack, 1));
         whole.add_one(1, 1);
         whole.add(part.take());
