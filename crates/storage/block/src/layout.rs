@@ -46,6 +46,9 @@ pub const REVISION: u32 = 9;
 /// Number of consecutive samples that share a row of span_filters.parquet.
 pub(crate) const SPAN_FILTER_SAMPLES: u64 = 32 << 10;
 
+/// Number of the largest spans of a series that rollup_spans.parquet lists for each hour.
+pub(crate) const ROLLED_SPANS: usize = 3;
+
 /// The Parquet files of a block.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum Table {
@@ -62,6 +65,8 @@ pub(crate) enum Table {
     RollUpSamples(Resolution),
     /// Optional. Bloom filters of the span and trace ids of samples. Its rows do not belong to datasets.
     SpanFilters,
+    /// Optional. The largest spans of each hour of a series. Its rows do not belong to datasets either.
+    RollUpSpans,
     /// Not in blocks.
     Summary(SectionScope, SummaryTable),
 }
@@ -255,7 +260,7 @@ impl Table {
     /// All tables, including optional ones.
     pub(crate) fn known() -> impl Iterator<Item = Table> {
         let optional = Resolution::ALL.into_iter().flat_map(|r| [Table::RollUp(r), Table::RollUpSamples(r)]);
-        Table::ALL.into_iter().chain(optional).chain([Table::SpanFilters])
+        Table::ALL.into_iter().chain(optional).chain([Table::SpanFilters, Table::RollUpSpans])
     }
 
     pub(crate) const fn name(self) -> &'static str {
@@ -268,6 +273,7 @@ impl Table {
             Table::Locations => "locations",
             Table::Functions => "functions",
             Table::SpanFilters => "span_filters",
+            Table::RollUpSpans => "rollup_spans",
             Table::Summary(..) => "summary",
             Table::RollUp(Resolution::Tree) => "rollup_tree",
             Table::RollUp(Resolution::Block) => "rollup_block",
@@ -290,6 +296,7 @@ impl Table {
             Table::Locations => "locations.parquet",
             Table::Functions => "functions.parquet",
             Table::SpanFilters => "span_filters.parquet",
+            Table::RollUpSpans => "rollup_spans.parquet",
             Table::Summary(scope, table) => table.file(scope),
             Table::RollUp(Resolution::Tree) => "rollup_tree.parquet",
             Table::RollUp(Resolution::Block) => "rollup_block.parquet",
@@ -308,6 +315,17 @@ impl Table {
         let own = match self {
             Table::SpanFilters => {
                 return vec![column("first_sample", Delta), ids("bloom_filter", 1).with_pages(8)];
+            }
+            Table::RollUpSpans => {
+                return vec![
+                    column("first_profile", Delta),
+                    column("time", Delta),
+                    ids("profile_id", 3),
+                    SPAN_ID,
+                    TRACE_ID,
+                    column("value", Plain),
+                    column("omitted_spans", Plain),
+                ];
             }
             Table::Summary(_, table) => table.columns(),
             Table::Series => vec![
@@ -406,11 +424,23 @@ impl Table {
 
     /// The schema, in the text form of the Parquet format.
     pub(crate) fn schema(self, optional: Optional) -> Result<TypePtr, Fault> {
-        let service = if self == Table::SpanFilters { "" } else { "required binary service_name (STRING);" };
+        let service = match self {
+            Table::SpanFilters | Table::RollUpSpans => "",
+            _ => "required binary service_name (STRING);",
+        };
         // A series that is sorted by hour has no single place. The nulls also stop a reader of version 1.
         let place = if optional.hours { "optional" } else { "required" };
         let own = match self {
             Table::SpanFilters => "required int64 first_sample (INTEGER(64,false)); required binary bloom_filter;",
+            Table::RollUpSpans => {
+                "required int32 first_profile (INTEGER(32,false));
+                 required int64 time (TIMESTAMP(NANOS,true));
+                 required fixed_len_byte_array(16) profile_id (UUID);
+                 required fixed_len_byte_array(8) span_id;
+                 required fixed_len_byte_array(16) trace_id;
+                 required int64 value;
+                 required int64 omitted_spans (INTEGER(64,false));"
+            }
             Table::Summary(_, table) => &table.schema(),
             Table::Series => &format!(
                 "required binary profile_type (STRING);
@@ -532,7 +562,7 @@ impl Table {
             Table::Profiles => &[0, 1, 2, 4, 6],
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
-            Table::SpanFilters => &[0],
+            Table::SpanFilters | Table::RollUpSpans => &[0],
             Table::Summary(..) => &[1, 0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],

@@ -8,6 +8,7 @@
 mod layout;
 mod refusal;
 mod shard;
+mod span_list;
 
 pub mod meta;
 pub mod read;

@@ -188,7 +188,7 @@ impl DatasetRows {
             Table::FnTree => self.fn_tree,
             Table::Locations => self.locations,
             Table::Functions => self.functions,
-            Table::SpanFilters | Table::Summary(..) => Rows::default(),
+            Table::SpanFilters | Table::RollUpSpans | Table::Summary(..) => Rows::default(),
             Table::RollUp(Resolution::Tree) => self.rollup_tree,
             Table::RollUp(Resolution::Block) => self.rollup_block,
             Table::RollUp(Resolution::Hour) => self.rollup_1h,
@@ -311,7 +311,7 @@ impl Meta {
         let mut bytes = vec![0.0; self.datasets.len()];
         for table in Table::known() {
             let Some(file) = self.files.iter().find(|file| file.path == table.file()) else { continue };
-            let table = if table == Table::SpanFilters { Table::Samples } else { table };
+            let table = if matches!(table, Table::SpanFilters | Table::RollUpSpans) { Table::Samples } else { table };
             if self.level > 0 || matches!(table, Table::Profiles | Table::Samples) {
                 let rows = || self.datasets.iter().map(|dataset| dataset.rows.of(table).count as f64);
                 let all: f64 = rows().sum();

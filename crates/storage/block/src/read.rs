@@ -23,6 +23,7 @@ mod pages;
 mod pick;
 mod pieces;
 mod points;
+mod rolled_spans;
 mod rollup;
 mod rows;
 mod runs;
@@ -43,7 +44,7 @@ use std::sync::Arc;
 
 use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, Filter, MatchOp, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, Filter, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
@@ -285,10 +286,9 @@ impl Block {
     /// Drops the datasets that a label such as `namespace` excludes, so that their symbols are not loaded. That costs a round
     /// trip, which a query for one service saves.
     async fn with_matching_series(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<usize>, Fault> {
-        let matchers = &filter.select().selector.matchers;
-        let names_service = matchers.iter().any(|it| it.name == names::SERVICE_NAME && it.op == MatchOp::Equal);
-        let has_other_label = matchers.iter().any(|it| it.name != names::SERVICE_NAME && !it.name.starts_with("__"));
-        if names_service || !has_other_label {
+        let selector = &filter.select().selector;
+        let mut names = selector.matchers.iter().map(|matcher| &matcher.name);
+        if selector.service().is_some() || !names.any(|name| name != names::SERVICE_NAME && !name.starts_with("__")) {
             return Ok(batch.to_vec());
         }
         let matching = self.matching(batch, filter).await?;

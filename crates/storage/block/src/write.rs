@@ -10,6 +10,7 @@ mod input;
 mod instances;
 mod pieces;
 mod renumber;
+mod rolled_spans;
 mod rollup;
 mod runs;
 mod samples;
@@ -36,6 +37,7 @@ use crate::ulid::Ulid;
 use dataset::DatasetWriter;
 use hours::Place;
 use in_memory::InMemoryDataset;
+use rolled_spans::RolledSpans;
 use rollup::RollUps;
 use runs::Survey;
 use samples::Samples;
@@ -129,6 +131,7 @@ pub fn write_streams(
     let has_filters = has_ids && surveys.iter().map(|survey| survey.samples).sum::<u64>() > SPAN_FILTER_SAMPLES;
     let mut writer = Writer {
         span_filters: has_filters.then(|| SpanFilters::new(&options)).transpose()?,
+        rolled_spans: (has_ids && is_by_hour).then(|| RolledSpans::new(&options)).transpose()?,
         series: Series::new(&options)?,
         profiles: ProfileRows::new(&options, surveys.iter().any(|s| s.annotations))?,
         samples: Samples::new(&surveys, &options)?,
@@ -156,6 +159,7 @@ struct Writer<'t> {
     symbols: SymbolTables,
     roll_ups: Option<RollUps>,
     span_filters: Option<SpanFilters>,
+    rolled_spans: Option<RolledSpans>,
     /// The place of the next profile that is written.
     next: Place,
     options: EncodeOptions,
@@ -197,7 +201,8 @@ impl Writer<'_> {
 
     fn report_progress(&mut self, other_bytes: usize) -> Result<(), Fault> {
         let in_memory = self.series.held_bytes() + self.profiles.held_bytes() + other_bytes;
-        let rolled = self.roll_ups.as_ref().map_or(0, RollUps::held_bytes);
+        let rolled = self.roll_ups.as_ref().map_or(0, RollUps::held_bytes)
+            + self.rolled_spans.as_ref().map_or(0, RolledSpans::held_bytes);
         let filters = self.span_filters.as_ref().map_or(0, SpanFilters::held_bytes);
         (self.on_progress)(in_memory + self.samples.held_bytes() + self.symbols.held_bytes() + rolled + filters)
     }
@@ -218,6 +223,9 @@ impl Writer<'_> {
         }
         if let Some(filters) = self.span_filters {
             encoded.push((Table::SpanFilters, filters.finish()?));
+        }
+        if let Some(spans) = self.rolled_spans {
+            encoded.extend(spans.finish()?.map(|file| (Table::RollUpSpans, file)));
         }
         let collected: Vec<_> = encoded.iter().map(|(table, encoded)| encoded.describe(table.file())).collect();
         let meta = Meta {

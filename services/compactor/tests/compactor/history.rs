@@ -115,6 +115,7 @@ fn late_profiles_are_seen_after_a_longer_retention() {
             max_nodes: None,
             form: MergeForm::Flamegraph,
             max_functions: None,
+            origins: false,
             go_pgo: None,
         };
         assert!(!run(&tenant.world, graph, true).await.is_partial(), "all profiles of these services exist");

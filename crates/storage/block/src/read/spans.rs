@@ -1,9 +1,8 @@
-//! Lists the spans of profiles, or only the largest ones with the sum of the others. This code is hot: a day has millions.
+//! Answers queries for spans, from their roll-up or from the samples.
 
-use std::cmp::Reverse;
 use std::ops::Range;
 
-use flamestore_flamegraph::heatmap::{Observation, ObservedSeries, OmittedSpans};
+use flamestore_flamegraph::heatmap::ObservedSeries;
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Filter, Point, SpanQuery};
 use flamestore_tasks::blocking;
@@ -15,14 +14,9 @@ use crate::read::Block;
 use crate::read::batches::{Keeps, Needed};
 use crate::read::pick::Detail;
 use crate::read::pieces::{Matching, joined};
+use crate::read::rolled_spans::RolledSpans;
 use crate::read::samples::{SampleBatch, Wanted};
-
-/// A piece with fewer spans lists all, so that small answers are exact.
-const MIN_THINNED_SPANS: usize = 256;
-/// The spans of this many profiles at each end of a piece are listed, because they may continue in another piece.
-const BORDER_PROFILES: usize = 2;
-/// So are those of this time, which has more profiles if processes have equal labels.
-const BORDER_NANOS: u64 = 30_000_000_000;
+use crate::span_list::{SpanList, SpanSample};
 
 /// Series by their dataset and their index in it.
 type SeriesSet = HashSet<(usize, usize)>;
@@ -32,15 +26,30 @@ impl Block {
     pub async fn spans(&self, query: &SpanQuery) -> Result<Vec<ObservedSeries>, Fault> {
         let filter = &Filter::new(&query.select);
         let mut thinned = SeriesSet::default();
-        if query.largest.is_some() {
-            let batches = self.candidate_batches(filter, Keeps::Series);
-            let ahead =
-                self.open_ahead(if batches.is_empty() { vec![] } else { vec![Table::Profiles, Table::Samples] });
-            thinned
-                .extend(futures::join!(self.matching_of(&batches, filter), ahead).0?.iter().flat_map(with_own_spans));
+        let mut rolled = RolledSpans::default();
+        let batches = self.candidate_batches(filter, Keeps::Series);
+        if let Some(largest) = query.largest.filter(|_| !batches.is_empty()) {
+            let uses_roll_up = self.uses_span_roll_up(filter, largest);
+            let mut tables = vec![Table::Profiles, Table::Samples];
+            tables.extend(uses_roll_up.then_some(Table::RollUpSpans));
+            let mut matching = futures::join!(self.matching_of(&batches, filter), self.open_ahead(tables)).0?;
+            thinned.extend(matching.iter().flat_map(with_own_spans));
+            if uses_roll_up {
+                for Matching { dataset, pieces, .. } in &mut matching {
+                    pieces.retain(|piece| thinned.contains(&(*dataset, piece.row)));
+                }
+                rolled = Box::pin(self.rolled_spans(&matching, filter)).await?;
+            }
         }
-        let read = |matching| self.spans_of(matching, filter, query.largest, &thinned).boxed();
-        self.read_profiles(filter, Needed::ProfilesWithIds, read).await
+        let read = |mut matching: Vec<Matching>| {
+            for of in &mut matching {
+                of.pieces.retain(|piece| !rolled.pieces.contains(&piece.profiles.start));
+            }
+            self.spans_of(matching, filter, query.largest, &thinned).boxed()
+        };
+        let mut found = self.read_profiles(filter, Needed::ProfilesWithIds, read).await?;
+        found.extend(rolled.series);
+        Ok(found)
     }
 
     async fn spans_of(
@@ -50,6 +59,9 @@ impl Block {
         largest: Option<usize>,
         thinned: &SeriesSet,
     ) -> Result<Vec<ObservedSeries>, Fault> {
+        if matching.iter().all(|of| of.pieces.is_empty()) {
+            return Ok(Vec::new());
+        }
         let mut collector = Collector::default();
         for (of, picked) in matching.iter().zip(self.pick(&matching, filter, Detail::Profiles).await?) {
             for series in picked.series {
@@ -93,21 +105,7 @@ struct PieceSpans {
     found: ObservedSeries,
 }
 
-#[derive(Clone, Copy)]
-struct Sample {
-    profile: usize,
-    span: u64,
-    trace: u128,
-    value: i64,
-}
-
-#[derive(Default)]
-struct SpanSum {
-    total: i64,
-    is_listed: bool,
-}
-
-/// Gets the samples in the order of their rows, and keeps only those of one piece.
+/// Gets the samples in the order of their rows.
 #[derive(Default)]
 struct Collector {
     pieces: Vec<PieceSpans>,
@@ -116,8 +114,7 @@ struct Collector {
     sample_rows: Vec<Range<u64>>,
     piece: usize,
     profile: usize,
-    samples: Vec<Sample>,
-    sums: HashMap<u64, SpanSum>,
+    list: SpanList,
 }
 
 impl Collector {
@@ -129,65 +126,22 @@ impl Collector {
             while self.pieces[self.piece].profiles.end <= self.profile {
                 self.end_piece();
             }
+            let profile = self.profile - self.pieces[self.piece].profiles.start;
             let value = batch.values[linked.at];
-            self.samples.push(Sample { profile: self.profile, span: linked.span, trace: linked.trace, value });
+            self.list.samples.push(SpanSample { profile, span: linked.span, trace: linked.trace, value });
         }
     }
 
     fn finish(mut self) -> Vec<ObservedSeries> {
-        if !self.samples.is_empty() {
+        if !self.list.samples.is_empty() {
             self.end_piece();
         }
         self.pieces.into_iter().map(|piece| piece.found).filter(|series| !series.observed.is_empty()).collect()
     }
 
     fn end_piece(&mut self) {
-        if let Some(largest) = self.pieces[self.piece].largest {
-            self.pieces[self.piece].found.omitted = self.thin(largest);
-        }
-        let key = |sample: &Sample| (sample.profile, sample.span, sample.trace);
-        self.samples.sort_unstable_by_key(key);
-        let observe = |same: &[Sample]| {
-            let Point { time_nanos, profile_id, .. } = self.profiles[same[0].profile];
-            let value = same.iter().map(|sample| sample.value).fold(0, i64::saturating_add);
-            Observation { time_nanos, value, profile_id, span_id: same[0].span, trace_id: same[0].trace }
-        };
-        self.pieces[self.piece].found.observed = self.samples.chunk_by(|a, b| key(a) == key(b)).map(observe).collect();
-        self.samples.clear();
+        let PieceSpans { profiles, largest, found } = &mut self.pieces[self.piece];
+        (found.observed, found.omitted) = self.list.end_piece(&self.profiles[profiles.clone()], *largest);
         self.piece += 1;
-    }
-
-    /// The profiles of the current piece that are not at its borders.
-    fn inner_profiles(&self) -> Range<usize> {
-        let Range { start, end } = self.pieces[self.piece].profiles;
-        let all = &self.profiles[start..end];
-        let near = |end: Option<&Point>| {
-            let is_near = |it: &&Point| end.is_some_and(|end| end.time_nanos.abs_diff(it.time_nanos) < BORDER_NANOS);
-            all.iter().filter(is_near).count().max(BORDER_PROFILES)
-        };
-        start + near(all.first())..end.saturating_sub(near(all.last()))
-    }
-
-    /// Keeps the samples of the largest spans within the piece, and of those at its borders.
-    fn thin(&mut self, largest: usize) -> OmittedSpans {
-        let inner = self.inner_profiles();
-        self.sums.clear();
-        for sample in &self.samples {
-            let sum = self.sums.entry(sample.span).or_default();
-            sum.total = sum.total.saturating_add(sample.value);
-            sum.is_listed |= !inner.contains(&sample.profile);
-        }
-        let mut others = Vec::from_iter(self.sums.iter_mut().filter(|(_, sum)| !sum.is_listed));
-        let largest = largest.max(1);
-        if others.len() < MIN_THINNED_SPANS.max(largest + 1) {
-            return OmittedSpans::default();
-        }
-        others.select_nth_unstable_by_key(largest, |(span, sum)| (Reverse(sum.total), **span));
-        let (listed, omitted) = others.split_at_mut(largest);
-        listed.iter_mut().for_each(|(_, sum)| sum.is_listed = true);
-        let total = omitted.iter().map(|(_, sum)| sum.total).fold(0, i64::saturating_add);
-        let omitted = OmittedSpans { count: omitted.len() as u64, total };
-        self.samples.retain(|sample| self.sums[&sample.span].is_listed);
-        omitted
     }
 }

@@ -146,7 +146,11 @@ impl Block {
     async fn verify_footer(&self, table: Table) -> Result<(), Fault> {
         let rows = self.open_file(table).await?.footer.rows();
         let filters = self.meta.stats.samples.div_ceil(SPAN_FILTER_SAMPLES);
-        let mut next = if table == Table::SpanFilters { filters } else { 0 };
+        let mut next = match table {
+            Table::SpanFilters => filters,
+            Table::RollUpSpans => rows,
+            _ => 0,
+        };
         for dataset in self.meta.datasets.iter() {
             let rows = dataset.rows.of(table).range();
             if rows.is_empty() {

@@ -84,6 +84,9 @@ impl<'w, 't> DatasetWriter<'w, 't> {
             if let Some(roll_ups) = &mut writer.roll_ups {
                 roll_ups.add_by_hour(&profile, place)?;
             }
+            if let Some(spans) = &mut writer.rolled_spans {
+                spans.profile(series, &profile, place)?;
+            }
             if place.profile.is_multiple_of(PROGRESS_INTERVAL) {
                 writer.report_progress(spool.held_bytes())?;
             }

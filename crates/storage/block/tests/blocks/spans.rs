@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::heatmap::ObservedSeries;
-use flamestore_model::{Labels, ProfileId, SpanQuery};
+use flamestore_model::{Labels, ProfileId, Selector, SpanQuery};
 
 use crate::fleet::cold;
 use crate::held::{Dataset, Profile, Series};
@@ -62,6 +62,30 @@ async fn the_largest_spans_and_the_sum_of_the_others_equal_those_of_the_whole_li
     }
     let of_get = thinned.iter().filter(|series| series.labels.get("span_name") == Some("get"));
     assert!(of_get.map(|series| series.observed.len()).sum::<usize>() < 1_200);
+}
+
+#[tokio::test]
+async fn the_largest_spans_of_whole_hours_need_no_samples() {
+    let (bucket, block) = rolled::stored(&[traced()]).await;
+    let mut select = everything().select;
+    select.selector = Selector::parse(r#"{span_name="get"}"#).unwrap();
+    let whole = SpanQuery { select, largest: Some(3) };
+    let mut cut = whole.clone();
+    cut.select.range.from_nanos = START_NANOS + 100 * STEP_NANOS;
+    let listed = |all: Vec<ObservedSeries>| {
+        let mut pieces = Vec::from_iter(all.into_iter().map(|series| (series.observed, series.omitted)));
+        pieces.sort_by_key(|(observed, _)| observed[0].time_nanos);
+        pieces
+    };
+    let of_samples = async |query| listed(block.without_optional_files().spans(query).await.unwrap());
+    assert_eq!(listed(block.spans(&cut).await.unwrap()), of_samples(&cut).await);
+
+    let expected = of_samples(&whole).await;
+    for file in ["profiles.parquet", "samples.parquet"] {
+        bucket.delete(&block.meta().key(file)).await.unwrap();
+    }
+    let (found, _) = cold(&bucket, block.meta(), async |block| block.spans(&whole).await.unwrap()).await;
+    assert_eq!(listed(found), expected);
 }
 
 #[tokio::test]
