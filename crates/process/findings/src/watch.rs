@@ -1,6 +1,7 @@
 //! Looks for regressions continuously, keeps the findings of each tenant in the bucket, and reports them to Alertmanager
 //! and as metrics. `docs/using/regressions.md` describes the behaviour.
 
+mod advice;
 mod alerts;
 mod evaluate;
 mod gauges;
@@ -26,7 +27,7 @@ use evaluate::{Evaluation, Screens};
 use gauges::Gauges;
 pub use routes::{routes, stored_findings};
 pub(crate) use state::apply_acceptance;
-use state::{Findings, Tracked};
+use state::{Findings, Observation, Tracked};
 
 /// Maximum interval at which alerts are sent again.
 const RESEND_EVERY: Duration = Duration::from_secs(60);
@@ -125,6 +126,10 @@ impl Watch {
             return if before == Findings::default() { Ok(()) } else { document.delete().await };
         }
         let now_ms = self.context.clock.now_millis();
+        if let Some(services) = evaluation.service_count().filter(|count| advice::is_due(&before, *count, now_ms)) {
+            let advice = advice::of_last_hour(&self.context, &evaluation.caller(), services).await;
+            evaluation.observations.push(Observation::Advice(advice));
+        }
         let apply = |findings: &mut Findings| {
             // The tenant may have been removed during the evaluation.
             if findings.evaluated_at_ms.is_some() || before.evaluated_at_ms.is_none() {

@@ -25,6 +25,7 @@ export interface AdviceItem {
 }
 
 export interface Advice {
+  period: Period;
   /** The most expensive is first. */
   items: AdviceItem[];
   /** The number of items before the limit. */
@@ -66,8 +67,13 @@ export async function loadAdvice(
   signal: AbortSignal,
 ): Promise<Advice> {
   const parameters = new URLSearchParams({ query, from: String(start), until: String(end) });
-  const answer = fields(await client.json(`api/v1/advice?${parameters}`, signal));
+  return readAdvice(await client.json(`api/v1/advice?${parameters}`, signal));
+}
+
+export function readAdvice(value: unknown): Advice {
+  const answer = fields(value);
   return {
+    period: { start: number(answer.fromMs), end: number(answer.untilMs) },
     items: list(answer.advice, readItem),
     matched: number(answer.matched),
     services: number(answer.services),

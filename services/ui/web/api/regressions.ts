@@ -3,6 +3,7 @@
 import { type ProfileType, profileType } from '../query/profile-type';
 import type { Period } from '../query/time';
 import { type Unit, unitOf } from '../query/units';
+import { type Advice, readAdvice } from './advice';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
 import { type Place, readPlace } from './place';
@@ -77,6 +78,8 @@ export interface Current {
   notJudged: number;
   /** Some of the services that were not judged. */
   notJudgedNames: string[];
+  /** That of a recent hour, if the tenant has many services. */
+  advice?: Advice | undefined;
   regressions: Regression[];
 }
 
@@ -192,6 +195,7 @@ export class Regressions {
       judged: answer.services ? number(services.judged) : undefined,
       notJudged: number(services.notJudged),
       notJudgedNames: list(services.notJudgedNames, string),
+      advice: answer.advice ? readAdvice(answer.advice) : undefined,
       regressions: list(answer.regressions, readRegression),
     };
   }

@@ -4,17 +4,19 @@ import { isUnreachable } from '../api/client';
 import { readUnit } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { rangeOfAdvice } from '../query/summary-ranges';
-import type { Period } from '../query/time';
+import { formatPeriod, type Period } from '../query/time';
 import { columnUnit, formatShare, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { type Loaded, useLoad } from '../state/load';
 import { changed, href, location } from '../state/location';
-import { client, tenant } from '../state/session';
+import { client, tenant, utc } from '../state/session';
 import { now } from '../state/time';
 import { listServices } from './left-out';
 
 /** The number of items that are shown at first. */
 const FIRST = 3;
+/** With more services, the server stores the advice of a recent hour. */
+const FEW_SERVICES = 10;
 /** Its caller is the own function that allocates most. */
 const GARBAGE_COLLECTION = 'garbage-collection';
 
@@ -29,6 +31,38 @@ export function useAdvice(selector: string, period: Period | undefined, services
     },
     `${tenant.value} ${selector}`,
     { priority: 'side' },
+  );
+}
+
+interface FleetAdviceState extends Pick<Loaded<Advice>, 'data' | 'error' | 'loading'> {
+  /** Is set as long as the advice is not that of the selection. */
+  ask?: () => void;
+}
+
+/** The advice of the first page. A large fleet shows the stored one, because its stacks take seconds to read. */
+export function useFleetAdvice(
+  selector: string,
+  period: Period | undefined,
+  services: number,
+  stored: Advice | undefined,
+): FleetAdviceState {
+  const [isAsked, setAsked] = useState(false);
+  const computes = isAsked || services <= FEW_SERVICES;
+  const computed = useAdvice(selector, computes ? period : undefined, services);
+  if (computes) return computed;
+  return { data: selector === '{}' ? stored : undefined, error: undefined, loading: false, ask: () => setAsked(true) };
+}
+
+/** Names the time of the stored advice, and offers that of the selection. */
+function StoredAdviceNote({ of: { data, ask } }: { of: FleetAdviceState }) {
+  if (!ask) return null;
+  return (
+    <>
+      {data && ` This is about ${formatPeriod(data.period, utc.value)}.`}{' '}
+      <button type="button" class="link" onClick={ask}>
+        Look for waste in this selection
+      </button>
+    </>
   );
 }
 
@@ -104,14 +138,18 @@ function describeGaps({ items, matched, notJudged, skipped, withUnknownCode }: A
 }
 
 /** The advice for all services whose names contain `find`. Is empty without any. */
-export function FleetAdvice({ of: { data }, find }: { of: Loaded<Advice>; find: string }) {
+export function FleetAdvice({ of, find }: { of: FleetAdviceState; find: string }) {
+  const { data } = of;
   const items = data?.items.filter(({ service }) => service.toLowerCase().includes(find.trim().toLowerCase())) ?? [];
   if (!data || items.length === 0) return null;
   return (
     <section class="card fleet-advice" aria-label="Advice">
       <header class="regression-head">
         <h2>Advice: {countOf(items.length, 'thing')} to fix</h2>
-        <span class="quiet fill">{describeGaps(data)} In short-lived processes, an item can be start-up work.</span>
+        <span class="quiet fill">
+          {describeGaps(data)} In short-lived processes, an item can be start-up work.
+          <StoredAdviceNote of={of} />
+        </span>
       </header>
       <Items items={items} withService />
     </section>
@@ -119,9 +157,16 @@ export function FleetAdvice({ of: { data }, find }: { of: Loaded<Advice>; find: 
 }
 
 /** Says why a page has no advice. */
-export function NoAdvice({ of: { data, error, loading } }: { of: Loaded<Advice> }) {
+export function NoAdvice({ of }: { of: FleetAdviceState }) {
+  const { data, error, loading } = of;
   if (error)
     return isUnreachable(error) ? null : <p class="quiet no-advice">Advice is not available. {error.message}</p>;
+  if (!data && of.ask)
+    return (
+      <p class="quiet no-advice">
+        <StoredAdviceNote of={of} />
+      </p>
+    );
   if (!data)
     return loading ? (
       <p class="quiet no-advice" aria-busy="true">
@@ -133,6 +178,7 @@ export function NoAdvice({ of: { data, error, loading } }: { of: Loaded<Advice> 
   return (
     <p class="quiet no-advice">
       {judged > 0 ? `No well-known waste in ${countOf(judged, 'service')}.` : 'No advice yet.'} {describeGaps(data)}
+      <StoredAdviceNote of={of} />
     </p>
   );
 }

@@ -1,7 +1,7 @@
 import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
 import type { Regression } from '../api/regressions';
-import { FleetAdvice, NoAdvice, useAdvice } from '../components/advice';
+import { FleetAdvice, NoAdvice, useFleetAdvice } from '../components/advice';
 import { LabelFilter } from '../components/filters';
 import { LeftOutNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
@@ -156,7 +156,7 @@ export function Services() {
   const current = useCurrent(names);
   // The list comes first: advice reads the stacks of many services.
   const adviceRange = overview.data && !overview.stale ? range : undefined;
-  const advice = useAdvice(formatSelector(matchers), adviceRange, services.data?.size);
+  const advice = useFleetAdvice(formatSelector(matchers), adviceRange, names.length, current.data?.advice);
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
 

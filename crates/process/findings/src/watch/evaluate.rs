@@ -229,6 +229,14 @@ impl<'a> Evaluation<'a> {
         }
     }
 
+    /// Returns `None` if some services may be missing.
+    pub(super) fn service_count(&self) -> Option<usize> {
+        self.observations.iter().find_map(|observation| match observation {
+            Observation::Services(services) => Some(services.judged + services.not_judged),
+            _ => None,
+        })
+    }
+
     /// Clears `due`. Until the results are in the bucket, the next evaluation repeats the analyses.
     pub(super) fn mark_as_saved(&self, screens: &mut Screens) {
         screens
@@ -283,7 +291,7 @@ impl<'a> Evaluation<'a> {
     }
 
     /// Each step has its own caller, so that partial data of one service does not affect the others.
-    fn caller(&self) -> Caller {
+    pub(super) fn caller(&self) -> Caller {
         Caller::in_background(self.queriers.clone(), self.tenant)
     }
 

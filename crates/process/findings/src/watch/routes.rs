@@ -64,11 +64,14 @@ async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault>
 
 /// Returns the response of `/api/v1/regressions/current`.
 async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
-    let Findings { evaluated_at_ms, tracked, services } = stored(context, tenant).await?;
+    let Findings { evaluated_at_ms, tracked, services, advice } = stored(context, tenant).await?;
     let enabled = context.config.regressions.enabled;
     let mut response = json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)});
     if let Some(services) = services {
         response["services"] = json!(services);
+    }
+    if let Some(advice) = advice {
+        response["advice"] = json!(advice);
     }
     Ok(response)
 }

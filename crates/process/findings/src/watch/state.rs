@@ -6,6 +6,7 @@ use std::sync::Arc;
 use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
+use flamestore_report::advice::AdviceReport;
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
 use flamestore_report::wording::group;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -28,6 +29,7 @@ pub(super) struct Findings {
     /// Open findings come first, then accepted and resolved ones, each by cost.
     pub tracked: Vec<Tracked>,
     pub services: Option<WatchedServices>,
+    pub advice: Option<AdviceReport>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -41,18 +43,21 @@ struct StoredFindings {
     /// Versions up to 0.3 store none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     services: Option<WatchedServices>,
+    /// Versions up to 0.5 store none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    advice: Option<AdviceReport>,
 }
 
 impl From<Findings> for StoredFindings {
-    fn from(Findings { evaluated_at_ms, tracked, services }: Findings) -> Self {
+    fn from(Findings { evaluated_at_ms, tracked, services, advice }: Findings) -> Self {
         let (lock_findings, findings) = tracked.into_iter().partition(|one| one.regression.is_about_lock());
-        StoredFindings { evaluated_at_ms, findings, lock_findings, services }
+        StoredFindings { evaluated_at_ms, findings, lock_findings, services, advice }
     }
 }
 
 impl From<StoredFindings> for Findings {
-    fn from(StoredFindings { evaluated_at_ms, findings, lock_findings, services }: StoredFindings) -> Self {
-        let mut all = Findings { evaluated_at_ms, tracked: findings, services };
+    fn from(StoredFindings { evaluated_at_ms, findings, lock_findings, services, advice }: StoredFindings) -> Self {
+        let mut all = Findings { evaluated_at_ms, tracked: findings, services, advice };
         if !lock_findings.is_empty() {
             all.tracked.extend(lock_findings);
             all.sort();
@@ -108,6 +113,7 @@ pub(super) enum Observation {
         id: String,
     },
     Services(WatchedServices),
+    Advice(Option<AdviceReport>),
 }
 
 pub(super) fn has_ended(candidate: &Candidate) -> bool {
@@ -269,6 +275,7 @@ impl Findings {
                 },
                 Observation::Deleted { id } => self.tracked.retain(|known| known.regression.id != *id),
                 Observation::Services(services) => self.services = Some(services.clone()),
+                Observation::Advice(advice) => self.advice.clone_from(advice),
             }
         }
         self.tracked.retain(|known| !known.has_expired(now_ms));
