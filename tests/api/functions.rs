@@ -64,7 +64,18 @@ fn a_flame_graph_with_its_table_equals_the_answers_of_two_requests() {
         assert_eq!(number(&both["functions"]["totalFunctions"]), 3);
         assert!(graph.get("functions").is_none(), "{graph}");
 
-        for wrong in [json!({"maxFunctions": 2, "format": "PROFILE_FORMAT_TREE"}), json!({"maxFunctions": 1 << 30})] {
+        let with_origins = with(base.clone(), json!({"maxNodes": 1, "maxFunctions": 2, "origins": true}));
+        let mut with_origins = client.call(METHOD, &with_origins);
+        let origins = with_origins.as_object_mut().unwrap().remove("origins").unwrap();
+        assert_eq!(with_origins["flamegraph"], both["flamegraph"]);
+        assert_eq!(with_origins["functions"], both["functions"]);
+        for row in both["functions"]["functions"].as_array().unwrap() {
+            let origin = origins.as_array().unwrap().iter().find(|origin| origin["name"] == row["name"]);
+            assert_eq!(origin.unwrap()["total"], row["total"]);
+        }
+
+        let with_tree = json!({"maxFunctions": 2, "format": "PROFILE_FORMAT_TREE"});
+        for wrong in [with_tree, json!({"maxFunctions": 1 << 30}), json!({"origins": true})] {
             let body = with(base.clone(), wrong).to_string();
             let (status, error) = client.post(&format!("/{METHOD}"), "application/json", &[], body.as_bytes()).unwrap();
             assert_eq!(status, 400, "{error}");

@@ -129,7 +129,7 @@ impl QuerierService for QuerierRpc {
     ) -> Answer<wire::SelectMergeStacktracesResponse> {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
-            let merge = merge_request(request.get_ref())?;
+            let merge = MergeRequest { origins: request.get_ref().origins, ..merge_request(request.get_ref())? };
             let mut out = wire::SelectMergeStacktracesResponse::default();
             let merged = if request.get_ref().weighted {
                 let (merged, quantity) = caller.run(WeightedRequest(merge)).await?;
@@ -143,6 +143,11 @@ impl QuerierService for QuerierRpc {
                 MergeAnswer::FlamegraphAndFunctions(graph, table) => {
                     out.flamegraph = Some(flamegraph(graph));
                     out.functions = Some(functions::table(table));
+                }
+                MergeAnswer::WithOrigins(graph, table, origins) => {
+                    out.flamegraph = Some(flamegraph(graph));
+                    out.functions = Some(functions::table(table));
+                    out.origins = origins.into_iter().map(functions::origin).collect();
                 }
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Functions(table) => out.functions = Some(functions::table(table)),
@@ -181,6 +186,7 @@ impl QuerierService for QuerierRpc {
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
                 MergeAnswer::FlamegraphAndFunctions(..)
+                | MergeAnswer::WithOrigins(..)
                 | MergeAnswer::Functions(_)
                 | MergeAnswer::Sandwich(_)
                 | MergeAnswer::Dot(_)

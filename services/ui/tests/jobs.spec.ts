@@ -192,6 +192,11 @@ test('own code has its colour, and takes the cost of what it calls', async ({ pa
   ]);
   await expect.poll(() => pixel(1)).toBe('violet');
 
+  // A cluster with members of version 0.5 sends no origins with the graph.
+  await page.route('**/SelectMergeStacktraces', (route) =>
+    route.continue({ postData: { ...route.request().postDataJSON(), origins: false } }),
+  );
+
   // A refresh does not ask again for functions whose kind is unknown.
   let questions = 0;
   await page.route('**/api/v1/costs?*', (route) => {

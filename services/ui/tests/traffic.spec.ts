@@ -123,6 +123,7 @@ test('side panels wait for the graph, and only two requests of a service need si
     page.route('**/SelectMergeStacktraces', (route) => held(() => route.continue()));
   });
   await page.goto(PAGES['first page, 24 h']);
+  await page.getByRole('button', { name: 'Look for waste in this selection' }).click();
   await expect(page.locator('.no-advice')).toContainText('No well-known waste');
   await traffic.settled();
   traffic.sent.length = 0;

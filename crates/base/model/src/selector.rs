@@ -232,6 +232,12 @@ impl Selector {
     pub fn admits(&self, name: &str, value: &str) -> bool {
         self.matchers.iter().filter(|m| m.name == name).all(|m| m.matches_value(value))
     }
+
+    /// Returns the service that a matcher names exactly.
+    pub fn service(&self) -> Option<&str> {
+        let names_service = |matcher: &&Matcher| matcher.name == names::SERVICE_NAME && matcher.op == MatchOp::Equal;
+        self.matchers.iter().find(names_service).map(|matcher| &*matcher.value)
+    }
 }
 
 /// Selects the series that queries of a tenant see. Profiles that sampling has stripped are hidden unless its limits say so.

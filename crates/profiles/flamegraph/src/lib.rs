@@ -39,7 +39,7 @@ pub use function_diff::{FunctionDiffRow, FunctionTableDiff};
 pub use functions::{FunctionTable, FunctionTableRow};
 pub use levels::Flamegraph;
 pub use merge::TreeMerger;
-pub use origins::{FrameOrigin, LibraryTotals, NamesWithOrigins};
+pub use origins::{FrameOrigin, LibraryTotals, ListedOrigin, NamesWithOrigins};
 pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};

@@ -3,6 +3,7 @@
 //! Only heads and blocks know source files and binaries. If a query asks for origins, they append one to each name
 //! ([`NamesWithOrigins`]). Merges, caches and transfers treat these longer names as text. [`Tree::with_origins`] ends that.
 
+mod listed;
 mod names;
 
 use std::borrow::Cow;
@@ -13,6 +14,7 @@ use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, OwnCode, is_defer_wra
 use hashbrown::HashMap;
 
 use crate::tree::Tree;
+pub use listed::ListedOrigin;
 pub use names::NamesWithOrigins;
 pub(crate) use names::profiled_program;
 
@@ -64,6 +66,17 @@ fn without_origin(text: &str) -> &str {
     SplitName::parse(text).map_or(text, |split| split.name)
 }
 
+/// Returns the origin in a name, with the prefixes of the tenant applied.
+fn configured_origin(text: &str, own: OwnCode<'_>) -> FrameOrigin {
+    let origin = match SplitName::parse(text) {
+        Some(SplitName { kind, library, file, .. }) => {
+            FrameOrigin { kind, library: library.to_owned(), file: file.to_owned() }
+        }
+        None => FrameOrigin::from_frame(Frame { name: text, ..Frame::default() }, own.service),
+    };
+    FrameOrigin { kind: own.configured(&origin.library, origin.kind), ..origin }
+}
+
 /// Both are empty in a tree without origins.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Origins {
@@ -99,17 +112,17 @@ impl Tree {
 
     /// Like [`Tree::with_origins`], for one of several trees that must have the same main package.
     pub fn with_origins_sharing(self, own: OwnCode<'_>, totals: &LibraryTotals) -> Tree {
-        let mut tree = self.with_origins_by(|text| {
-            let origin = match SplitName::parse(text) {
-                Some(SplitName { kind, library, file, .. }) => {
-                    FrameOrigin { kind, library: library.to_owned(), file: file.to_owned() }
-                }
-                None => FrameOrigin::from_frame(Frame { name: text, ..Frame::default() }, own.service),
-            };
-            FrameOrigin { kind: own.configured(&origin.library, origin.kind), ..origin }
-        });
+        self.with_decided_origins(own, totals).with_plain_names()
+    }
+
+    fn with_decided_origins(self, own: OwnCode<'_>, totals: &LibraryTotals) -> Tree {
+        let mut tree = self.with_origins_by(|text| configured_origin(text, own));
         tree.find_foreign_libraries(own, totals);
-        tree.renamed(|text| Cow::Borrowed(without_origin(text))).unwrap_or(tree)
+        tree
+    }
+
+    fn with_plain_names(self) -> Tree {
+        self.renamed(|text| Cow::Borrowed(without_origin(text))).unwrap_or(self)
     }
 
     /// Gives each node the origin of its name.

@@ -3,7 +3,7 @@
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, Summary};
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -107,9 +107,19 @@ impl Session {
     }
 
     pub(crate) async fn weighted_tree(&self, request: WeightedTreeRequest) -> Result<WeightedTree, Fault> {
-        let wanted = &request.wanted;
-        let kind = QuantityKind::of(&request.wanted.profile_type);
-        let Some(range) = request.range else {
+        let WeightedTree { tree, quantity } = self.weighted_merge(&request.wanted, request.range, false).await?;
+        blocking(move || WeightedTree { tree: tree.into_shown(), quantity }).await
+    }
+
+    /// The tree has the stored names, with their origins if these are asked for.
+    pub(crate) async fn weighted_merge(
+        &self,
+        wanted: &CheckedSelect,
+        range: Option<TimeRange>,
+        origins: bool,
+    ) -> Result<WeightedTree, Fault> {
+        let kind = QuantityKind::of(&wanted.profile_type);
+        let Some(range) = range else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
         let options = QuantityOptions { plans_by: Some(Vec::new()), ..QuantityOptions::default() };
@@ -124,7 +134,7 @@ impl Session {
 
         let mut queries = Vec::new();
         for part in &plan.parts {
-            let mut query = wanted.over(part.range);
+            let mut query = TreeQuery { origins, ..wanted.over(part.range) };
             query.select.selector.matchers.extend(part.matcher.clone());
             queries.push(Query::Tree(query));
         }
@@ -137,9 +147,7 @@ impl Session {
         }
         let merged = merger.answer(&Query::Tree(wanted.over(range)), Answer::whole(()));
         self.note_truncation(merged.is_partial());
-        let tree = merged.tree()?.value;
-        let tree = blocking(move || tree.into_shown()).await?;
-        Ok(WeightedTree::new(tree, kind, summary, plan.error))
+        Ok(WeightedTree::new(merged.tree()?.value, kind, summary, plan.error))
     }
 }
 

@@ -1,14 +1,17 @@
 //! Queries for merged stacks: as flame graphs, trees, function tables, sandwiches, DOT and pprof.
 
+use std::collections::HashSet;
+
 use bytes::Bytes;
 use flamestore_contract::Query;
-use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, PprofMeta, ProfileMerge, Sandwich, Tree};
-use flamestore_model::{Fault, FaultId, TimeRange};
+use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, ListedOrigin, PprofMeta, ProfileMerge, Sandwich, Tree};
+use flamestore_model::frame::OwnCode;
+use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::QueryLimits;
-use crate::quantities::{TreeQuantity, WeightedTree, WeightedTreeRequest};
+use crate::quantities::{TreeQuantity, WeightedTree};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
@@ -36,6 +39,8 @@ pub enum MergeForm {
 pub enum MergeAnswer {
     Flamegraph(Flamegraph),
     FlamegraphAndFunctions(Flamegraph, FunctionTable),
+    /// Also has the origins of their names.
+    WithOrigins(Flamegraph, FunctionTable, Vec<ListedOrigin>),
     Tree(Bytes),
     Functions(FunctionTable),
     Sandwich(Sandwich),
@@ -56,6 +61,9 @@ pub struct MergeRequest {
     /// Adds a function table with this limit of rows to a flame graph. A querier of version 0.4 ignores it.
     #[serde(default)]
     pub max_functions: Option<i64>,
+    /// Adds the origins of the names to a flame graph with a table. A querier of version 0.5 ignores it.
+    #[serde(default)]
+    pub origins: bool,
     pub form: MergeForm,
     pub go_pgo: Option<GoPgo>,
 }
@@ -78,6 +86,7 @@ impl MergeRequest {
             offset_ms: 0,
             max_nodes: None,
             max_functions: None,
+            origins: false,
             form: MergeForm::Flamegraph,
             go_pgo: None,
         }
@@ -85,6 +94,9 @@ impl MergeRequest {
 
     /// Returns the limit of the table that comes with a flame graph, if the request asks for one.
     fn table_rows(&self, limits: &QueryLimits) -> Result<Option<usize>, Fault> {
+        if self.max_functions.is_none() && self.origins {
+            return Err(Fault::invalid("origins are those of a flame graph and its table: also set max_functions"));
+        }
         if self.max_functions.is_none() {
             return Ok(None);
         }
@@ -109,8 +121,10 @@ impl Session {
         let range = request.range(&self.limits)?;
         match &request.form {
             MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
-                let tree = self.tree(&request.wanted, range).await?;
-                blocking(move || convert(tree.into_shown(), &request.form, max_nodes, table_rows)).await
+                let query = Query::Tree(TreeQuery { origins: request.origins, ..request.wanted.within(range) });
+                let tree = self.read(query).await?.tree()?.value;
+                let limits = self.limits.clone();
+                blocking(move || answer(tree, &request, &limits, max_nodes, table_rows)).await
             }
             MergeForm::Dot => {
                 let nodes = request.max_nodes.map_or(DEFAULT_DOT_NODES, |_| max_nodes);
@@ -140,9 +154,9 @@ impl Session {
         let max_nodes = self.limits.max_nodes(request.max_nodes)?;
         let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
-        let WeightedTree { tree, quantity } =
-            self.weighted_tree(WeightedTreeRequest { wanted: request.wanted, range }).await?;
-        blocking(move || (convert(tree, &request.form, max_nodes, table_rows), quantity)).await
+        let WeightedTree { tree, quantity } = self.weighted_merge(&request.wanted, range, request.origins).await?;
+        let limits = self.limits.clone();
+        blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
     }
 
     /// Handles `SelectMergeProfile`.
@@ -191,6 +205,31 @@ impl Session {
         range: Option<TimeRange>,
     ) -> Result<ProfileMerge, Fault> {
         Ok(self.read(Query::Profile(wanted.within(range))).await?.profile()?.value)
+    }
+}
+
+/// Takes a tree with its stored names. If a process of version 0.5 has sent some without origins, the answer has none.
+fn answer(
+    tree: Tree,
+    request: &MergeRequest,
+    limits: &QueryLimits,
+    max_nodes: usize,
+    table_rows: Option<usize>,
+) -> MergeAnswer {
+    if !request.origins {
+        return convert(tree.into_shown(), &request.form, max_nodes, table_rows);
+    }
+    let has_all_origins = !tree.lacks_origins();
+    let service = request.wanted.selector.service().unwrap_or_default();
+    let (tree, mut origins) = tree.with_listed_origins(OwnCode { prefixes: &limits.own_code, service });
+    match convert(tree.into_shown(), &request.form, max_nodes, table_rows) {
+        MergeAnswer::FlamegraphAndFunctions(graph, table) if has_all_origins => {
+            let of_table = table.rows.iter().map(|row| &row.name);
+            let shown: HashSet<&String> = graph.names.iter().chain(of_table).collect();
+            origins.retain(|origin| shown.contains(&origin.name));
+            MergeAnswer::WithOrigins(graph, table, origins)
+        }
+        answer => answer,
     }
 }
 

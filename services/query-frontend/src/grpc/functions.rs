@@ -1,6 +1,6 @@
 //! Converts function tables and sandwiches to protobuf messages.
 
-use flamestore_flamegraph::{FunctionTable, FunctionTableDiff, Half, Sandwich};
+use flamestore_flamegraph::{FunctionTable, FunctionTableDiff, Half, ListedOrigin, Sandwich};
 use flamestore_proto::querier::v1 as wire;
 
 pub(crate) fn table(table: FunctionTable) -> wire::FunctionTable {
@@ -14,6 +14,12 @@ pub(crate) fn table(table: FunctionTable) -> wire::FunctionTable {
         total_functions: count(table.functions),
         functions: table.rows.into_iter().map(row).collect(),
     }
+}
+
+pub(crate) fn origin(origin: ListedOrigin) -> wire::FunctionOrigin {
+    let ListedOrigin { name, kind, library, file, is_kind_inferred, total } = origin;
+    let kind = serde_json::json!(kind).as_str().unwrap_or_default().to_owned();
+    wire::FunctionOrigin { name, kind, library, file, is_kind_inferred, total }
 }
 
 pub(crate) fn table_diff(table: FunctionTableDiff) -> wire::FunctionTableDiff {

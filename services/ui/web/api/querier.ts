@@ -1,6 +1,7 @@
 /** `querier.v1.QuerierService`: what can be read, in the shapes that the pages use. */
 
 import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/graph';
+import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
 import type { Client } from './client';
@@ -214,6 +215,24 @@ function tableOf({ answer, meaning, scale }: Merged): FunctionTable {
   };
 }
 
+interface GraphOptions {
+  maxNodes: number;
+  maxFunctions: number;
+  origins: boolean;
+}
+
+function readOrigin(value: unknown): FunctionOrigin {
+  const origin = fields(value);
+  return {
+    name: string(origin.name),
+    kind: string(origin.kind),
+    library: string(origin.library),
+    file: string(origin.file),
+    isKindInferred: origin.isKindInferred === true,
+    total: number(origin.total),
+  };
+}
+
 export class Querier {
   constructor(private readonly client: Client) {}
 
@@ -244,12 +263,13 @@ export class Querier {
     return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit }, signal));
   }
 
-  /** Both are made of one merge. */
-  async graphAndTable(selection: Selection, maxNodes: number, maxFunctions: number, signal?: AbortSignal) {
-    const merged = await this.merge(selection, { maxNodes, maxFunctions }, signal);
+  /** Both are made of one merge. `origins` is empty unless they are asked for, and during an upgrade from version 0.5. */
+  async graphAndTable(selection: Selection, options: GraphOptions, signal?: AbortSignal) {
+    const { maxFunctions } = options;
+    const merged = await this.merge(selection, options, signal);
     // During an upgrade, a query-frontend or a querier of version 0.4 sends only the graph.
     const table = merged.answer.functions ? tableOf(merged) : await this.functions(selection, maxFunctions, signal);
-    return { graph: graphOf(merged), table };
+    return { graph: graphOf(merged), table, origins: list(merged.answer.origins, readOrigin) };
   }
 
   async sandwich(

@@ -6,7 +6,7 @@ import type { MergedGraph, Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
 import { includesWaiting, type ProfileType, shortTypeOf } from '../query/profile-type';
 import { formatRate, formatShare, formatValue } from '../query/units';
-import { useKinds } from '../state/kinds';
+import { comesWithGraph, kindsOf, useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
@@ -110,11 +110,14 @@ export function GraphCard({
 }: Props) {
   const { params } = location.value;
   const nodes = defaultNodes();
-  const answer = useLoad(`${question} ${nodes}`, async (signal) => ({
-    ...(await querier.graphAndTable(selection, nodes, MOST_FUNCTIONS, signal)),
-    shown: selection,
-  }));
-  const kinds = useKinds([answer.data?.shown ?? selection], answer.stale ? undefined : answer.data?.graph);
+  const answer = useLoad(`${question} ${nodes}`, async (signal) => {
+    const options = { maxNodes: nodes, maxFunctions: MOST_FUNCTIONS, origins: comesWithGraph(selection) };
+    const { graph, table, origins } = await querier.graphAndTable(selection, options, signal);
+    return { graph, table, kinds: origins.length > 0 ? kindsOf(origins) : undefined, shown: selection };
+  });
+  const withoutKinds = answer.stale || answer.data?.kinds ? undefined : answer.data?.graph;
+  const laterKinds = useKinds([answer.data?.shown ?? selection], withoutKinds);
+  const kinds = answer.data?.kinds ?? laterKinds;
   const title = markedTitle([answer.data?.graph.summary]);
   useEffect(() => {
     onTitle?.(title);

@@ -25,6 +25,9 @@ export interface Code {
   hidesOwn?: boolean;
 }
 
+/** A function as the server lists it. */
+export type FunctionOrigin = Omit<Code, 'kind'> & { name: string; kind: string; total: number };
+
 /** The origin of a frame, if it is known. */
 export type CodeOf = (frame: string) => Code | undefined;
 
@@ -39,9 +42,7 @@ export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text)
  * A graph has one name for functions of several files. It gets the kind that has the largest total among them, and the
  * library and the file of the first function of that kind.
  */
-export function codeByName(
-  functions: readonly (Omit<Code, 'kind'> & { name: string; kind: string; total: number })[],
-): Map<string, Code> {
+export function codeByName(functions: readonly FunctionOrigin[]): Map<string, Code> {
   const ofKinds = new Map<string, { code: Code; total: number }>();
   const largest = new Map<string, { code: Code; total: number }>();
   for (const { name, kind, library, file, isKindInferred, total } of functions) {

@@ -3,9 +3,10 @@ import { missing } from '../api/client';
 import { type Cost, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
-import { type CodeOf, codeByName } from '../flame/kinds';
+import { type CodeOf, codeByName, type FunctionOrigin } from '../flame/kinds';
 import { functionOf } from '../flame/names';
-import { rangeOfKinds } from '../query/summary-ranges';
+import { parseQuery } from '../query/selector';
+import { MANY_HOURS, rangeOfKinds } from '../query/summary-ranges';
 import type { Period } from '../query/time';
 import { useLoad } from './load';
 import { client, tenant } from './session';
@@ -33,8 +34,22 @@ async function functionsIn({ type, selector }: Selection, { start, end }: Period
 }
 
 export async function loadKinds(selections: readonly Selection[], signal: AbortSignal): Promise<CodeOf> {
-  const kinds = codeByName((await Promise.all(selections.map((one) => loadFunctions(one, signal)))).flat());
+  return kindsOf((await Promise.all(selections.map((one) => loadFunctions(one, signal)))).flat());
+}
+
+export function kindsOf(functions: readonly FunctionOrigin[]): CodeOf {
+  const kinds = codeByName(functions);
   return (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
+}
+
+/**
+ * Whether the graph of a selection should come with its kinds. A whole service has them in its summaries, which are quicker to
+ * read for a long range. The main package is found for each service, so several services need their costs too.
+ */
+export function comesWithGraph({ selector, range }: Selection): boolean {
+  const matchers = parseQuery(selector)?.matchers ?? [];
+  const namesService = matchers.some(({ name, op }) => name === 'service_name' && op === '=');
+  return namesService && (range.end - range.start < MANY_HOURS || matchers.length > 1);
 }
 
 /**

@@ -41,6 +41,12 @@ impl OwnCode<'_> {
         may_be_foreign(library) && self.includes(library) != Some(true)
     }
 
+    /// Returns whether only names decide the kind of a function that looks like own code.
+    pub fn guesses(&self, function: &str, library: &str) -> bool {
+        let is_uncertain = may_lack_path(function, library) || may_be_bundle(library);
+        self.infers(library) || (is_uncertain && self.includes(library).is_none())
+    }
+
     /// Returns the verdict of the longest prefix of a library, if there is one.
     pub fn includes(&self, library: &str) -> Option<bool> {
         let entries = self.prefixes.iter().filter(|entry| !entry.is_empty() && !library.is_empty());

@@ -8,8 +8,7 @@ use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable};
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_model::frame::{
-    CodeKind, Frame, OwnCode, function_of, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path,
-    names_of, selecting_name,
+    CodeKind, Frame, OwnCode, function_of, library_may_lack_path, may_be_foreign, names_of, selecting_name,
 };
 use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
@@ -275,12 +274,11 @@ impl Table {
         let own = OwnCode { prefixes: &self.own_code, service: "" };
         let row = |(row, Names { name, library, file, kind }): (&Row, &Names)| {
             let of_kind = if by == "library" { name } else { library };
-            let is_uncertain = if by == "library" {
-                library_may_lack_path(name)
+            let is_by_name = if by == "library" {
+                own.infers(name) || (library_may_lack_path(name) && own.includes(name).is_none())
             } else {
-                may_lack_path(name, library) || may_be_bundle(library)
+                own.guesses(name, library)
             };
-            let is_by_name = own.infers(of_kind) || (is_uncertain && own.includes(of_kind).is_none());
             let is_kind_inferred = self.choice.has_kinds() && *kind == Some(CodeKind::Own) && is_by_name;
             let kind = if is_kind_inferred && foreign.contains(of_kind) { Some(CodeKind::Dependency) } else { *kind };
             let last_ms = row.first_ms.saturating_add(row.length_ms.into());

@@ -8,7 +8,7 @@ use flamestore_contract::{Answer, Query};
 use flamestore_flamegraph::Tree;
 use flamestore_head::DatasetHead;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, MatchOp, Matcher, Reads, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, FaultId, Matcher, Reads, Select, TenantId, TimeRange, TreeQuery};
 
 use crate::read_context::ReadContext;
 use crate::select::Gather;
@@ -91,14 +91,9 @@ fn including_all(trees: &[(usize, TreeQuery)]) -> Select {
     all.selector = trees[0].1.select.selector.clone();
     all.selector.matchers.retain(|matcher| selects().all(|select| select.selector.matchers.contains(matcher)));
     // The memory of a read is planned by its services.
-    let services: Option<BTreeSet<&str>> = selects().map(service_of).collect();
+    let services: Option<BTreeSet<&str>> = selects().map(|select| select.selector.service()).collect();
     all.selector.matchers.extend(services.and_then(|names| Matcher::any_of(SERVICE_NAME, names).ok()));
     all
-}
-
-fn service_of(select: &Select) -> Option<&str> {
-    let names_service = |matcher: &&Matcher| matcher.name == SERVICE_NAME && matcher.op == MatchOp::Equal;
-    select.selector.matchers.iter().find(names_service).map(|matcher| &*matcher.value)
 }
 
 struct AheadQuery {
