@@ -25,7 +25,8 @@ pyroscope:
   structuredConfig: {}
   # The same as text with template expressions. structuredConfig overrides it.
   config: ""
-  # Limits by tenant, applied without a restart: {team-a: {ingestion_rate_mb: 20}}.
+  # Limits by tenant, applied without a restart: {team-a: {ingestion_rate_mb: 20}}. Without multi-tenancy, the only tenant is anonymous.
+  # Limits for all tenants are in structuredConfig.limits.
   tenantOverrides: {}
 
   # Flags, without the dash: {log.level: debug}.
@@ -269,6 +270,10 @@ tls:
 
 # Lets an upgrade skip steps of auth.cluster and tls.cluster. Pushes and queries can then fail until all pods are replaced.
 allowClusterSplit: false
+
+# Warns in the notes if no storage class can serve the volumes. The installation then fails without the right to list storage classes,
+# which a role in a namespace cannot give.
+checkStorageClasses: false
 
 # README.md has the settings that ingress-nginx needs.
 ingress:

@@ -1,59 +1,15 @@
 //! Tests the parts of the chart that read the installed release. A mock of the Kubernetes API serves its objects.
 
-use std::collections::HashMap;
-use std::fs;
-
-use axum::http::{StatusCode, Uri};
-use axum::{Json, Router};
 use serde_json::{Value, json};
 
+use super::mock_api::MockApi;
 use super::values::Rendered;
 use super::{checkout, has};
 
-/// Returns the responses of the API by path: the discovery of the chart's kinds, and the installed objects.
-fn api_paths(installed: &Rendered) -> HashMap<String, Value> {
-    let groups = [("apps", "StatefulSet"), ("policy", "PodDisruptionBudget"), ("networking.k8s.io", "NetworkPolicy")];
-    let discovery = groups
-        .map(|(name, _)| json!({"name": name, "versions": [{"groupVersion": format!("{name}/v1"), "version": "v1"}]}));
-    let mut paths = HashMap::from([
-        ("/version".to_owned(), json!({"major": "1", "minor": "34", "gitVersion": "v1.34.0"})),
-        ("/api".to_owned(), json!({"versions": ["v1"]})),
-        ("/apis".to_owned(), json!({"groups": discovery})),
-    ]);
-    let core = ["Secret", "ConfigMap", "Service", "ServiceAccount"].map(|kind| ("/api/v1".to_owned(), kind));
-    for (root, kind) in core.into_iter().chain(groups.map(|(name, kind)| (format!("/apis/{name}/v1"), kind))) {
-        let resource = format!("{}s", kind.to_lowercase());
-        for object in installed.all(kind) {
-            let name = object["metadata"]["name"].as_str().unwrap();
-            paths.insert(format!("{root}/namespaces/default/{resource}/{name}"), object.clone());
-        }
-        let list = paths.entry(root).or_insert_with(|| json!({"resources": []}));
-        list["resources"].as_array_mut().unwrap().push(json!({"name": resource, "kind": kind, "namespaced": true}));
-    }
-    paths
-}
-
 /// Renders the upgrade of a release.
 fn upgrade(installed: &Rendered, values: &Value) -> Result<Rendered, String> {
-    let paths = api_paths(installed);
-    let runtime = tokio::runtime::Runtime::new().unwrap();
-    let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
-    let config = json!({
-        "clusters": [{"name": "test", "cluster": {"server": format!("http://{}", listener.local_addr().unwrap())}}],
-        "contexts": [{"name": "test", "context": {"cluster": "test"}}],
-        "current-context": "test",
-    });
-    let api = move |uri: Uri| std::future::ready(paths.get(uri.path()).cloned().map(Json).ok_or(StatusCode::NOT_FOUND));
-    runtime.spawn(axum::serve(listener, Router::new().fallback(api)).into_future());
-    let file = tempfile::NamedTempFile::new().unwrap();
-    fs::write(&file, config.to_string()).unwrap();
-    let args = [
-        "--is-upgrade",
-        "--dry-run=server",
-        "--disable-openapi-validation",
-        "--kubeconfig",
-        file.path().to_str().unwrap(),
-    ];
+    let api = MockApi::start(installed, &Value::Null);
+    let args = [&["--is-upgrade"][..], &api.args()[..]].concat();
     Rendered::with_args(&checkout("helm/flamestore"), values, &args)
 }
 

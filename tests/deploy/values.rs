@@ -10,7 +10,7 @@ use super::{checkout, has, read};
 
 const CHART: &str = "helm/flamestore";
 
-#[derive(Debug, PartialEq)]
+#[derive(Debug, Default, PartialEq)]
 pub(super) struct Rendered(Vec<Value>);
 
 impl Rendered {

@@ -4,7 +4,7 @@ pyroscope:
     limits:
       compactor_blocks_retention_period: 720h
   tenantOverrides:
-    team-a:
+    anonymous:
       ingestion_rate_mb: 20
   persistence:
     size: 20Gi

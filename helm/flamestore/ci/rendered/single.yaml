@@ -110,7 +110,7 @@ metadata:
 data:
   overrides.yaml: |
     overrides:
-      team-a:
+      anonymous:
         ingestion_rate_mb: 20
 
 ---
