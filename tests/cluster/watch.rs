@@ -190,6 +190,53 @@ fn many_services_are_screened_with_few_queries_and_only_those_with_a_history_are
 }
 
 #[test]
+fn a_tenant_with_many_services_has_stored_advice_until_its_profiles_are_deleted() {
+    let mut server = Server::start(&["-regressions.enabled=false", MULTITENANCY]);
+    let end = now();
+    let push_waste = |client: &Client, service: &str| {
+        let stacks = b"main.serve;main.work 3000\nmain.serve;main.check;regexp.MustCompile;regexp.compile 1500\n";
+        for from in (-45..-10).map(|minute| end + 60 * minute) {
+            let path = format!("/ingest?name={service}.cpu&format=folded&from={from}&until={}", from + 60);
+            assert_eq!(client.post(&path, "text/plain", &[], stacks), Ok((200, String::new())));
+        }
+    };
+    (0..12).for_each(|n| push_waste(&server.client().tenant("large"), &format!("shop{n}")));
+    push_waste(&server.client().tenant("small"), "mail");
+    server.stop();
+    server.set_flags(vec![EVERY_SECOND.into(), MULTITENANCY.into()]);
+    server.start_again();
+
+    let large = server.client().tenant("large");
+    let with_items = |count: Option<usize>| {
+        until(&format!("advice with {count:?} items"), || {
+            let advice = current(&large)?["advice"].clone();
+            if advice["advice"].as_array().map(Vec::len) == count { Ok(advice) } else { Err(advice.to_string()) }
+        })
+    };
+    let stored = with_items(Some(12));
+    let [from_ms, until_ms] = ["fromMs", "untilMs"].map(|field| stored[field].as_i64().unwrap());
+    assert_eq!((until_ms - from_ms, &stored["judged"]), (3_600_000, &json!(12)), "{stored}");
+    let item = &stored["advice"][0];
+    assert_eq!((&item["rule"], &item["caller"]), (&json!("regex-compile"), &json!("main.check")));
+    assert!(item["link"].as_str().unwrap().contains("tenant=large"), "{item}");
+
+    let small = server.client().tenant("small");
+    until("an evaluation", || current(&small)?["evaluatedAtMs"].as_i64().ok_or_else(String::new));
+    assert_eq!(current(&small).unwrap().get("advice"), None);
+
+    let delete = |service: &str| {
+        let path = format!("/api/v1/delete?query={service}&from=now-2h&until=now");
+        assert_eq!(large.post(&path, "text/plain", &[], b"").unwrap().0, 202);
+    };
+    delete("shop7");
+    let rest = with_items(Some(11));
+    assert!(rest["matched"] == 11 && !rest.to_string().contains("shop7"), "{rest}");
+    // Ten services are few.
+    delete("shop8");
+    with_items(None);
+}
+
+#[test]
 fn a_tenant_without_blocks_is_evaluated() {
     let server = Server::start(&[EVERY_SECOND, MULTITENANCY]);
     let client = server.client().tenant("new");

@@ -126,8 +126,8 @@ impl Watch {
             return if before == Findings::default() { Ok(()) } else { document.delete().await };
         }
         let now_ms = self.context.clock.now_millis();
-        if let Some(services) = evaluation.service_count().filter(|count| advice::is_due(&before, *count, now_ms)) {
-            let advice = advice::of_last_hour(&self.context, &evaluation.caller(), services).await;
+        if let Some(services) = &evaluation.services {
+            let advice = advice::updated(&self.context, &evaluation.caller(), &before, services, now_ms).await;
             evaluation.observations.push(Observation::Advice(advice));
         }
         let apply = |findings: &mut Findings| {

@@ -78,7 +78,7 @@ export interface Current {
   notJudged: number;
   /** Some of the services that were not judged. */
   notJudgedNames: string[];
-  /** That of a recent hour, if the tenant has many services. */
+  /** The advice of a recent hour, if the tenant has many services. */
   advice?: Advice | undefined;
   regressions: Regression[];
 }

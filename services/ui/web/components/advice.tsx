@@ -15,7 +15,7 @@ import { listServices } from './left-out';
 
 /** The number of items that are shown at first. */
 const FIRST = 3;
-/** With more services, the server stores the advice of a recent hour. */
+/** With more services, not counting the demo, the server stores the advice of a recent hour. */
 const FEW_SERVICES = 10;
 /** Its caller is the own function that allocates most. */
 const GARBAGE_COLLECTION = 'garbage-collection';
@@ -35,7 +35,7 @@ export function useAdvice(selector: string, period: Period | undefined, services
 }
 
 interface FleetAdviceState extends Pick<Loaded<Advice>, 'data' | 'error' | 'loading'> {
-  /** Is set as long as the advice is not that of the selection. */
+  /** Asks for the advice of the selection. Is absent once that is shown. */
   ask?: () => void;
 }
 
@@ -58,7 +58,7 @@ function StoredAdviceNote({ of: { data, ask } }: { of: FleetAdviceState }) {
   if (!ask) return null;
   return (
     <>
-      {data && ` This is about ${formatPeriod(data.period, utc.value)}.`}{' '}
+      {data && ` The advice covers ${formatPeriod(data.period, utc.value)}.`}{' '}
       <button type="button" class="link" onClick={ask}>
         Look for waste in this selection
       </button>

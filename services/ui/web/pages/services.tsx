@@ -156,7 +156,8 @@ export function Services() {
   const current = useCurrent(names);
   // The list comes first: advice reads the stacks of many services.
   const adviceRange = overview.data && !overview.stale ? range : undefined;
-  const advice = useFleetAdvice(formatSelector(matchers), adviceRange, names.length, current.data?.advice);
+  const watched = names.filter((name) => !isDemo(name)).length;
+  const advice = useFleetAdvice(formatSelector(matchers), adviceRange, watched, current.data?.advice);
   const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
   const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
 

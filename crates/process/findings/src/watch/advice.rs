@@ -1,5 +1,7 @@
 //! Computes the advice for all services of a tenant now and then, so that the first page need not do it for each visitor.
 
+use std::collections::BTreeSet;
+
 use flamestore_analysis::Caller;
 use flamestore_analysis::advice::AdviceRequest;
 use flamestore_model::{QueryText, Selector, TypeWanted};
@@ -9,35 +11,67 @@ use flamestore_server::Context;
 use super::state::Findings;
 use crate::search;
 
-/// With at most this many services, a page gets its own advice quickly.
+/// With at most this many services, a page gets its own advice quickly. The web UI has the same number.
 const FEW_SERVICES: usize = 10;
 const EVERY_MS: i64 = 15 * 60_000;
 const RANGE_MS: i64 = 3_600_000;
+/// Evaluations that fail or have partial data leave the stored advice as it is. It is shown for at most this time.
+const MAX_AGE_MS: i64 = 3_600_000;
 /// Large fleets have summaries of this length.
 const SUMMARY_MS: i64 = 5 * 60_000;
 const MAX_ITEMS: usize = 50;
 const MAX_BYTES: usize = 128 << 10;
 
-/// Returns whether the stored advice must be replaced. A failed attempt also waits for the next period.
-pub(super) fn is_due(before: &Findings, services: usize, now_ms: i64) -> bool {
-    let services_before = before.services.as_ref().map_or(0, |it| it.judged + it.not_judged);
-    let is_new_period = before.evaluated_at_ms.is_none_or(|at_ms| at_ms / EVERY_MS != now_ms / EVERY_MS);
-    is_new_period || (services_before > FEW_SERVICES) != (services > FEW_SERVICES)
-}
-
-/// Returns the advice of the last hour. `None` if there are few services, or if it is incomplete or too large to store.
-pub(super) async fn of_last_hour(context: &Context, caller: &Caller, services: usize) -> Option<AdviceReport> {
-    if services <= FEW_SERVICES {
+/// Returns the advice to store. `services` are those with recent profiles.
+pub(super) async fn updated(
+    context: &Context,
+    caller: &Caller,
+    before: &Findings,
+    services: &BTreeSet<String>,
+    now_ms: i64,
+) -> Option<AdviceReport> {
+    if services.len() <= FEW_SERVICES {
         return None;
     }
-    let until_ms = context.clock.now_millis() / SUMMARY_MS * SUMMARY_MS;
+    let mut report = match is_due(before, now_ms) {
+        true => of_last_hour(context, caller, now_ms).await?,
+        false => before.advice.clone()?,
+    };
+    keep_only(&mut report, services);
+    Some(report)
+}
+
+pub(super) fn is_recent(report: &AdviceReport, now_ms: i64) -> bool {
+    now_ms.saturating_sub(report.until_ms) <= MAX_AGE_MS
+}
+
+/// Advice is computed once in a period, also if that fails, and when a fleet becomes large.
+fn is_due(before: &Findings, now_ms: i64) -> bool {
+    let tried_ms = before.advice.as_ref().map(|report| report.until_ms).or(before.evaluated_at_ms);
+    let was_small = before.services.as_ref().is_none_or(|it| it.judged + it.not_judged <= FEW_SERVICES);
+    was_small || tried_ms.is_none_or(|at_ms| at_ms / EVERY_MS != now_ms / EVERY_MS)
+}
+
+/// Returns `None` if the advice is incomplete, or too large to store.
+async fn of_last_hour(context: &Context, caller: &Caller, now_ms: i64) -> Option<AdviceReport> {
+    let until_ms = now_ms / SUMMARY_MS * SUMMARY_MS;
     let all = QueryText { profile_type: TypeWanted::Unsaid, selector: Selector::default(), offset_ms: 0 };
     let request = AdviceRequest::new(all, until_ms - RANGE_MS, until_ms, MAX_ITEMS);
     let report = search::advice(context, caller, request).await;
     let report =
         report.inspect_err(|fault| tracing::warn!(%fault, "cannot compute the advice for all services")).ok()?;
     let fits = serde_json::to_vec(&report).is_ok_and(|json| json.len() <= MAX_BYTES);
-    (fits && report.services > 0 && !caller.report.lacks_data()).then_some(report)
+    (fits && report.services > 0 && caller.report.completeness().is_complete()).then_some(report)
+}
+
+/// Removes the other services, such as those whose profiles were deleted.
+fn keep_only(report: &mut AdviceReport, services: &BTreeSet<String>) {
+    let listed = report.advice.len();
+    report.advice.retain(|item| services.contains(&item.service));
+    report.matched = report.matched.saturating_sub(listed - report.advice.len());
+    for names in [&mut report.not_judged, &mut report.skipped, &mut report.with_unknown_code] {
+        names.retain(|name| services.contains(name));
+    }
 }
 
 #[cfg(test)]
@@ -45,12 +79,21 @@ mod tests {
     use super::*;
     use crate::watch::state::WatchedServices;
 
+    fn evaluated(at_ms: i64, services: usize) -> Findings {
+        let services = Some(WatchedServices { judged: 4, not_judged: services - 4, ..WatchedServices::default() });
+        Findings { evaluated_at_ms: Some(at_ms), services, ..Findings::default() }
+    }
+
     #[test]
     fn advice_is_due_once_in_a_period_and_when_a_fleet_becomes_large() {
-        let services = Some(WatchedServices { judged: 4, not_judged: 6, ..WatchedServices::default() });
-        let before = Findings { evaluated_at_ms: Some(EVERY_MS), services, ..Findings::default() };
-        assert!(!is_due(&before, 10, 2 * EVERY_MS - 1));
-        assert!(is_due(&before, 10, 2 * EVERY_MS));
-        assert!(is_due(&before, 11, EVERY_MS + 1));
+        assert!(!is_due(&evaluated(EVERY_MS, 11), 2 * EVERY_MS - 1));
+        assert!(is_due(&evaluated(EVERY_MS, 11), 2 * EVERY_MS));
+        assert!(is_due(&evaluated(EVERY_MS, 10), EVERY_MS + 1));
+    }
+
+    #[test]
+    fn an_evaluation_with_partial_data_does_not_use_up_a_period() {
+        let advice = Some(AdviceReport { until_ms: EVERY_MS, ..AdviceReport::default() });
+        assert!(is_due(&Findings { advice, ..evaluated(2 * EVERY_MS, 11) }, 2 * EVERY_MS + 1));
     }
 }

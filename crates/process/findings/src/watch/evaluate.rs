@@ -123,6 +123,8 @@ pub(super) struct Evaluation<'a> {
     pause_left: Duration,
     analysed: BTreeSet<SubjectKey>,
     pub observations: Vec<Observation>,
+    /// The services with recent profiles. `None` if some may be missing.
+    pub services: Option<BTreeSet<String>>,
     /// The first failure that concerns only some services.
     pub failure: Option<Fault>,
 }
@@ -149,6 +151,7 @@ impl<'a> Evaluation<'a> {
             pause_left,
             analysed,
             observations,
+            services: None,
             failure,
         }
     }
@@ -191,6 +194,7 @@ impl<'a> Evaluation<'a> {
         self.analyse_due(screens, &subjects).await;
         if !is_partial {
             self.observations.push(Observation::Services(self.watched(screens, &subjects, known)));
+            self.services = Some(subjects.keys().map(|key| key.service.clone()).collect());
         }
         Ok(())
     }
@@ -227,14 +231,6 @@ impl<'a> Evaluation<'a> {
             not_judged: waiting.len(),
             not_judged_names: waiting.into_iter().take(MAX_NAMED_SERVICES).map(str::to_owned).collect(),
         }
-    }
-
-    /// Returns `None` if some services may be missing.
-    pub(super) fn service_count(&self) -> Option<usize> {
-        self.observations.iter().find_map(|observation| match observation {
-            Observation::Services(services) => Some(services.judged + services.not_judged),
-            _ => None,
-        })
     }
 
     /// Clears `due`. Until the results are in the bucket, the next evaluation repeats the analyses.

@@ -14,6 +14,7 @@ use flamestore_server::Context;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
+use super::advice::is_recent;
 use super::state::{Findings, Tracked};
 use super::{Watch, document};
 
@@ -70,7 +71,7 @@ async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
     if let Some(services) = services {
         response["services"] = json!(services);
     }
-    if let Some(advice) = advice {
+    if let Some(advice) = advice.filter(|report| is_recent(report, context.clock.now_millis())) {
         response["advice"] = json!(advice);
     }
     Ok(response)

@@ -113,6 +113,7 @@ pub(super) enum Observation {
         id: String,
     },
     Services(WatchedServices),
+    /// Replaces the stored advice.
     Advice(Option<AdviceReport>),
 }
 
