@@ -208,7 +208,8 @@ impl Session {
     }
 }
 
-/// Takes a tree with its stored names. If a process of version 0.5 has sent some without origins, the answer has none.
+/// Takes a tree with its stored names. The answer has no origins if some names lack theirs, because a process of version 0.5
+/// has sent them, or their symbols did not fit into memory.
 fn answer(
     tree: Tree,
     request: &MergeRequest,

@@ -1,5 +1,7 @@
 //! Lists the origins of the functions of a tree, for a client that shows it.
 
+use std::borrow::Cow;
+
 use flamestore_model::frame::{CodeKind, OwnCode, shown_name};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
@@ -24,18 +26,25 @@ impl Tree {
     /// The largest totals come first.
     pub fn with_listed_origins(self, own: OwnCode<'_>) -> (Tree, Vec<ListedOrigin>) {
         let tree = self.with_decided_origins(own, &LibraryTotals::default());
-        let mut node_of_name = vec![0; tree.names.len()];
-        for (node, name) in (0..).zip(&tree.name).filter(|(node, _)| !tree.is_cut(*node)) {
+        // Thousands of addresses in an interpreter have one shown name.
+        let listed = tree.renamed(shown_with_origin).as_ref().unwrap_or(&tree).listed_origins(own);
+        (tree.with_plain_names(), listed)
+    }
+
+    /// The origins must be decided, and still be in the names.
+    fn listed_origins(&self, own: OwnCode<'_>) -> Vec<ListedOrigin> {
+        let mut node_of_name = vec![0; self.names.len()];
+        for (node, name) in (0..).zip(&self.name).filter(|(node, _)| !self.is_cut(*node)) {
             node_of_name[*name as usize] = node;
         }
-        let nodes: HashMap<&str, u32> = node_of_name.into_iter().map(|node| (tree.name_of(node), node)).collect();
+        let nodes: HashMap<&str, u32> = node_of_name.into_iter().map(|node| (self.name_of(node), node)).collect();
         let mut listed = Vec::new();
-        for FunctionTableRow { name: text, total, .. } in FunctionTable::of(&tree).rows {
-            let Some(origin) = nodes.get(&*text).and_then(|node| tree.origin(*node)) else { continue };
+        for FunctionTableRow { name: text, total, .. } in FunctionTable::of(self).rows {
+            let Some(origin) = nodes.get(&*text).and_then(|node| self.origin(*node)) else { continue };
             let name = without_origin(&text);
             let looks_own = configured_origin(&text, own).kind == CodeKind::Own;
             listed.push(ListedOrigin {
-                name: shown_name(name).into_owned(),
+                name: name.to_owned(),
                 kind: origin.kind,
                 library: origin.library.clone(),
                 file: origin.file.clone(),
@@ -44,7 +53,13 @@ impl Tree {
             });
         }
         listed.sort_by_key(|origin| std::cmp::Reverse(origin.total));
-        drop(nodes);
-        (tree.with_plain_names(), listed)
+        listed
     }
+}
+
+/// Returns the [shown name](shown_name), followed by the origin of the stored one.
+fn shown_with_origin(text: &str) -> Cow<'_, str> {
+    let (name, origin) = text.split_at(without_origin(text).len());
+    let shown = shown_name(name);
+    if shown == name { Cow::Borrowed(text) } else { Cow::Owned(format!("{shown}{origin}")) }
 }

@@ -106,6 +106,16 @@ fn functions_keep_the_origins_of_their_lines() {
     assert_eq!((tree.len(), tree.is_own_code(1)), (1, Some(true)));
 }
 
+#[test]
+fn frames_with_one_shown_name_and_origin_are_listed_once() {
+    let dataset = folded("de.acme.Cart.load_[j];de.acme.Cart.load_[i] 3\nde.acme.Cart.load_[0] 2");
+    let mut merger = TreeMerger::default();
+    merger.find_origins_and_add(&dataset.symbols, "shop", &dataset.values, &StackFilter::default());
+    let (_, listed) = merger.finish().with_listed_origins(OwnCode::default());
+    let found = Vec::from_iter(listed.iter().map(|origin| (origin.name.as_str(), origin.kind, origin.total)));
+    assert_eq!(found, [("de.acme.Cart.load", CodeKind::Own, 5)]);
+}
+
 fn any_dataset() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
     let names = [OWN_SEARCH, STANDARD_SEARCH, HANDLER, "search", "a\0own code\0b\0c", "nul@/app/x\0y/z\0.py"];
     let line = (prop::sample::select(names.to_vec()), 0..3_i64).prop_map(|(name, line)| (name.to_owned(), line));
