@@ -32,7 +32,7 @@ func TestAReplayedPageHasTheDayAndTheNamesOfItsVisit(t *testing.T) {
 func TestReplayedRequestsKeepToTheirGrids(t *testing.T) {
 	hour := testEnd.Truncate(time.Hour)
 	page := visit{now: hour.Add(450 * time.Second)}.page("first page, 1 h")
-	for m, want := range map[method]time.Duration{listSeries: 450 * time.Second, quantities: 8 * time.Minute, advice: 5 * time.Minute} {
+	for m, want := range map[method]time.Duration{listSeries: 450 * time.Second, quantities: 8 * time.Minute} {
 		if end := firstOf(t, page, m).end; end.Sub(end.Truncate(time.Hour)) != want {
 			t.Errorf("%s ends at %v, want %v after the hour", m, end, want)
 		}

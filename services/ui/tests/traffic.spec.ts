@@ -143,6 +143,33 @@ test('side panels wait for the graph, and only two requests of a service need si
   expect(traffic.sent).toEqual([...new Set(traffic.sent)]);
 });
 
+test('the first page of a large fleet shows the stored advice, unless it has a filter', async ({ page }) => {
+  const item = { service: SERVICE, rule: 'logging', title: 'Logs heavily', cost: 1, share: 0.5, link: `/${EXPLORE}` };
+  const advice = { advice: [item], matched: 1, services: 101, fromMs: (NOW - HOUR) * 1000, untilMs: NOW * 1000 };
+  await page.route('**/api/v1/regressions/current', (route) =>
+    route.fulfill({ json: { enabled: true, evaluatedAtMs: NOW * 1000, regressions: [], advice } }),
+  );
+  const traffic = new Traffic(page);
+  const card = page.getByRole('region', { name: 'Advice' });
+  await page.goto(PAGES['first page, 24 h']);
+  await expect(card).toContainText(/The advice covers .*Logs heavily/);
+  await loaded(page);
+  await traffic.settled();
+  expect(traffic.sent.filter((line) => line.includes('api/v1/advice'))).toEqual([]);
+
+  await page.goto(PAGES['first page of one zone, 30 d']);
+  await expect(page.locator('.no-advice')).toHaveText('Look for waste in this selection');
+  await loaded(page);
+  await expect(card).toHaveCount(0);
+});
+
+// The benchmark narrows a recorded page in the same way.
+test('a day of one pod gets the kinds of its code with the graph', async ({ page }) => {
+  const sent = await record(page, `explore?query=${query(SERVICE, 'pod="a"')}&from=today-1d&until=today`);
+  expect(sent.filter((line) => line.includes('"origins":true'))).toHaveLength(1);
+  expect(sent.filter((line) => line.includes('api/v1/costs'))).toEqual([]);
+});
+
 test('a click on the timeline asks for the exemplar of one step', async ({ page }) => {
   await page.goto(PAGES['service page, 24 h']);
   await pointAt(page, 0.5);
@@ -188,7 +215,7 @@ test('the Costs page groups by a label from its list', async ({ page }) => {
 
 test('the table is also shown if the server ignores maxFunctions, as version 0.4 does', async ({ page }) => {
   await page.route('**/SelectMergeStacktraces', (route) =>
-    route.continue({ postData: { ...route.request().postDataJSON(), maxFunctions: undefined } }),
+    route.continue({ postData: { ...route.request().postDataJSON(), maxFunctions: undefined, origins: undefined } }),
   );
   await page.goto(PAGES['service page, full day']);
   await expect(page.locator('tbody tr', { hasText: FUNCTION })).toContainText('100 mcores');
