@@ -612,6 +612,8 @@ paths:
       description: |
         It reads no profiles. `evaluatedAtMs` is `null` before the first evaluation, and for a tenant
         without recent profiles or findings. `services` counts the services in `judged` and `notJudged`, and has up to 20 `notJudgedNames`.
+
+        A tenant with many services also has `advice`, the [stored advice](../using/advice.md#many-services) of a recent hour.
       responses:
         "200":
           description: Open, accepted and resolved findings, each by cost.
@@ -628,6 +630,7 @@ paths:
                       judged: { type: integer }
                       notJudged: { type: integer }
                       notJudgedNames: { type: array, items: { type: string } }
+                  advice: { type: object, description: "A response of `/api/v1/advice`." }
                   regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/regressions/accept:
@@ -1340,6 +1343,15 @@ paths:
 
         `maxNodes` limits the list to the functions with the largest totals. The default is that of flame graphs (`max_flamegraph_nodes_default`).
         The list is sorted by self value.
+
+        ### Origins
+
+        With `"origins": true` beside `maxFunctions`, the response lists the [library and the kind of code](frames.md) of each name in the graph and the table,
+        the largest `total` first. If functions of several origins have one name, it is listed for each. `file` is set only for Python and Ruby.
+        `isKindInferred` means that only the names and sizes of packages decide the kind. Select one service, because the response infers one main package.
+
+        Origins need all symbols of the blocks, which a plain flame graph does not read. If these do not fit into memory, the response has no `origins`
+        and is marked as partial. It can also lack them while a cluster has members of version 0.5.
 
         ### Callers and callees
 
@@ -2399,6 +2411,15 @@ components:
         leftTotal: { type: [string, integer], format: int64 }
         rightSelf: { type: [string, integer], format: int64 }
         rightTotal: { type: [string, integer], format: int64 }
+    querier.v1.FunctionOrigin:
+      type: object
+      properties:
+        name: { type: string }
+        kind: { type: string }
+        library: { type: string }
+        file: { type: string }
+        isKindInferred: { type: boolean }
+        total: { type: [string, integer], format: int64 }
     querier.v1.FunctionRow:
       type: object
       properties:
@@ -2576,6 +2597,7 @@ components:
         sandwichFunction: { type: string }
         weighted: { type: boolean }
         maxFunctions: { type: [string, integer], format: int64 }
+        origins: { type: boolean }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:
@@ -2587,6 +2609,7 @@ components:
         functions: { $ref: "#/components/schemas/querier.v1.FunctionTable" }
         sandwich: { $ref: "#/components/schemas/querier.v1.Sandwich" }
         quantity: { $ref: "#/components/schemas/querier.v1.TreeQuantity" }
+        origins: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionOrigin" } }
     querier.v1.SelectQuantitiesRequest:
       type: object
       properties:
