@@ -16,3 +16,4 @@ mod security;
 pub(crate) mod support;
 mod takeover;
 mod watch;
+mod withdrawal;

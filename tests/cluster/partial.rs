@@ -1,8 +1,10 @@
 //! Tests that incomplete responses can be noticed, and that no others are marked.
 
+use flamestore_tests::client::CPU;
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::stores::{Emulator, FaultyProxy, S3, StoreFaults};
 use flamestore_tests::{Server, files, until};
+use serde_json::json;
 
 use super::support::{is, metric, now, push, start_with_ingesters, total};
 
@@ -24,6 +26,41 @@ fn an_absent_ingester_is_visible_after_a_restart_of_all_others_and_fails_only_ra
     assert_eq!(front.whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0));
     until("the ingester in the metric", || is(1, metric(&front, UNHEALTHY)));
     assert!(front.get("/ring?format=json").unwrap().contains("ingester-0"));
+}
+
+#[test]
+fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
+    let mut single = Server::start(&["-compactor.block-cleanup-enabled=false"]);
+    push(&single.client(), "old", 5);
+    single.stop();
+    let all = files(&single.bucket());
+    all.iter()
+        .filter(|file| file.extension().is_some_and(|it| it == "parquet"))
+        .for_each(|it| std::fs::write(it, "").unwrap());
+    single.start_again();
+    let client = single.client();
+    let query = |method: &str, from: i64| {
+        let body = json!({ "profileTypeID": CPU, "labelSelector": "{}", "start": from * 1000, "end": (now() + 60) * 1000, "step": 15 });
+        client
+            .post(&format!("/querier.v1.QuerierService/{method}"), "application/json", &[], body.to_string().as_bytes())
+            .unwrap()
+    };
+    let methods = ["SelectMergeStacktraces", "SelectSeries", "SelectMergeProfile"];
+    for method in methods {
+        let (status, text) = query(method, now() - 3600);
+        assert!(status == 503 && text.contains("cannot read a block"), "{method}: {status} {text}");
+    }
+    let later = now() + 30;
+    assert_eq!(client.push_folded("new", later, "main 3\n").unwrap().0, 200);
+    let marks = ["\"total (incomplete: lacks a block)\"", "flamestore_incomplete", "\"incomplete: lacks a block\""];
+    for (method, mark) in methods.into_iter().zip(marks) {
+        let (status, text) = query(method, now() - 3600);
+        assert!(status == 200 && text.contains(mark) && text.contains("30000000"), "{method}: {status} {text}");
+    }
+    let (status, text) = query(methods[0], later);
+    assert!(status == 200 && !text.contains("incomplete"), "a time without the block: {text}");
+    let (flame, missing) = client.found_cpu("{}", now() - 3600, later).unwrap();
+    assert!(missing.is_some() && flame.totals.keys().all(|name| !name.contains("incomplete")), "{flame:?}");
 }
 
 #[test]

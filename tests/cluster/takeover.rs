@@ -9,7 +9,7 @@ use flamestore_tests::server::DEFAULT_TIMEOUTS;
 use flamestore_tests::stores::{Emulator, S3, StoreFaults};
 use flamestore_tests::{Server, until};
 
-use super::support::{is, metric, push, start_with_ingesters, total};
+use super::support::{is, metric, now, push, start_with_ingesters, total};
 
 const PAUSE: Duration = Duration::from_millis(100);
 const FLAGS: [&str; 2] = ["-distributor.replication-factor=3", "-ingester.max-head-bytes=300000"];
@@ -104,7 +104,7 @@ fn a_single_process_recovers_from_a_remote_bucket() {
 }
 
 #[test]
-fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_once() {
+fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_until_it_is_accepted() {
     let dir = tempfile::tempdir().unwrap();
     let timeouts = ["-ingester.heartbeat-period=1s", "-ring.heartbeat-timeout=8s"].map(String::from);
     let mut members = start_with_ingesters(1, &[shared_directory(dir.path()), timeouts.to_vec()].concat());
@@ -113,7 +113,15 @@ fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_once()
     push(&front, "api", 5);
     members[0].server.lose_disk();
     members[0].start_again(&seed);
-    until("a complete response", || is(0, total(&front, "api")));
     until("the metric", || is(1, metric(&members[0].server.client(), "flamestore_wal_lost_total")));
     members[0].server.wait_for_log("its unflushed profiles are lost");
+    until("a response that reports only the loss", || match total(&front, "api") {
+        Err(why) if why.contains("Some(\"profiles of a lost block or disk\")") => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
+    assert_eq!(front.whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0), "another time");
+    let losses = front.get("/api/v1/losses").unwrap();
+    assert!(losses.contains(r#""kind":"log","name":"ingester-0"#), "{losses}");
+    assert_eq!(front.post("/api/v1/losses/accept", "text/plain", &[], b""), Ok((200, losses)));
+    assert_eq!(total(&front, "api"), Ok(0));
 }

@@ -7,6 +7,7 @@ use std::process::Command;
 use std::time::Duration;
 
 use flamestore_clock::SeededRng;
+use flamestore_tests::certificates::TestCa;
 use flamestore_tests::member::{Member, shared_directory};
 use flamestore_tests::run::run;
 use flamestore_tests::server::DEFAULT_TIMEOUTS;
@@ -24,7 +25,7 @@ const EVER_FIRED: &str = "max_over_time(ALERTS[1h])";
 fn quick_rules(name: &str) -> Vec<Value> {
     let mut text = read(&format!("deploy/prometheus/rules/{name}.yaml"));
     let windows = [("[5m]", "[15s]"), ("[10m]", "[15s]"), ("[1d:5m]", "[1h:1s]")];
-    let seconds = [("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10"), ("> 60", "> 2")];
+    let seconds = [("* 3600", "* 3"), ("> 360", "> 10"), ("> 180", "> 10"), ("> 60", "> 2"), ("7 * 86400", "Inf")];
     for (real, quick) in windows.into_iter().chain(seconds) {
         text = text.replace(real, quick);
     }
@@ -134,7 +135,9 @@ fn health_alerts_fire_after_their_faults() {
     overflow_heads(&cluster);
     lose_history(&cluster);
     fill_disk(&cluster);
+    shorten_retention(&cluster);
     break_credentials(&cluster);
+    use_certificate(&cluster);
     set_clock_ahead(&cluster);
     replace_targets(&cluster);
 
@@ -259,6 +262,41 @@ fn lose_history(cluster: &Monitored) {
     until_fired(cluster, &["FlamestoreHistoryLost"], || ());
 }
 
+/// Loses one of two old blocks, and then lets the other expire.
+fn shorten_retention(cluster: &Monitored) {
+    let overrides = cluster.path("short-retention.yaml");
+    fs::write(&overrides, "overrides: {}").unwrap();
+    let mut server = Server::start(&[
+        &format!("-runtime-config.file={}", overrides.display()),
+        "-runtime-config.reload-period=1s",
+        "-compactor.cleanup-interval=1s",
+        "-compactor.compaction-interval=1h",
+        "-validation.reject-older-than=0",
+    ]);
+    for hours in [100, 200] {
+        assert_eq!(server.client().push_folded("shop", now_seconds() - hours * HOUR, "main 1\n").unwrap().0, 200);
+        server.stop();
+        server.start_again();
+    }
+    scrape_only(cluster, &server);
+    let blocks = server.client().get("/api/v1/blocks").unwrap();
+    let block = serde_json::from_str::<Value>(&blocks).unwrap()["blocks"][0]["block"].take();
+    fs::remove_dir_all(server.bucket().join("anonymous/blocks").join(block.as_str().unwrap())).unwrap();
+    until_fired(cluster, &["FlamestoreLossOpen"], || ());
+    fs::write(&overrides, "overrides: {anonymous: {retention_period: 1h}}").unwrap();
+    until_fired(cluster, &["FlamestoreSuddenExpiry"], || ());
+}
+
+/// With the short rules, every certificate is about to expire.
+fn use_certificate(cluster: &Monitored) {
+    let ca = TestCa::new("alerts");
+    let certificate = ca.server();
+    let flags = certificate.flags("grpc");
+    let server = Server::start(&Vec::from_iter(flags.iter().map(String::as_str)));
+    scrape_only(cluster, &server);
+    until_fired(cluster, &["FlamestoreCertificateExpiring"], || ());
+}
+
 fn fill_disk(cluster: &Monitored) {
     let dir = tempfile::tempdir().unwrap();
     let disk = SmallDisk::new(dir.path(), 4).expect("a small disk");
@@ -295,7 +333,7 @@ fn set_clock_ahead(cluster: &Monitored) {
     wrong.kill();
     wrong.start_again_with(&[("LD_PRELOAD", &preload::library(dir.path(), AHEAD))]);
     scrape_only(cluster, &wrong);
-    until_fired(cluster, &["FlamestoreClockSkew"], || ());
+    until_fired(cluster, &["FlamestoreClockSkew", "FlamestoreMemberWithdrawn"], || ());
 }
 
 /// Lets Prometheus scrape a server that lacks a working disk and file descriptors, and then nothing.

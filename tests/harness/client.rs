@@ -159,7 +159,8 @@ impl Client {
             "start": from * 1000, "end": until * 1000, "maxNodes": 1_000_000,
         });
         let path = "/querier.v1.QuerierService/SelectMergeStacktraces";
-        let answer = self.exchange(path, "application/json", &[], body.to_string().as_bytes())?;
+        let accept = [("Accept", "*/*; reads-partial-headers=true")];
+        let answer = self.exchange(path, "application/json", &accept, body.to_string().as_bytes())?;
         let text = String::from_utf8_lossy(answer.body());
         if answer.status() != 200 {
             return Err(format!("{}: {text}", answer.status()));

@@ -84,7 +84,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a complete copy of its log, a log is damaged, or an index has gone back. Answers are not marked as partial.
+              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
@@ -106,7 +106,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a complete copy of its log, a log is damaged, or an index has gone back. Answers are not marked as partial.
+              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m
@@ -241,7 +241,7 @@ tests:
               tenant: team-a
             exp_annotations:
               summary: 2 blocks of tenant team-a are damaged or gone
-              description: Answers over their time go on without them.
+              description: Answers over their time are partial.
               runbook: docs/operations/runbook.md#flamestoredatalost
 
   - name: FlamestoreSummariesIncomplete
@@ -777,3 +777,86 @@ tests:
               runbook: docs/operations/runbook.md#flamestorebucketfailing
       - alertname: FlamestoreBucketFailing
         eval_time: 2h10m
+
+  - name: FlamestoreLossOpen
+    interval: 1m
+    input_series:
+      - series: 'flamestore_compactor_open_losses{instance="flamestore:4040", job="flamestore", tenant="team-a"}'
+        values: '0x60 2x60'
+    alert_rule_test:
+      - alertname: FlamestoreLossOpen
+        eval_time: 55m
+      - alertname: FlamestoreLossOpen
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+              tenant: team-a
+            exp_annotations:
+              summary: Answers of tenant team-a are partial because of 2 lost blocks or logs
+              description: They stay partial until the data returns or expires, or until you accept the loss.
+              runbook: docs/operations/runbook.md#flamestorelossopen
+
+  - name: FlamestoreSuddenExpiry
+    interval: 1m
+    input_series:
+      - series: 'flamestore_compactor_suddenly_expired{instance="flamestore:4040", job="flamestore", tenant="team-a"}'
+        values: '0x60 150x60'
+    alert_rule_test:
+      - alertname: FlamestoreSuddenExpiry
+        eval_time: 55m
+      - alertname: FlamestoreSuddenExpiry
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: critical
+              instance: flamestore:4040
+              job: flamestore
+              tenant: team-a
+            exp_annotations:
+              summary: Retention will delete far more history of tenant team-a than usual
+              description: If the retention is wrong, correct it within compactor.deletion_delay, and the history returns.
+              runbook: docs/operations/runbook.md#flamestoresuddenexpiry
+
+  - name: FlamestoreCertificateExpiring
+    interval: 1m
+    input_series:
+      - series: 'flamestore_tls_certificate_expiry_timestamp_seconds{instance="flamestore:4040", job="flamestore", source="grpc"}'
+        values: '608400x120'
+    alert_rule_test:
+      - alertname: FlamestoreCertificateExpiring
+        eval_time: 55m
+      - alertname: FlamestoreCertificateExpiring
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+              source: grpc
+            exp_annotations:
+              summary: The certificate for grpc of flamestore:4040 expires within 7 days, or has expired
+              description: Open connections go on working, so the failure may show only after a restart.
+              runbook: docs/operations/runbook.md#flamestorecertificateexpiring
+
+  - name: FlamestoreMemberWithdrawn
+    interval: 1m
+    input_series:
+      - series: 'flamestore_member_withdrawn{instance="flamestore:4040", job="flamestore"}'
+        values: '0x60 1x60'
+    alert_rule_test:
+      - alertname: FlamestoreMemberWithdrawn
+        eval_time: 55m
+      - alertname: FlamestoreMemberWithdrawn
+        eval_time: 1h40m
+        exp_alerts:
+          - exp_labels:
+              severity: warning
+              instance: flamestore:4040
+              job: flamestore
+            exp_annotations:
+              summary: flamestore:4040 has withdrawn from its cluster
+              description: It is cut off, cannot call other members, or has a wrong clock. Its log has the reason.
+              runbook: docs/operations/runbook.md#flamestorememberwithdrawn

@@ -1,8 +1,8 @@
 //! Detects idle tenants, which most rounds skip to save requests to the bucket.
 //!
 //! A tenant becomes idle when a cleanup finds nothing to do. It stays idle until the store in the same process has
-//! other blocks, a query finds objects missing, this process changes the index, or something is due (retention, a
-//! deletion delay, or a time window to compact). Other processes may change the bucket, too. Therefore every
+//! other blocks, a query finds objects missing, this process changes the index, its retention changes, or something is due
+//! (retention, a deletion delay, or a time window to compact). Other processes may change the bucket, too. Therefore every
 //! [`CHECK_EVERY`]th round compares two bucket listings with the previous ones. For tenants with blocks of other
 //! stores, every round does.
 
@@ -64,6 +64,8 @@ pub(crate) struct Rest {
 pub(crate) struct Look {
     changes: u64,
     store: BTreeSet<Ulid>,
+    /// Of profiles and of summaries. Longer ones take marks back.
+    retention: [Option<Duration>; 2],
 }
 
 impl Idle {
@@ -85,7 +87,12 @@ impl Compactor {
     }
 
     fn look(&self, tenant: &TenantId) -> Look {
-        Look { changes: self.admin.changes(tenant), store: self.admin.local_blocks(tenant).into_iter().collect() }
+        let limits = self.admin.parts.overrides.of(tenant);
+        Look {
+            changes: self.admin.changes(tenant),
+            store: self.admin.local_blocks(tenant).into_iter().collect(),
+            retention: [limits.retention(), limits.summary_retention_period.enabled()],
+        }
     }
 
     /// Marks a tenant as idle after a cleanup if `view` shows that there is nothing to do.
@@ -109,7 +116,7 @@ impl Compactor {
             compact_at_ms: (next_due(&view.live, self.clock.now_millis(), &self.config.plan).into_iter())
                 .chain(self.next_summary_ms(tenant, &view.snapshot))
                 .min(),
-            counted: self.counted(view),
+            counted: self.counted(tenant, view),
         };
         let mut tenants = self.idle.0.lock();
         if let Some(tenant) = tenants.get_mut(tenant) {
@@ -127,7 +134,8 @@ impl Compactor {
     /// Returns the time of the next necessary cleanup. Returns `None` if every round has to check the tenant.
     fn next_cleanup(&self, tenant: &TenantId, view: &View, has_leases: bool) -> Option<i64> {
         let View { snapshot, orphans, partial, unreadable, missing, returned, removed, damaged, .. } = view;
-        let is_sound = snapshot.quarantined.is_empty() && snapshot.lost.is_empty() && damaged.is_none();
+        let has_losses = !snapshot.lost.is_empty() || !snapshot.losses.is_empty();
+        let is_sound = snapshot.quarantined.is_empty() && !has_losses && damaged.is_none();
         let has_loose_ends = !(orphans.is_empty()
             && partial.is_empty()
             && unreadable.is_empty()

@@ -11,7 +11,8 @@ pub mod disk;
 pub mod free_space;
 pub mod lease;
 pub mod lost;
-pub mod retain;
+pub mod restore;
+mod retain;
 pub mod run;
 pub mod sweep;
 

@@ -2,7 +2,7 @@
 //!
 //! Compaction skips such a block, like a damaged one, and queries over its time range return partial answers. If
 //! [`CLEANUPS_UNTIL_LOST`] consecutive cleanups have found objects missing, the block is moved to the lost blocks, and
-//! queries skip it. Its remaining objects are not deleted. If the missing objects are restored within [`KEEP_LOST_MS`],
+//! queries skip it. Its time becomes a [loss](flamestore_index::Loss). Its remaining objects are not deleted. If the missing objects are restored within [`KEEP_LOST_MS`],
 //! queries read the block again.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -209,11 +209,11 @@ fn log_verdict(tenant: &TenantId, block: Ulid, verdict: &Verdict) {
         Verdict::Missing { fault, times, .. } => tracing::error!(
             target: "compactor", %tenant, %block, fault, times,
             "compactor: a block has missing objects: queries over its time range are partial; restore it from a copy, or \
-             answers go on without it after {CLEANUPS_UNTIL_LOST} cleanups"
+             it counts as lost after {CLEANUPS_UNTIL_LOST} cleanups"
         ),
         Verdict::Lost { fault } => tracing::error!(
             target: "compactor", %tenant, %block, fault,
-            "compactor: a block is lost: queries skip it until its objects are restored from a copy"
+            "compactor: a block is lost: answers over its time are partial until it is restored or the loss is accepted"
         ),
         Verdict::Released => tracing::info!(
             target: "compactor", %tenant, %block,

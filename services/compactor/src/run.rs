@@ -9,9 +9,9 @@ use flamestore_block::Ulid;
 use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_clock::Clock;
 use flamestore_index::store::KEEP_SNAPSHOTS_FOR;
-use flamestore_index::{Index, Snapshot, View};
+use flamestore_index::{Index, Loss, Snapshot, View, Why};
 use flamestore_memory::{Budget, Scratch};
-use flamestore_model::{Fault, HoleCause, TenantId};
+use flamestore_model::{Fault, HoleCause, TenantId, TimeRange};
 use flamestore_objstore::Bucket;
 use flamestore_scan::ReadContext;
 use flamestore_server::DamageMetrics;
@@ -336,16 +336,26 @@ impl Compactor {
     }
 
     /// Updates the index: adds blocks that were flushed since the last snapshot, so that a start finds them even with
-    /// an outdated listing, replaces a damaged snapshot, and removes old deletion requests. The local store also receives
+    /// an outdated listing, replaces a damaged snapshot, and removes old deletion requests and losses. The local store also receives
     /// the changes of other processes.
     async fn publish(&self, index: &Index, view: &View) -> Result<Snapshot, Fault> {
         let expired_requests = self.admin.expired_requests(index.tenant(), &view.snapshot);
         for (_, listed_in) in &expired_requests {
             index.forget(*listed_in).await?;
         }
+        let ages = self.ages(index.tenant(), &view.snapshot);
+        // A corrected retention may restore marked blocks, and the losses between them must then still be known.
+        let marked = view.snapshot.dead.iter().filter(|dead| dead.why == Why::Retention);
+        let marked_from_nanos = marked.map(|dead| dead.evicted_before_nanos.unwrap_or(i64::MIN)).min();
+        let is_over = |Loss { range, .. }: &Loss| {
+            ages.is_expired(TimeRange { from_nanos: range.to_nanos, ..*range })
+                && marked_from_nanos.is_none_or(|from_nanos| range.to_nanos < from_nanos)
+                && view.live.iter().all(|block| block.min_time_nanos > range.to_nanos)
+        };
         let edit = |snapshot: &mut Snapshot| {
             view.list_in(snapshot);
             snapshot.deletions.retain(|d| !expired_requests.iter().any(|(id, _)| *id == d.id));
+            snapshot.losses.retain(|loss| !is_over(loss));
             Ok(())
         };
         let published = self.admin.edit(index, view, edit).await?;
@@ -366,7 +376,7 @@ impl Compactor {
 
     pub(crate) fn count(&self, tenant: &TenantId, view: &View) {
         self.disk_usage.lock().insert(tenant.clone(), DiskUsage::of(view, self.clock.now_nanos()));
-        self.show(tenant, self.counted(view));
+        self.show(tenant, self.counted(tenant, view));
     }
 
     pub(crate) fn show(&self, tenant: &TenantId, totals: TenantTotals) {
@@ -378,7 +388,7 @@ impl Compactor {
         }
     }
 
-    pub(crate) fn counted(&self, view: &View) -> TenantTotals {
+    pub(crate) fn counted(&self, tenant: &TenantId, view: &View) -> TenantTotals {
         let levels = 0..=u32::try_from(self.config.plan.ranges.len()).unwrap_or(0);
         let mut by_level: BTreeMap<u32, usize> = levels.map(|level| (level, 0)).collect();
         view.live.iter().for_each(|b| *by_level.entry(b.level).or_default() += 1);
@@ -390,6 +400,8 @@ impl Compactor {
             partial: view.partial.len(),
             quarantined: view.snapshot.quarantined.len(),
             lost: view.snapshot.lost.len(),
+            losses: view.snapshot.losses.len(),
+            suddenly_expired: self.suddenly_expired(tenant, &view.snapshot),
             incomplete_summaries: view.snapshot.summaries.iter().filter(is_incomplete).count(),
             holes: view.snapshot.holes.iter().filter(|hole| hole.cause != HoleCause::Deletion).count(),
             oldest_uncompacted: self.age(oldest),

@@ -19,6 +19,7 @@ mod rates;
 mod raw;
 mod reading;
 mod receipt;
+mod repeats;
 mod ring;
 mod role;
 mod scrape;

@@ -50,6 +50,10 @@ impl Distributor {
         Distributor { namespaces, ..self }
     }
 
+    pub(crate) fn with_small_tenants(self, bytes_per_second: usize) -> Self {
+        Distributor { ring: self.ring.with_small_tenants(bytes_per_second), ..self }
+    }
+
     pub fn overrides(&self) -> &Arc<Overrides> {
         &self.parts.overrides
     }

@@ -15,6 +15,7 @@ use flamestore_remote::{Outcome, Peers, STAND_INS_SINCE, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
 use futures::future::join_all;
 
+use crate::repeats::RepeatBudget;
 use crate::sick::{Rank, SickIngesters};
 
 /// Maximum number of ingesters that are tried for one profile, apart from those that cannot be reached.
@@ -33,6 +34,7 @@ pub(crate) struct IngesterRing {
     cluster: Arc<Cluster>,
     peers: Arc<Peers>,
     sick: SickIngesters,
+    repeats: RepeatBudget,
 }
 
 pub(crate) struct PlacedUpload {
@@ -51,7 +53,18 @@ pub(crate) struct PlacedUpload {
 
 impl IngesterRing {
     pub(crate) fn new(cluster: Arc<Cluster>, peers: Arc<Peers>) -> Self {
-        IngesterRing { placement: Placement::new(cluster.clone()), cluster, peers, sick: SickIngesters::default() }
+        IngesterRing {
+            placement: Placement::new(cluster.clone()),
+            cluster,
+            peers,
+            sick: SickIngesters::default(),
+            repeats: RepeatBudget::new(),
+        }
+    }
+
+    /// See [`Placement::with_small_tenants`].
+    pub(crate) fn with_small_tenants(self, bytes_per_second: usize) -> Self {
+        IngesterRing { placement: self.placement.with_small_tenants(bytes_per_second), ..self }
     }
 
     /// Probes sick ingesters until the future is dropped.
@@ -79,6 +92,7 @@ impl IngesterRing {
         budget: &RequestBudget,
     ) -> Vec<UploadResult> {
         let started = self.cluster.clock().monotonic_nanos();
+        self.repeats.note_pushes(uploads.len());
         while uploads.iter().any(|upload| !upload.owners.is_empty()) {
             let elapsed = self.cluster.clock().since(started);
             if elapsed >= REPEAT_TIMEOUTS * self.peers.timeouts.push && uploads.iter().any(|upload| upload.in_doubt) {
@@ -163,7 +177,11 @@ impl IngesterRing {
             placed.tried.push(owner.id.clone());
         }
         placed.untried = placed.untried.saturating_sub(1);
-        if !is_unavailable(&result) && !may_be_stored {
+        let is_for_load = is_for_load(&result);
+        if is_for_load && placed.result.is_some() {
+            self.repeats.note_refused_repetition();
+        }
+        if (!is_unavailable(&result) && !may_be_stored) || (is_for_load && !self.repeats.allows_repetition()) {
             placed.owners.clear();
         } else if placed.in_doubt {
             if placed.upload.content_id.is_none() || (may_be_stored && owner.protocol < STAND_INS_SINCE) {
@@ -185,6 +203,11 @@ impl IngesterRing {
 /// Returns whether an ingester has refused a profile because of its own state, so that another attempt is useful.
 fn is_unavailable(result: &UploadResult) -> bool {
     result.fault.as_ref().is_some_and(|fault| fault.kind == Kind::Unavailable)
+}
+
+fn is_for_load(result: &UploadResult) -> bool {
+    let id = result.fault.as_ref().map(|fault| fault.id);
+    matches!(id, Some(FaultId::Overloaded | FaultId::MemoryFull | FaultId::LogBusy))
 }
 
 impl PlacedUpload {

@@ -45,7 +45,10 @@ impl DistributorRole {
             rng: context.rng.clone(),
             metrics: context.metrics.get(),
         };
-        let distributor = Arc::new(Distributor::new(parts).with_namespaces(NamespaceTenants::new(&context.config)?));
+        let config = &context.config;
+        let small_tenant_bytes = if config.multitenancy_enabled { config.distributor.small_tenant_bytes } else { 0 };
+        let distributor = Distributor::new(parts).with_small_tenants(small_tenant_bytes);
+        let distributor = Arc::new(distributor.with_namespaces(NamespaceTenants::new(config)?));
         let scrapers = Scrapers::new(context.clone(), distributor.clone())?;
         context.peers.local.distributor.set(scrapers.clone());
         context.peers.local.rates.set(distributor.gates.rate.clone());

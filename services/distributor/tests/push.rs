@@ -48,8 +48,14 @@ struct IngesterRole(UploadStore);
 
 #[async_trait]
 impl IngesterHandler for IngesterRole {
-    async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult> {
-        self.0.store(tenant, uploads, budget).await
+    async fn upload(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        budget: &RequestBudget,
+        _: Option<std::time::Duration>,
+    ) -> Vec<UploadResult> {
+        self.0.store(tenant, uploads, budget, ()).await
     }
     async fn read(&self, _: &TenantId, _: &Unlisted, _: &[Query], _: &AnswerSender) -> Result<(), Fault> {
         unreachable!("distributors only upload")

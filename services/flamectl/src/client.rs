@@ -42,8 +42,8 @@ const MAX_REFUSAL_BYTES: u64 = 64 << 10;
 const LARGE_UPLOAD_TIMEOUT: Duration = Duration::from_secs(600);
 
 const TENANT: &str = "X-Scope-OrgID";
-/// `Accept` header that allows UTF-8 label names in the response.
-const ACCEPTED: &str = "*/*;allow-utf8-labelnames=true";
+/// `Accept` header that allows UTF-8 label names in the response, and asks for no marks in the bodies of partial ones.
+const ACCEPTED: &str = "*/*;allow-utf8-labelnames=true;reads-partial-headers=true";
 const TRUNCATED: &str = "the stacks exceed querier.max_query_bytes, so the total is exact, but functions may be too \
      low or lack their files: select fewer profiles, or raise that limit";
 /// Header that is `true` on partial responses.

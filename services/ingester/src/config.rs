@@ -26,12 +26,14 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
     let available = memory.parts.heads.saturating_sub(config.distributor.max_inflight_bytes);
     let all_head_bytes =
         ingester.max_head_bytes.saturating_mul(MEMORY_PER_HEAD_BYTES).min(available.max(ingester.max_head_bytes));
+    // In a cluster, a refusal must reach the distributor before its timeout, also after a wait for admission.
+    let max_wait = config.distributor.push_timeout / if context.is_standalone { 1 } else { 3 };
     EngineConfig {
         wal: WalOptions {
             segment_bytes: ingester.wal_segment_bytes,
             max_batch_bytes: ingester.wal_commit_bytes,
             max_queue_bytes: ingester.wal_queue_bytes,
-            max_queue_wait: config.distributor.push_timeout,
+            max_queue_wait: max_wait,
             ..WalOptions::default()
         },
         max_block_duration: config.pyroscopedb.max_block_duration.min(ingester.max_head_age),
@@ -41,7 +43,7 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
         max_replay_bytes: (ingester.max_head_bytes as u64).clamp(defaults.max_replay_bytes, MAX_REPLAY_BYTES),
         shares_disk_with_bucket: !bucket.is_remote()
             && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path),
-        max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
+        max_push_wait: max_wait.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,
         max_recent_ids: max_recent_ids(context),
@@ -70,7 +72,7 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
         _ => CopyMode::None,
     };
     let copy_interval = match ingester.log_copy_interval {
-        Duration::ZERO if mode == CopyMode::Sync => Duration::from_millis(100),
+        Duration::ZERO if mode == CopyMode::Sync => Duration::from_millis(500),
         Duration::ZERO => Duration::from_secs(1),
         interval => interval,
     };

@@ -1,5 +1,6 @@
 //! The ingester: decodes uploads, logs them, keeps them in memory and flushes them as blocks.
 
+mod admission;
 mod config;
 mod duplicates;
 mod lookups;

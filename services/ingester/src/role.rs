@@ -19,6 +19,7 @@ use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
 
+use crate::admission::{Admission, Turn};
 use crate::config;
 use crate::duplicates::Duplicates;
 use crate::lookups::Lookups;
@@ -30,6 +31,10 @@ use crate::writer::IndexWriter;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// After the last block is listed, queries that use an older index snapshot still need this process.
 const LAST_QUERIES: Duration = Duration::from_secs(2);
+/// The work for any profile, as a size of its file.
+const PROFILE_OVERHEAD_BYTES: u64 = 1024;
+/// Pushes that are decoded at a time, for each core. A second one keeps the core busy between two turns.
+const SLOTS_PER_CORE: usize = 2;
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Ingester,
@@ -45,6 +50,7 @@ struct IngesterRole {
     engine: Arc<Engine>,
     /// `None` in a standalone process, whose engine reads all blocks itself.
     writer: Option<IndexWriter>,
+    admission: Arc<Admission>,
     uploads: UploadStore,
     lookups: Arc<Lookups>,
     successor: Successor,
@@ -92,6 +98,7 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let successor =
         Successor { context: context.clone(), engine: engine.clone(), lookups: lookups.clone(), bucket, me };
     let role = Arc::new(IngesterRole {
+        admission: Admission::new(SLOTS_PER_CORE * flamestore_tasks::cores(), context.clock.clone()),
         context,
         engine,
         writer,
@@ -257,6 +264,14 @@ impl IngesterRole {
         self.is_serving.load(Ordering::Acquire).then_some(()).ok_or_else(starting)
     }
 
+    /// Refuses a push that cannot be stored in time. One of this process has already waited for the memory for decoding.
+    async fn admit(&self, tenant: &TenantId, bytes: u64, time_left: Option<Duration>) -> Result<Option<Turn>, Fault> {
+        self.serving()?;
+        let Some(time_left) = time_left else { return Ok(None) };
+        self.engine.check_memory()?;
+        self.admission.admit(tenant, bytes, time_left).await.map(Some)
+    }
+
     fn is_degraded(&self) -> bool {
         self.engine.ready().is_err()
             || self.engine.is_log_copy_failing()
@@ -267,9 +282,16 @@ impl IngesterRole {
 
 #[async_trait]
 impl IngesterHandler for IngesterRole {
-    async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult> {
-        let mut results = match self.serving() {
-            Ok(()) => self.uploads.store(tenant, uploads, budget).await,
+    async fn upload(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        budget: &RequestBudget,
+        time_left: Option<Duration>,
+    ) -> Vec<UploadResult> {
+        let bytes = uploads.iter().map(|upload| upload.profile.pprof.len() as u64 + PROFILE_OVERHEAD_BYTES).sum();
+        let mut results = match self.admit(tenant, bytes, time_left).await {
+            Ok(turn) => self.uploads.store(tenant, uploads, budget, turn).await,
             Err(fault) => {
                 uploads.iter().map(|upload| UploadResult::refused(fault.again(), upload.profile.pprof.len())).collect()
             }

@@ -5,6 +5,8 @@
 //! | its log is fenced, because it was forgotten or a takeover was interrupted | at once | at once |
 //! | this process has replaced it: same name and data folder, but another disk | at once | when it is unhealthy |
 //! | otherwise | when it is unhealthy | never: its disk may come back |
+//!
+//! An ingester that is [in the minority or has withdrawn](Context::may_take_over) takes over only in the first two cases.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -169,7 +171,8 @@ impl Successor {
         let is_due = match (is_replaced, writer.has_copy) {
             (true, true) => true,
             (true, false) => overdue.is_some(),
-            (false, has_copy) => has_copy && overdue.is_some_and(|overdue| overdue >= delay),
+            (false, false) => false,
+            (false, true) => overdue.is_some_and(|overdue| overdue >= delay) && self.context.may_take_over(),
         };
         if !is_due {
             let folder = LogFolder::new(self.bucket.clone(), name, writer.generation);
@@ -209,7 +212,10 @@ impl Successor {
             let seconds = clock.since(started).as_secs_f64();
             tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
             if !writer.is_sync {
-                metrics.get::<LossMetrics>().lost_total.inc();
+                // The indexes record the possible loss of a cluster's ingester, until it returns.
+                if writer.is_standalone {
+                    metrics.get::<LossMetrics>().lost_total.inc();
+                }
                 let (from, until) =
                     (rfc3339(copied_until_ms.unwrap_or(writer.session as i64)), rfc3339(clock.now_millis()));
                 tracing::warn!(

@@ -14,6 +14,7 @@ mod quantities;
 mod sources;
 
 use std::collections::HashMap;
+use std::iter::once;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,7 +23,7 @@ use flamestore_clock::Clock;
 use flamestore_contract::{
     Answer, AnswerSender, BlockSize, FoundSummary, Query, Reader, ResultCache, SummarySearch, next_part, produce,
 };
-use flamestore_index::{Retired, Snapshot};
+use flamestore_index::{Loss, Retired, Snapshot};
 use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, Select, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::{Cluster, Role};
@@ -164,7 +165,9 @@ impl Reader for ClusterReader {
         let mut tries = 0;
         while !queries.is_empty() {
             tries += 1;
-            let Listing { snapshot, completeness } = self.listing(tenant, tries > 1).await?;
+            let Listing { snapshot, mut completeness } = self.listing(tenant, tries > 1).await?;
+            let ranges = queries.iter().filter_map(Query::range);
+            completeness.add_if(Loss::any_overlaps(&snapshot.losses, ranges), Missing::Lost);
             let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
@@ -215,6 +218,7 @@ impl Reader for ClusterReader {
                 found => {
                     let mut found = found?;
                     found.completeness.merge(&completeness);
+                    found.completeness.add_if(Loss::any_overlaps(&snapshot.losses, once(search.range)), Missing::Lost);
                     return Ok(found);
                 }
             }

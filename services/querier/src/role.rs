@@ -13,6 +13,7 @@ use flamestore_remote::RequestHandler;
 use flamestore_request_codec::{decode_request, encode_response};
 use flamestore_ring::Role;
 use flamestore_server::{Component, Context, RoleSpec};
+use flamestore_tasks::Priority;
 use flamestore_telemetry::Metrics;
 
 use crate::read::ClusterReader;
@@ -56,8 +57,9 @@ impl Component for Querier {
 
 #[async_trait]
 impl RequestHandler for Querier {
-    async fn run(&self, request: Bytes) -> Result<Answer<Bytes>, Fault> {
-        let (limits, request) = decode_request(&request)?;
+    async fn run(&self, request: Bytes, priority: Priority) -> Result<Answer<Bytes>, Fault> {
+        let (mut limits, request) = decode_request(&request)?;
+        limits.priority = priority;
         let answer = Session::new(self.reader.clone(), Arc::new(limits), self.max_bytes).answer(request).await?;
         let (response, rest) = answer.split();
         let encoded = encode_response(&response)?;

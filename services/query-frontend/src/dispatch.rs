@@ -1,26 +1,34 @@
 //! Sends a request to the querier with the least work.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
 use flamestore_contract::Answer;
-use flamestore_model::{Completeness, Fault, FaultId};
-use flamestore_remote::{AMOUNTS_SINCE, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another};
+use flamestore_model::{Completeness, Fault, FaultId, Missing};
+use flamestore_remote::{AMOUNTS_SINCE, Failover, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another};
 use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
 use flamestore_tasks::blocking;
+use futures::FutureExt;
 
 use crate::pool::QuerierPool;
 
 /// Smaller responses are decoded without a change of threads.
 const SMALL_RESPONSE_BYTES: usize = 64 << 10;
+/// A partial answer waits this long for that of another querier, or as long as it has taken itself.
+const MIN_SECOND_TRY: Duration = Duration::from_secs(2);
 
 /// An older querier would not understand a request, or answer it by other rules.
 pub(crate) fn answers_requests(querier: &Member) -> bool {
     querier.protocol >= AMOUNTS_SINCE
+}
+
+fn missed_processes(answer: &Answer<AnyResponse>) -> usize {
+    answer.completeness.iter().filter(|missing| matches!(missing, Missing::Process(_))).count()
 }
 
 impl QuerierPool {
@@ -36,7 +44,8 @@ impl QuerierPool {
         !ring.is_empty() && !ring.members().any(answers_requests)
     }
 
-    /// Tries further queriers while one fails for a reason of its own, is silent, or cannot read the bucket.
+    /// Tries further queriers while one fails for a reason of its own, is silent, or cannot read the bucket. If one has
+    /// missed a process, one more is asked, because the fault may be in its own network.
     pub(crate) async fn dispatch(
         &self,
         limits: &Arc<QueryLimits>,
@@ -49,9 +58,31 @@ impl QuerierPool {
         let mut failover = self
             .failover(first.as_ref(), &others)
             .moving_on(|fault| can_try_another(fault) || fault.id == FaultId::PartialResult);
-        failover
-            .first_answer(|querier, signs| Box::pin(self.run_at(querier, limits, request, signs)), Answer::lacks_bucket)
-            .await
+        let clock = &self.context.clock;
+        let started = clock.monotonic_nanos();
+        let (querier, answer) = self.first_answer(&mut failover, limits, request).await?;
+        if missed_processes(&answer) == 0 {
+            return Ok(answer);
+        }
+        let patience = clock.since(started).max(MIN_SECOND_TRY);
+        match tokio::time::timeout(patience, self.first_answer(&mut failover, limits, request)).await {
+            Ok(Ok((_, second))) if missed_processes(&second) < missed_processes(&answer) && !second.lacks_bucket() => {
+                self.context.peers.avoid(querier);
+                Ok(second)
+            }
+            _ => Ok(answer),
+        }
+    }
+
+    async fn first_answer<'a>(
+        &'a self,
+        failover: &mut Failover<'a>,
+        limits: &'a Arc<QueryLimits>,
+        request: &'a AnyRequest,
+    ) -> Result<(&'a Member, Answer<AnyResponse>), Fault> {
+        let ask =
+            |querier, signs| async move { Ok((querier, self.run_at(querier, limits, request, signs).await?)) }.boxed();
+        failover.first_answer(ask, |(_, answer)| answer.lacks_bucket()).await
     }
 
     async fn run_at(

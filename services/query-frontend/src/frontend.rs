@@ -52,8 +52,10 @@ impl Frontend {
 
     /// Returns the client of a request that has passed the RPC layer.
     pub(crate) fn caller(self: &Arc<Self>, request: &http::Extensions) -> Result<Caller, Fault> {
+        let capabilities = request.get::<Capabilities>().copied().unwrap_or_default();
         Ok(Caller {
-            utf8_names: request.get::<Capabilities>().is_some_and(|c| c.allow_utf8_label_names),
+            utf8_names: capabilities.allow_utf8_label_names,
+            reads_report: capabilities.reads_partial_headers,
             report: request.get().cloned().unwrap_or_default(),
             ..Caller::new(self.clone(), Tenants::of(request)?.all())
         })

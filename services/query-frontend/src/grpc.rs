@@ -28,6 +28,7 @@ use tonic::{Request, Response, Status};
 
 use crate::analyze::{Analysis, AnalyzeRequest};
 use crate::frontend::Frontend;
+use crate::partial;
 
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]
@@ -139,13 +140,13 @@ impl QuerierService for QuerierRpc {
                 caller.run(merge).await?
             };
             match merged {
-                MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
+                MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(partial::graph(&caller, graph)?)),
                 MergeAnswer::FlamegraphAndFunctions(graph, table) => {
-                    out.flamegraph = Some(flamegraph(graph));
+                    out.flamegraph = Some(flamegraph(partial::graph(&caller, graph)?));
                     out.functions = Some(functions::table(table));
                 }
                 MergeAnswer::WithOrigins(graph, table, origins) => {
-                    out.flamegraph = Some(flamegraph(graph));
+                    out.flamegraph = Some(flamegraph(partial::graph(&caller, graph)?));
                     out.functions = Some(functions::table(table));
                     out.origins = origins.into_iter().map(functions::origin).collect();
                 }
@@ -154,7 +155,7 @@ impl QuerierService for QuerierRpc {
                 MergeAnswer::Sandwich(sandwich) => out.sandwich = Some(functions::sandwich(sandwich)),
                 MergeAnswer::Dot(text) => out.dot = text.unwrap_or_default(),
                 MergeAnswer::Pprof(bytes) => {
-                    out.pprof = Some(wire::PprofProfile { profile: Some(pprof(&bytes)?) });
+                    out.pprof = Some(wire::PprofProfile { profile: Some(partial::pprof(&caller, pprof(&bytes)?)?) });
                 }
             }
             Ok(out)
@@ -184,7 +185,7 @@ impl QuerierService for QuerierRpc {
             let mut out = wire::SelectMergeSpanProfileResponse::default();
             match caller.run(merge).await? {
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
-                MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(graph)),
+                MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(partial::graph(&caller, graph)?)),
                 MergeAnswer::FlamegraphAndFunctions(..)
                 | MergeAnswer::WithOrigins(..)
                 | MergeAnswer::Functions(_)
@@ -216,7 +217,7 @@ impl QuerierService for QuerierRpc {
                 go_pgo,
                 ..MergeRequest::new(fields.read()?, millis(r.start), millis(r.end))
             };
-            pprof(&caller.run(PprofRequest(merge)).await?)
+            partial::pprof(&caller, pprof(&caller.run(PprofRequest(merge)).await?)?)
         };
         done(answer.await)
     }
@@ -257,8 +258,8 @@ impl QuerierService for QuerierRpc {
             if series.lacks_alignment(&caller.limits) {
                 TimeoutAdvice::give(request.extensions(), ALIGN_STEPS);
             }
-            let series = caller.run(series).await?;
-            Ok(wire::SelectSeriesResponse { series: series.into_iter().map(series_of_wire).collect() })
+            let series = caller.run(series).await?.into_iter().map(series_of_wire).collect();
+            Ok(wire::SelectSeriesResponse { series: partial::series(&caller, series, |it| &mut it.labels)? })
         };
         done(answer.await)
     }
@@ -281,7 +282,7 @@ impl QuerierService for QuerierRpc {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
             let map = caller.run(heatmap_request(request.get_ref())?).await?;
-            Ok(wire::SelectHeatmapResponse { series: heatmap(map) })
+            Ok(wire::SelectHeatmapResponse { series: partial::series(&caller, heatmap(map), |it| &mut it.labels)? })
         };
         done(answer.await)
     }
@@ -303,7 +304,7 @@ impl QuerierService for QuerierRpc {
             let compared = caller.run(DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
             let mut out = wire::DiffResponse::default();
             match compared {
-                DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(diff)),
+                DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(partial::diff(&caller, diff)?)),
                 DiffAnswer::Functions(table) => out.functions = Some(functions::table_diff(table)),
                 DiffAnswer::Sandwich(sides) => {
                     let [left, right] = sides.map(functions::sandwich);

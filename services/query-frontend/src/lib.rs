@@ -3,6 +3,7 @@
 
 mod dispatch;
 pub mod frontend;
+mod partial;
 mod pool;
 mod role;
 mod source;

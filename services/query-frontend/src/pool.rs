@@ -48,7 +48,8 @@ impl QuerierPool {
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % queriers.len().max(1);
         queriers.rotate_left(first);
         queriers.sort_by_cached_key(|member| self.context.peers.is_avoided(member));
-        if me.has(Role::Querier) && (!me.lacks_bucket || queriers.iter().all(|other| other.lacks_bucket)) {
+        let is_impaired = |querier: &Member| querier.lacks_bucket || querier.is_withdrawn;
+        if me.has(Role::Querier) && (!is_impaired(&me) || queriers.iter().all(is_impaired)) {
             queriers.insert(0, me);
         }
         queriers

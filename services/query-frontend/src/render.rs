@@ -23,6 +23,8 @@ use serde::Serialize;
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 
+use crate::partial;
+
 pub(crate) use files::FileFormat;
 
 /// A query text and its time range, not validated yet.
@@ -139,7 +141,7 @@ pub(crate) async fn flamegraph_with_timeline(
     Ok(Rendered {
         version: 1,
         metadata: Metadata::of(&shown.sample_type, &shown.sample_unit, "single"),
-        flamebearer: graph.into(),
+        flamebearer: partial::graph(caller, graph)?.into(),
         timeline: Some(lay(whole)),
         groups,
         heatmap: None,
@@ -173,7 +175,7 @@ pub(crate) async fn render_comparison(caller: &Caller, left: Resolved, right: Re
         return Err(Fault::internal("the diff has another format than the requested flame graph"));
     };
     let metadata = Metadata::of(&profile_type.sample_type, &profile_type.sample_unit, "double");
-    Ok(Rendered { left_out, ..Rendered::double(diff, metadata) })
+    Ok(Rendered { left_out, ..Rendered::double(partial::diff(caller, diff)?, metadata) })
 }
 
 /// Parses the query text. If it has a short profile type, resolves it with the types of the matching series.

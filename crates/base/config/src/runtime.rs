@@ -81,6 +81,34 @@ pub fn parse(texts: &[(String, String)], defaults: &Limits) -> Result<BTreeMap<T
     Ok(tenants)
 }
 
+/// Returns the entries that can apply to nobody, and retention periods that are probably mistakes.
+pub fn warnings(overrides: &Overrides, has_tenants: bool) -> Vec<String> {
+    let mut found = Vec::new();
+    for (tenant, limits) in overrides.tenants() {
+        if tenant.as_str().contains('*') {
+            found.push(format!(
+                "overrides: \"{tenant}\" is the name of one tenant, and no pattern: set the limits of all tenants under `limits`"
+            ));
+        } else if !has_tenants && tenant != TenantId::anonymous() {
+            found.push(format!(
+                "overrides: \"{tenant}\" applies to nobody, because all data belongs to the tenant anonymous: set these limits \
+                 under `limits`, or set multitenancy_enabled"
+            ));
+        } else if limits.retention() != overrides.defaults().retention() {
+            found.extend(short_retention(&limits).map(|warning| format!("overrides: {tenant}: {warning}")));
+        }
+    }
+    found
+}
+
+/// Warns of a retention of minutes, which is usually meant as months.
+pub fn short_retention(limits: &Limits) -> Option<String> {
+    let minutes = limits.retention()?.as_secs() / 60;
+    (minutes < 60).then(|| {
+        format!("retention_period keeps profiles for only {minutes} minutes: `m` means minutes, so write months as days, such as 180d")
+    })
+}
+
 fn entries<'a>(content: &'a Content, file: &str) -> Result<&'a [(String, Node)], Fault> {
     match content {
         Content::Map(entries) => Ok(entries),
@@ -102,4 +130,23 @@ pub fn to_page(overrides: &Overrides, only_differing: bool) -> String {
         tenants.insert(tenant.as_str().to_owned(), shown);
     }
     to_yaml(&Value::Object(Map::from_iter([("overrides".to_owned(), Value::Object(tenants))])))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entries_for_nobody_and_retentions_of_minutes_get_warnings() {
+        let warned = |entries: &str, has_tenants: bool| {
+            let overrides = Overrides::new(Limits::default());
+            overrides.replace(parse(&[("file".into(), format!("overrides: {entries}"))], &Limits::default()).unwrap());
+            warnings(&overrides, has_tenants).join("; ")
+        };
+        assert!(warned("{'*': {retention_period: 90d}}", true).contains("under `limits`"));
+        assert!(warned("{team-a: {retention_period: 90d}}", false).contains("multitenancy_enabled"));
+        assert!(warned("{team-a: {retention_period: 6m}}", true).contains("only 6 minutes"));
+        assert_eq!(warned("{team-a: {retention_period: 90d}}", true), "");
+        assert_eq!(warned("{anonymous: {retention_period: 1h}}", false), "");
+    }
 }

@@ -9,6 +9,8 @@ pub enum Missing {
     Bucket,
     /// A block is damaged or gone.
     Block,
+    /// A block or the log of an ingester was lost in the time of the query.
+    Lost,
     /// The lookup of names for native code has failed.
     Names,
     /// Only summaries remain of a time, and they cannot answer the query.
@@ -22,8 +24,15 @@ pub enum Missing {
 }
 
 impl Missing {
-    const FIXED: [Missing; 6] =
-        [Missing::Bucket, Missing::Block, Missing::Names, Missing::ExpiredProfiles, Missing::History, Missing::Stacks];
+    const FIXED: [Missing; 7] = [
+        Missing::Bucket,
+        Missing::Block,
+        Missing::Lost,
+        Missing::Names,
+        Missing::ExpiredProfiles,
+        Missing::History,
+        Missing::Stacks,
+    ];
 
     pub fn ingester(id: &str) -> Self {
         Missing::Process(format!("ingester {id}"))
@@ -39,6 +48,7 @@ impl Missing {
         match self {
             Missing::Bucket => "bucket",
             Missing::Block => "block",
+            Missing::Lost => "lost",
             Missing::Names => "names",
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
@@ -52,6 +62,7 @@ impl Missing {
         match self {
             Missing::Bucket => "bucket",
             Missing::Block => "a block",
+            Missing::Lost => "profiles of a lost block or disk",
             Missing::Names => "names of native code",
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
@@ -62,7 +73,7 @@ impl Missing {
 
     /// Whether a part of the system fails, so that a later query may get more.
     pub fn is_failure(&self) -> bool {
-        !matches!(self, Missing::ExpiredProfiles | Missing::History | Missing::Stacks)
+        !matches!(self, Missing::Lost | Missing::ExpiredProfiles | Missing::History | Missing::Stacks)
     }
 }
 
@@ -93,6 +104,12 @@ impl Completeness {
 
     pub fn lacks(&self, missing: &Missing) -> bool {
         self.0.contains(missing)
+    }
+
+    /// For work that must go on after a loss, because waiting would not bring the profiles back.
+    #[must_use]
+    pub fn without_losses(&self) -> Self {
+        self.iter().filter(|missing| **missing != Missing::Lost).cloned().collect()
     }
 
     pub fn add(&mut self, missing: Missing) {

@@ -70,7 +70,7 @@ impl Credentials {
         if document.credentials.is_none() && document.issuers.is_none() && document.anonymous.is_none() {
             return fail("the file has no credentials: create one with `flamectl token`, or write `credentials: []`");
         }
-        let mut loaded = Credentials::default();
+        let mut loaded = Credentials { warnings: document.wildcard_warnings(), ..Credentials::default() };
         if let Some(entry) = &document.anonymous {
             let anonymous = &entry.value;
             let tenants = anonymous.tenants.as_deref();

@@ -76,6 +76,23 @@ pub(crate) struct AnonymousEntry {
     pub all_tenants: Option<bool>,
 }
 
+impl Document {
+    /// Warns of tenants with a `*`, which are probably meant as patterns.
+    pub(crate) fn wildcard_warnings(&self) -> Vec<String> {
+        let credentials = self.credentials.iter().flatten().map(|entry| (line_of(entry), &entry.value.tenants));
+        let grants = self.issuers.iter().flatten().flat_map(|issuer| &issuer.value.grants);
+        let grants = grants.map(|entry| (line_of(entry), &entry.value.tenants));
+        let anonymous = self.anonymous.iter().map(|entry| (line_of(entry), &entry.value.tenants));
+        let warning = |(line, tenants): (String, &Option<Vec<String>>)| {
+            let tenant = tenants.iter().flatten().find(|tenant| tenant.contains('*'))?;
+            Some(format!(
+                "{line}: \"{tenant}\" in `tenants` is the name of one tenant, and no pattern: for all, write `all_tenants: true`"
+            ))
+        };
+        credentials.chain(grants).chain(anonymous).filter_map(warning).collect()
+    }
+}
+
 /// Returns the place of an entry, for errors.
 pub(crate) fn line_of<T>(entry: &Spanned<T>) -> String {
     format!("line {}", entry.referenced.line())
@@ -159,6 +176,16 @@ pub(crate) fn permission(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_wildcard_as_a_tenant_gets_a_warning_with_the_right_key() {
+        let document: Document = parse(
+            "credentials:\n- {name: a, roles: [reader], tenants: [b]}\n- {name: c, roles: [reader], tenants: ['*']}",
+        )
+        .unwrap();
+        let [warning] = &document.wildcard_warnings()[..] else { panic!("not one warning") };
+        assert!(warning.starts_with("line 3") && warning.contains("all_tenants"), "{warning}");
+    }
 
     #[test]
     fn a_comment_ends_at_a_carriage_return() {

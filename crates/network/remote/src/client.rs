@@ -39,6 +39,8 @@ const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// Maximum wait of a push for a call that it can share with others.
 const MAX_QUEUE_WAIT: Duration = Duration::from_millis(10);
+/// A push is refused if no call is free for this share of its timeout.
+const UNSENT_SHARE: u32 = 6;
 
 #[derive(Debug, Clone, Copy)]
 pub struct Timeouts {
@@ -139,7 +141,7 @@ impl Peer for GrpcPeer {
     async fn probe(&self, was_unreachable: bool) -> Result<Health, Fault> {
         if self.member.protocol == 0 {
             // Such members have no probes, but respond to an empty upload.
-            let empty = wire::UploadRequest { tenant: TenantId::anonymous().as_str().into(), uploads: Vec::new() };
+            let empty = wire::UploadRequest { tenant: TenantId::anonymous().as_str().into(), ..Default::default() };
             return self.call(PROBE_TIMEOUT, self.client().upload(empty)).await.map(|_| Health::Ready);
         }
         let response = self.call(PROBE_TIMEOUT, self.client().probe(wire::ProbeRequest { was_unreachable })).await?;
@@ -274,7 +276,7 @@ impl GrpcPeer {
 
     /// Sends batches until no push waits.
     async fn push_waiting(self, mut caller: Caller) {
-        while let Some(mut batch) = caller.next() {
+        while let Some(mut batch) = caller.next(self.timeouts.push / UNSENT_SHARE) {
             let profiles = std::mem::take(&mut batch.profiles);
             let outcome = self.push_now(&batch.tenant, profiles).await;
             if let Outcome::NotSent(fault) | Outcome::Unknown(fault) = &outcome {
@@ -286,7 +288,8 @@ impl GrpcPeer {
 
     async fn push_now(&self, tenant: &TenantId, profiles: Vec<wire::Upload>) -> PushOutcome {
         let count = profiles.len();
-        let request = wire::UploadRequest { tenant: tenant.as_str().into(), uploads: profiles };
+        let time_left_ms = u64::try_from(self.timeouts.push.as_millis()).unwrap_or(u64::MAX);
+        let request = wire::UploadRequest { tenant: tenant.as_str().into(), uploads: profiles, time_left_ms };
         match self.call(self.timeouts.push, self.client().upload(request)).await.map(Response::into_inner) {
             Ok(response) if response.results.len() == count => Outcome::Answered(response.results),
             Ok(_) => Outcome::Unknown(Fault::corrupt(format!("{} returned a wrong number of results", self.member.id))),

@@ -2,6 +2,7 @@
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
@@ -20,7 +21,14 @@ use crate::peer::{Outcome, Peer, RunOutput};
 /// The calls of [`Peer`] that an ingester handles.
 #[async_trait]
 pub trait IngesterHandler: Send + Sync {
-    async fn upload(&self, tenant: &TenantId, uploads: Vec<Upload>, budget: &RequestBudget) -> Vec<UploadResult>;
+    /// `time_left` is the time for which another process waits for the results. Callers in this process have no limit.
+    async fn upload(
+        &self,
+        tenant: &TenantId,
+        uploads: Vec<Upload>,
+        budget: &RequestBudget,
+        time_left: Option<Duration>,
+    ) -> Vec<UploadResult>;
     /// Fails with `IndexMoved` if the snapshot is too old.
     async fn read(
         &self,
@@ -58,7 +66,7 @@ pub trait StoreGatewayHandler: Send + Sync {
 /// The querier's handler of whole requests.
 #[async_trait]
 pub trait RequestHandler: Send + Sync {
-    async fn run(&self, request: Bytes) -> Result<Answer<Bytes>, Fault>;
+    async fn run(&self, request: Bytes, priority: Priority) -> Result<Answer<Bytes>, Fault>;
 }
 
 #[async_trait]
@@ -155,7 +163,7 @@ impl Peer for LocalRoles {
         budget: &RequestBudget,
     ) -> Outcome<Vec<UploadResult>> {
         match self.ingester.get() {
-            Ok(ingester) => Outcome::Answered(ingester.upload(tenant, uploads, budget).await),
+            Ok(ingester) => Outcome::Answered(ingester.upload(tenant, uploads, budget, None).await),
             Err(fault) => Outcome::NotSent(fault),
         }
     }
@@ -172,8 +180,14 @@ impl Peer for LocalRoles {
         }
     }
 
-    async fn run(&self, _: &[TenantId], _: Priority, request: Bytes, _: &SignsOfLife) -> Result<RunOutput, Fault> {
-        Ok(RunOutput { answer: self.requests.get()?.run(request).await?, memory: self.memory.empty() })
+    async fn run(
+        &self,
+        _: &[TenantId],
+        priority: Priority,
+        request: Bytes,
+        _: &SignsOfLife,
+    ) -> Result<RunOutput, Fault> {
+        Ok(RunOutput { answer: self.requests.get()?.run(request, priority).await?, memory: self.memory.empty() })
     }
 
     async fn flush(&self, tenant: Option<&TenantId>) -> Result<(), Fault> {

@@ -1,21 +1,24 @@
 //! Joins pushes to one process. While enough calls to it are under way, further pushes wait and are sent together in the
-//! next call, which costs both sides less than a call for each.
+//! next call, which costs both sides less than a call for each. Tenants take turns.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::time::Duration;
 
-use flamestore_model::{Fault, TenantId};
+use flamestore_model::{Fault, FaultId, TenantId};
 use flamestore_proto::flamestore::internal::v1 as wire;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
+use crate::fault;
 use crate::peer::Outcome;
 
 /// Concurrent calls to one process. An ingester decodes the profiles of a call one after another, so this is also the
 /// number of its cores that one distributor can keep busy.
 const MAX_CALLS: usize = 8;
-/// The same limit if calls are slow, as when each waits for the bucket.
-const MAX_SLOW_CALLS: usize = 64;
+/// The same limit if calls are slow, as when each waits for the bucket. A connection has 250 streams, also for queries.
+const MAX_SLOW_CALLS: usize = 192;
 /// Size of a joined call, so that no push waits long for the others. A larger push is sent alone.
 const MAX_BYTES: usize = 1 << 20;
 const MAX_PROFILES: usize = 32;
@@ -37,7 +40,19 @@ struct State {
 struct Waiting {
     tenant: TenantId,
     profiles: Vec<wire::Upload>,
+    since: Instant,
     outcome: oneshot::Sender<PushOutcome>,
+}
+
+impl Waiting {
+    fn refuse_as_late(self) {
+        let message =
+            format!("an ingester is overloaded: all calls to it were in use for {:.1?}", self.since.elapsed());
+        let fault = fault::to_wire(&Fault::of(FaultId::Overloaded, message).again_after(1));
+        let result = wire::UploadResult { fault: Some(fault), ..Default::default() };
+        // A receiver that is gone needs no outcome.
+        let _ = self.outcome.send(Outcome::Answered(vec![result; self.profiles.len()]));
+    }
 }
 
 /// The right to make one call at a time.
@@ -63,7 +78,7 @@ impl PushQueue {
     ) -> (oneshot::Receiver<PushOutcome>, Option<Caller>) {
         let (outcome, receiver) = oneshot::channel();
         let mut state = self.state.lock();
-        state.waiting.push_back(Waiting { tenant: tenant.clone(), profiles, outcome });
+        state.waiting.push_back(Waiting { tenant: tenant.clone(), profiles, since: Instant::now(), outcome });
         let may_call = state.calls < MAX_CALLS;
         state.calls += usize::from(may_call);
         (receiver, may_call.then(|| Caller { queue: self.clone(), is_done: false }))
@@ -88,28 +103,27 @@ impl PushQueue {
 }
 
 impl Caller {
-    /// Returns the next pushes to send, or ends the caller if there are none.
-    pub(crate) fn next(&mut self) -> Option<Batch> {
+    /// Returns the next pushes to send, or ends the caller if there are none. Refuses those that have waited too long.
+    pub(crate) fn next(&mut self, max_wait: Duration) -> Option<Batch> {
         let mut state = self.queue.state.lock();
-        let Some(first) = state.waiting.pop_front() else {
+        let now = Instant::now();
+        let mut batch: Option<Batch> = None;
+        let mut left_over = Vec::new();
+        for push in std::mem::take(&mut state.waiting) {
+            match &mut batch {
+                _ if now - push.since > max_wait => push.refuse_as_late(),
+                None => batch = Some(Batch::of(push)),
+                Some(batch) if batch.tenant != push.tenant => state.waiting.push_back(push),
+                Some(batch) if left_over.is_empty() && batch.has_room_for(&push) => batch.add(push),
+                Some(_) => left_over.push(push),
+            }
+        }
+        state.waiting.extend(left_over);
+        if batch.is_none() {
             state.calls -= 1;
             self.is_done = true;
-            return None;
-        };
-        let mut bytes = size(&first.profiles);
-        let pushes = vec![(first.profiles.len(), first.outcome)];
-        let mut batch = Batch { tenant: first.tenant, profiles: first.profiles, pushes };
-        while let Some(next) = state.waiting.front() {
-            bytes += size(&next.profiles);
-            let fits = bytes <= MAX_BYTES && batch.profiles.len() + next.profiles.len() <= MAX_PROFILES;
-            if !fits || next.tenant != batch.tenant {
-                break;
-            }
-            let Some(next) = state.waiting.pop_front() else { break };
-            batch.pushes.push((next.profiles.len(), next.outcome));
-            batch.profiles.extend(next.profiles);
         }
-        Some(batch)
+        batch
     }
 }
 
@@ -123,6 +137,20 @@ impl Drop for Caller {
 }
 
 impl Batch {
+    fn of(Waiting { tenant, profiles, outcome, .. }: Waiting) -> Self {
+        Batch { tenant, pushes: vec![(profiles.len(), outcome)], profiles }
+    }
+
+    fn has_room_for(&self, push: &Waiting) -> bool {
+        self.profiles.len() + push.profiles.len() <= MAX_PROFILES
+            && size(&self.profiles) + size(&push.profiles) <= MAX_BYTES
+    }
+
+    fn add(&mut self, push: Waiting) {
+        self.pushes.push((push.profiles.len(), push.outcome));
+        self.profiles.extend(push.profiles);
+    }
+
     /// Gives each push its part of the outcome.
     pub(crate) fn finish(self, mut outcome: PushOutcome) {
         for (profiles, receiver) in self.pushes {
@@ -156,14 +184,14 @@ mod tests {
         let mut callers: Vec<Caller> = Vec::new();
         for _ in 0..MAX_CALLS {
             let mut caller = queue.add(&tenants[0], Vec::new()).1.unwrap();
-            drop(caller.next().unwrap());
+            drop(caller.next(Duration::MAX).unwrap());
             callers.push(caller);
         }
         let mut receivers: Vec<_> =
             (1..).zip(&tenants).map(|(count, tenant)| queue.add(tenant, profiles(count, 1))).collect();
         assert!(receivers.iter().all(|(_, caller)| caller.is_none()), "all calls are in use");
 
-        let batch = callers[0].next().unwrap();
+        let batch = callers[0].next(Duration::MAX).unwrap();
         assert_eq!((batch.tenant.as_str(), batch.profiles.len()), ("a", 3));
         let result = |text: &str| wire::UploadResult { time_repair: text.into(), ..Default::default() };
         batch.finish(Outcome::Answered(["first", "second", "third"].map(result).into()));
@@ -175,10 +203,26 @@ mod tests {
 
         queue.refuse_waiting(&Fault::invalid("gone"));
         assert!(matches!(receivers[2].0.try_recv(), Ok(Outcome::NotSent(_))));
-        assert!(callers[0].next().is_none());
+        assert!(callers[0].next(Duration::MAX).is_none());
         drop(callers);
         assert!(queue.add(&tenants[0], Vec::new()).1.is_some(), "callers that ended or were dropped free their place");
         assert_eq!(queue.state.lock().calls, 0);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn tenants_take_turns_and_late_pushes_are_refused() {
+        let queue = Arc::new(PushQueue::default());
+        let [busy, quiet] = ["busy", "quiet"].map(|name| TenantId::parse(name).unwrap());
+        let (mut late, caller) = queue.add(&busy, profiles(2, 1));
+        let mut caller = caller.unwrap();
+        tokio::time::advance(Duration::from_secs(2)).await;
+        for tenant in [&busy, &busy, &busy, &quiet] {
+            drop(queue.add(tenant, profiles(1, MAX_BYTES)));
+        }
+        let order: Vec<_> = std::iter::from_fn(|| caller.next(Duration::from_secs(1))).map(|it| it.tenant).collect();
+        assert_eq!(order, [&busy, &quiet, &busy, &busy].map(Clone::clone));
+        let Ok(Outcome::Answered(results)) = late.try_recv() else { panic!("the late push has no results") };
+        assert_eq!(Vec::from_iter(results.into_iter().map(|it| it.fault.unwrap().id)), ["overloaded"; 2]);
     }
 
     #[test]
@@ -189,7 +233,8 @@ mod tests {
         for (count, bytes) in [(1, MAX_BYTES / 2), (1, MAX_BYTES / 2), (1, 1), (MAX_PROFILES, 0), (1, 0)] {
             drop(queue.add(&tenant, profiles(count, bytes)));
         }
-        let sizes: Vec<usize> = std::iter::from_fn(|| caller.next()).map(|batch| batch.profiles.len()).collect();
+        let sizes: Vec<usize> =
+            std::iter::from_fn(|| caller.next(Duration::MAX)).map(|batch| batch.profiles.len()).collect();
         assert_eq!(sizes, [1, 2, 1, MAX_PROFILES, 1]);
     }
 }

@@ -115,7 +115,7 @@ impl Call {
         let tenants = request.tenants.iter().map(|name| TenantId::parse(name)).collect::<Result<Vec<_>, _>>()?;
         let priority = if request.background { Priority::Background } else { Priority::Interactive };
         let _permit = self.queue.acquire(&tenants, priority).await?;
-        let answer = self.local.requests.get()?.run(request.request).await?;
+        let answer = self.local.requests.get()?.run(request.request, priority).await?;
         drop(self.messages.send(encode(answer::response_to_wire(answer), &self.local).await?).await);
         Ok(())
     }
@@ -172,13 +172,17 @@ impl Store for StoreServer {
     }
 
     async fn upload(&self, request: Request<wire::UploadRequest>) -> Result<Response<wire::UploadResponse>, Status> {
-        let wire::UploadRequest { tenant, uploads } = request.into_inner();
+        let wire::UploadRequest { tenant, uploads, time_left_ms } = request.into_inner();
+        let time_left = match time_left_ms {
+            0 => crate::client::Timeouts::default().push,
+            ms => std::time::Duration::from_millis(ms),
+        };
         let count = uploads.len();
         let stored = async {
             let uploads = uploads.into_iter().map(upload::from_wire).collect::<Result<_, _>>()?;
             let tenant = TenantId::parse(&tenant)?;
             let budget = self.decode_budget.request_budget();
-            let results = self.local.ingester.get()?.upload(&tenant, uploads, &budget).await;
+            let results = self.local.ingester.get()?.upload(&tenant, uploads, &budget, Some(time_left)).await;
             Ok::<_, Fault>(results.into_iter().map(upload::result_to_wire).collect())
         };
         let results = stored.await.unwrap_or_else(|refused| {

@@ -99,12 +99,15 @@ impl Cluster {
         medians.iter().filter_map(|at| skews.get(*at).copied()).min_by_key(|skew| skew.unsigned_abs()).unwrap_or(0)
     }
 
-    /// Returns whether this ingester is probably cut off, so that others will soon take it over. A member counts as lost
-    /// after half the heartbeat timeout.
+    /// Returns whether a member has sent a heartbeat within half the timeout.
+    pub fn is_heard(&self, member: &Member) -> bool {
+        member.heartbeat_ms > 0 && self.silence(member) < self.heartbeat_timeout / 2
+    }
+
+    /// Returns whether this process hears so few members that it is probably cut off.
     pub fn is_in_minority(&self) -> bool {
         let members = self.members();
-        let (heard, lost): (Vec<_>, Vec<_>) =
-            members.iter().partition(|member| self.silence(member) < self.heartbeat_timeout / 2);
+        let (heard, lost): (Vec<_>, Vec<_>) = members.iter().partition(|member| self.is_heard(member));
         is_minority(&heard, &lost)
     }
 
@@ -126,7 +129,7 @@ impl Cluster {
 
     /// Returns the ring of the members that get new work: the active and healthy ones with the right bucket. If none is healthy,
     /// the ring contains all active members, because it is more likely that this process is partitioned than that all
-    /// others failed. Members that cannot use the bucket are left out in the same way.
+    /// others failed. Members that have withdrawn or cannot use the bucket are left out in the same way.
     ///
     /// The ring is cached until its members change, so their `heartbeat_ms` and `silence` may be old.
     pub fn ring(&self, role: Role) -> Arc<Ring> {
@@ -153,6 +156,9 @@ impl Cluster {
         }
         if active.iter().any(|m| self.is_healthy(m)) {
             active.retain(|m| self.is_healthy(m));
+        }
+        if active.iter().any(|m| !m.is_withdrawn) {
+            active.retain(|m| !m.is_withdrawn);
         }
         // Pushes may work without the bucket, and distributors rank the ingesters themselves.
         if !matches!(role, Role::Distributor | Role::Ingester) && active.iter().any(|m| !m.lacks_bucket) {

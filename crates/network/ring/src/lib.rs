@@ -24,5 +24,5 @@ pub use gossip::{Gossip, StaticGossip};
 pub use member::{Member, MemberState, PROTOCOL};
 pub use placement::{Placed, Placement};
 pub use ring::{Ring, TOKENS, key};
-pub use simulated::{SimulatedGossip, SimulatedNetwork};
+pub use simulated::{Partition, SimulatedGossip, SimulatedNetwork};
 pub use swim::SwimGossip;

@@ -42,7 +42,7 @@ impl fmt::Display for MemberState {
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
 /// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
 /// to other distributors, it sends its heartbeats to every member, and its findings know workloads and locks.
-/// 7: it reads version 2 of blocks.
+/// 7: it reads version 2 of blocks, and keeps the losses in an index.
 pub const PROTOCOL: u32 = 7;
 
 /// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the
@@ -90,6 +90,9 @@ pub struct Member {
     /// Its requests to the bucket have failed for some seconds.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub lacks_bucket: bool,
+    /// It is cut off, cannot call other members, or has a wrong clock.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_withdrawn: bool,
 }
 
 impl Member {

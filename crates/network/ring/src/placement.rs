@@ -4,6 +4,9 @@
 //! into shards, and gets another one when its rate exceeds the limit for one shard. A shard starts at the ingester that
 //! the ring selects. It moves only if its ingester is overloaded, or if another ingester has far less than the mean
 //! load.
+//!
+//! All services of a small tenant go to the ingester that the ring selects for the tenant, because each ingester of a tenant
+//! writes its own blocks and entries of the index.
 
 mod load;
 
@@ -36,6 +39,7 @@ const MAX_SERVICES: usize = 100_000;
 /// other ingesters.
 pub struct Placement {
     cluster: Arc<Cluster>,
+    small_tenant_rate: f64,
     state: Mutex<State>,
 }
 
@@ -46,7 +50,14 @@ struct State {
     loads: Vec<Load>,
     total: Load,
     services: HashMap<u64, Service>,
+    tenants: HashMap<u64, Tenant>,
     cleaned_ms: i64,
+}
+
+#[derive(Default)]
+struct Tenant {
+    load: Load,
+    is_large: bool,
 }
 
 #[derive(Default)]
@@ -81,13 +92,20 @@ impl Placed {
 
 impl Placement {
     pub fn new(cluster: Arc<Cluster>) -> Self {
-        Placement { cluster, state: Mutex::default() }
+        Placement { cluster, small_tenant_rate: 0.0, state: Mutex::default() }
+    }
+
+    /// Sets the rate up to which a tenant is small. It is the sum of the rates at all distributors.
+    #[must_use]
+    pub fn with_small_tenants(self, bytes_per_second: usize) -> Self {
+        Placement { small_tenant_rate: bytes_per_second as f64, ..self }
     }
 
     /// Chooses the ingester for a profile of `bytes`. `series` is the hash of its labels and selects the shard, so that
     /// a series stays on one shard.
     pub fn place(&self, tenant: &str, service: &str, series: u64, bytes: usize) -> Placed {
         let ring = self.cluster.ring(flamestore_config::Role::Ingester);
+        let tenant_key = key(&[tenant]);
         let key = key(&[tenant, service]);
         if ring.is_empty() {
             return Placed { ring, key, first: None };
@@ -99,6 +117,9 @@ impl Placement {
             state.change_ring(&ring);
         }
         state.clean(now);
+        if state.place_if_small(tenant_key, bytes as f64, self.small_tenant_rate / distributors as f64, now) {
+            return Placed { ring, key: tenant_key, first: None };
+        }
         let first = state.place(key, series, bytes as f64, MIN_SHARD_BYTES_PER_SECOND / distributors as f64, now);
         drop(state);
         Placed { ring, key, first }
@@ -137,6 +158,27 @@ impl State {
         }
         self.cleaned_ms = now;
         self.services.retain(|_, service| !service.load.is_idle(now));
+        self.tenants.retain(|_, tenant| !tenant.load.is_idle(now));
+    }
+
+    /// Counts a profile for its tenant. If the tenant is small, also counts it for the tenant's ingester, and returns true.
+    fn place_if_small(&mut self, key: u64, bytes: f64, max_rate: f64, now: i64) -> bool {
+        if max_rate == 0.0 {
+            return false;
+        }
+        if self.tenants.len() < MAX_SERVICES || self.tenants.contains_key(&key) {
+            let tenant = self.tenants.entry(key).or_default();
+            tenant.load.add(bytes, now);
+            tenant.is_large = tenant.load.rate(now) > if tenant.is_large { SHRINK * max_rate } else { max_rate };
+            if tenant.is_large {
+                return false;
+            }
+        }
+        self.total.add(bytes, now);
+        if let Some(owner) = self.ring.owner_indices(key).next() {
+            self.loads[owner].add(bytes, now);
+        }
+        true
     }
 
     /// Returns the index of the member for the profile. `None` means that the ring decides.
@@ -225,6 +267,26 @@ fn member_with_capacity(ring: &Ring, key: u64, shard: usize, loads: &[Load], rat
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_tenant_has_one_ingester_while_it_is_small() {
+        let clock = flamestore_clock::ManualClock::at_nanos(0);
+        let members = ["a", "b", "c"].map(crate::testing::ingester);
+        let gossip = Arc::new(crate::StaticGossip::new(members, clock.clone()));
+        let cluster = Arc::new(Cluster::new(gossip, clock, std::time::Duration::from_secs(60)));
+        let placement = Placement::new(cluster).with_small_tenants(1000);
+        let ingesters = |tenants: &[String], bytes: usize| {
+            let place =
+                |(tenant, service): (&String, u64)| placement.place(tenant, &service.to_string(), service, bytes);
+            let placed = tenants.iter().flat_map(|tenant| (0..30).map(move |service| (tenant, service))).map(place);
+            std::collections::HashSet::<String>::from_iter(placed.map(|it| it.members().next().unwrap().id.clone()))
+                .len()
+        };
+        let tenants: Vec<String> = (0..30).map(|number| format!("team-{number}")).collect();
+        assert!(tenants.chunks(1).all(|tenant| ingesters(tenant, 100) == 1));
+        assert_eq!(ingesters(&tenants, 100), 3);
+        assert_eq!(ingesters(&tenants[..1], 100_000), 3);
+    }
 
     #[test]
     fn shards_are_added_at_a_higher_rate_than_they_are_removed() {

@@ -20,7 +20,20 @@ pub struct SimulatedNetwork {
 struct Node {
     table: Table,
     me: Mutex<Option<Member>>,
-    is_partitioned: Mutex<bool>,
+    partition: Mutex<Partition>,
+}
+
+/// The directions in which the gossip of a node is lost.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Partition {
+    pub is_deaf: bool,
+    pub is_mute: bool,
+}
+
+impl Partition {
+    fn both(is_partitioned: bool) -> Self {
+        Partition { is_deaf: is_partitioned, is_mute: is_partitioned }
+    }
 }
 
 /// One process in a [`SimulatedNetwork`].
@@ -41,7 +54,7 @@ impl SimulatedNetwork {
 
     /// Like [`SimulatedNetwork::node`], for a process with its own clock.
     pub fn node_with_clock(self: &Arc<Self>, clock: Arc<dyn Clock>) -> Arc<SimulatedGossip> {
-        let node = Arc::new(Node { table: Table::new(clock), me: Mutex::default(), is_partitioned: Mutex::default() });
+        let node = Arc::new(Node { table: Table::new(clock), me: Mutex::default(), partition: Mutex::default() });
         self.nodes.lock().push(node.clone());
         self.exchange();
         Arc::new(SimulatedGossip { network: self.clone(), node })
@@ -61,7 +74,7 @@ impl SimulatedNetwork {
     pub fn set_partitioned(&self, id: &str, is_partitioned: bool) {
         for node in &*self.nodes.lock() {
             if node.me.lock().as_ref().is_some_and(|me| me.id == id) {
-                *node.is_partitioned.lock() = is_partitioned;
+                *node.partition.lock() = Partition::both(is_partitioned);
             }
         }
         self.exchange();
@@ -69,9 +82,9 @@ impl SimulatedNetwork {
 
     fn exchange(&self) {
         let nodes = self.nodes.lock();
-        let connected: Vec<_> = nodes.iter().filter(|node| !*node.is_partitioned.lock()).collect();
-        let entries: Vec<_> = connected.iter().flat_map(|node| node.table.entries()).collect();
-        for node in connected {
+        let heard = nodes.iter().filter(|node| !node.partition.lock().is_mute);
+        let entries: Vec<_> = heard.flat_map(|node| node.table.entries()).collect();
+        for node in nodes.iter().filter(|node| !node.partition.lock().is_deaf) {
             for entry in &entries {
                 node.table.merge(entry.clone());
             }
@@ -80,9 +93,8 @@ impl SimulatedNetwork {
 }
 
 impl SimulatedGossip {
-    /// Partitions this node from the others, or reconnects it.
-    pub fn set_partitioned(&self, is_partitioned: bool) {
-        *self.node.is_partitioned.lock() = is_partitioned;
+    pub fn set_partition(&self, partition: Partition) {
+        *self.node.partition.lock() = partition;
         self.network.exchange();
     }
 

@@ -8,6 +8,8 @@ use http::header::ACCEPT;
 pub struct Capabilities {
     /// Whether responses may contain UTF-8 label names, which the legacy rules of Prometheus do not allow.
     pub allow_utf8_label_names: bool,
+    /// Whether the client reads the headers of partial responses, so that their bodies need no mark.
+    pub reads_partial_headers: bool,
 }
 
 /// Parses all `Accept` headers. Returns `None` if one of them is not a list of media types.
@@ -48,6 +50,8 @@ fn media_type(entry: &str, capabilities: &mut Capabilities) -> Option<()> {
         fits.then_some(())?;
         if name.eq_ignore_ascii_case("allow-utf8-labelnames") {
             capabilities.allow_utf8_label_names |= quoted.unwrap_or(value) == "true";
+        } else if name.eq_ignore_ascii_case("reads-partial-headers") {
+            capabilities.reads_partial_headers |= quoted.unwrap_or(value) == "true";
         }
     }
     Some(())

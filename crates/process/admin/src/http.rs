@@ -18,6 +18,7 @@ use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Tenants, plain_response};
 use serde::{Deserialize, Serialize};
 
 use crate::admin::Admin;
+use crate::losses;
 
 impl Admin {
     /// The routes. They require the tenant that the rpc layer reads from the request.
@@ -25,6 +26,8 @@ impl Admin {
         HttpRoutes::new()
             .get("/api/v1/blocks", Access::Read, blocks)
             .post("/api/v1/blocks/{id}/release", Access::Manage, release)
+            .get("/api/v1/losses", Access::Read, losses::list)
+            .post("/api/v1/losses/accept", Access::Manage, losses::accept)
             .get("/api/v1/retention/plan", Access::Read, retention_plan)
             .get("/api/v1/delete", Access::Read, deletions)
             .post("/api/v1/delete", Access::Manage, delete)

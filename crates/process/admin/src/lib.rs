@@ -7,6 +7,7 @@ pub mod delete;
 pub mod deletion_clock;
 mod history;
 mod http;
+mod losses;
 mod process;
 pub mod receipt;
 mod remove;

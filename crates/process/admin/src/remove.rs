@@ -102,9 +102,11 @@ pub(crate) fn clear(snapshot: &mut Snapshot, now_ms: i64) {
             bytes,
             origins,
             evicted_before_nanos: None,
+            max_time_nanos: None,
         });
     }
     snapshot.dead.sort_by_key(|dead| dead.ulid);
     snapshot.deletions.retain(is_removal);
     snapshot.holes.clear();
+    snapshot.losses.clear();
 }

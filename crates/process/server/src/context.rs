@@ -27,6 +27,7 @@ use crate::memory::{self, Memory};
 use crate::metrics::{self, BucketRecorder, DebuginfoMetrics, QueueMetrics};
 use crate::outbound::Outbound;
 use crate::role::RoleSpec;
+use crate::withdrawal::Standing;
 
 /// Conversions of debug information use at most half of the cores, and at most this many.
 const MAX_CONVERSIONS: usize = 4;
@@ -71,6 +72,7 @@ pub struct Context {
     /// `None` without `auth.file`.
     pub(crate) authenticator: Option<Arc<Authenticator>>,
     pub(crate) membership: Membership,
+    pub(crate) standing: Standing,
     pub(crate) decode_budget: Arc<DecodeBudget>,
     pub(crate) opened_bucket: OnceLock<Bucket>,
     shared: Mutex<Extensions>,
@@ -116,6 +118,7 @@ impl Context {
             cluster: membership.cluster.clone(),
             is_standalone: gossip.is_none(),
             local_store: HandlerSlot::default(),
+            standing: Standing::default(),
             opened_bucket: OnceLock::new(),
             shared: Mutex::new(shared),
             opened_debuginfo: OnceLock::new(),

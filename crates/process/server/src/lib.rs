@@ -35,6 +35,7 @@ mod system;
 mod targets;
 mod trust;
 mod version;
+mod withdrawal;
 
 pub use absent_writers::silent_member;
 pub use context::{Context, Host};

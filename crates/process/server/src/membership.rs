@@ -74,6 +74,11 @@ impl Membership {
         self.cluster.gossip().publish(self.me()).await;
     }
 
+    pub(crate) async fn announce_withdrawal(&self, is_withdrawn: bool) {
+        self.me.lock().is_withdrawn = is_withdrawn;
+        self.cluster.gossip().publish(self.me()).await;
+    }
+
     pub(crate) async fn announce_bucket(&self, is_lacking: bool) {
         self.me.lock().lacks_bucket = is_lacking;
         self.cluster.gossip().publish(self.me()).await;

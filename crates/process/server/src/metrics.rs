@@ -41,8 +41,8 @@ metrics! {
 metrics! {
     /// Every process can retire an ingester.
     pub struct LossMetrics("write-ahead log") {
-        /// Events that may have lost acknowledged profiles: retirements without a copy of the log, takeovers of an
-        /// async copy, damaged logs, and indexes that went back under an ingester.
+        /// Events that may have lost acknowledged profiles: retirements without a copy of the log, takeovers of the
+        /// async copy of a single process, damaged logs, and indexes that went back under an ingester.
         lost_total: Counter = "flamestore_wal_lost_total";
     }
 }

@@ -19,7 +19,7 @@ use tokio_util::sync::CancellationToken;
 use crate::context::{Context, Host};
 use crate::metrics::{ProcessMetrics, RingMetrics};
 use crate::role::{Component, RoleSpec};
-use crate::{absent_writers, bucket_health, same_bucket, services};
+use crate::{absent_writers, bucket_health, same_bucket, services, withdrawal};
 
 /// Interval between updates of `/ready` and of gauges.
 pub(crate) const TICK: Duration = Duration::from_millis(500);
@@ -108,6 +108,8 @@ impl Node {
             () = absent_writers::run(&self.context) => {}
             () = Periodic::pausing(TICK).run(|| async { peers.check(&cluster.members()).await }) => {}
             () = bucket_health::run(&self.context) => {}
+            () = same_bucket::keep_id(&self.context) => {}
+            () = withdrawal::run(&self.context) => {}
             () = Periodic::pausing(RING_TICK).run(|| async { ring.update(cluster, &me) }) => {}
         }
         tracing::info!("stopping");
@@ -154,6 +156,7 @@ impl Node {
 
     fn ready(&self) -> Result<(), Fault> {
         self.components.iter().try_for_each(|component| component.ready())?;
+        self.context.standing.ready()?;
         let missing = self.needed_roles.iter().find(|role| self.context.cluster.ring(**role).is_empty());
         missing.map_or(Ok(()), |role| Err(no_member(*role)))
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use flamestore_config::RuntimeFiles;
-use flamestore_config::runtime::Reload;
+use flamestore_config::runtime::{Reload, short_retention, warnings};
 use flamestore_model::Fault;
 use flamestore_tasks::try_blocking;
 use flamestore_telemetry::metrics::{TENANT, metrics};
@@ -45,6 +45,9 @@ pub(crate) async fn load(context: &Arc<Context>) -> Result<Watched, Fault> {
     for file in sources.iter().filter(|file| file.is_unprotected()) {
         tracing::warn!(%file, "runtime_config.file has no TLS: anybody on the way can change limits and retention");
     }
+    if let Some(warning) = short_retention(context.overrides.defaults()) {
+        tracing::warn!("limits: {warning}");
+    }
     let metrics = context.metrics.get::<RuntimeMetrics>();
     for (name, value) in context.overrides.defaults().numbers() {
         metrics.defaults.with([name]).set(value);
@@ -72,9 +75,18 @@ impl Reloadable for Runtime {
 impl Runtime {
     /// Returns whether the texts have changed.
     fn apply(&self, texts: &[(String, String)]) -> Result<bool, Fault> {
+        let had_tenants = !self.context.overrides.tenants().is_empty();
         let Reload::Replaced { hash } = self.files.lock().apply(texts)? else { return Ok(false) };
         let (metrics, overrides) = (&self.metrics, &self.context.overrides);
         let tenants = overrides.tenants();
+        if tenants.is_empty() && (had_tenants || texts.iter().all(|(_, text)| text.trim().is_empty())) {
+            tracing::warn!(
+                "runtime_config.file is empty: all tenants have the default limits, including the default retention"
+            );
+        }
+        for warning in warnings(overrides, self.context.config.multitenancy_enabled) {
+            tracing::warn!("{warning}");
+        }
         metrics.runtime_config_hash.clear();
         metrics.runtime_config_hash.with([&format!("{hash:016x}")]).set(1);
         metrics.overrides.clear();

@@ -4,35 +4,87 @@
 use std::time::Duration;
 
 use flamestore_model::Fault;
-use flamestore_objstore::is_disk_full;
-use flamestore_recovery::bucket_id;
+use flamestore_objstore::{Bucket, is_disk_full};
+use flamestore_recovery::{bucket_id, new_bucket_id, offer_bucket_id};
+use flamestore_ring::{Member, MemberState, Role};
 
 use crate::context::Context;
+use crate::node::TICK;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Maximum wait for the first other member. The first process of a cluster has none.
 const JOIN_WAIT: Duration = Duration::from_secs(1);
 /// Time in which other processes that are starting may outvote those with another bucket.
 const VOTE_WAIT: Duration = Duration::from_secs(10);
+/// Time in which the members restore a missing id.
+const RESTORE_WAIT: Duration = Duration::from_secs(5);
+/// Interval at which ingesters check that the id still exists.
+const KEEP_INTERVAL: Duration = Duration::from_secs(60);
 
-/// Adds the id of the bucket to the record of this process, if it uses one.
-pub(crate) async fn identify(context: &Context) -> Result<(), Fault> {
-    let Some(bucket) = context.opened_bucket.get().filter(|_| !context.is_standalone) else { return Ok(()) };
-    match bucket_id(bucket, &*context.rng).await {
-        Err(fault) if is_disk_full(&fault) => Ok(()),
-        id => id.map(|id| context.membership.set_bucket(id)),
-    }
+fn shared_bucket(context: &Context) -> Option<&Bucket> {
+    context.opened_bucket.get().filter(|_| !context.is_standalone)
 }
 
-/// Waits for the member table, and then checks the bucket.
+/// Adds the id of the bucket to the record of this process, if it uses a bucket that has one.
+pub(crate) async fn identify(context: &Context) -> Result<(), Fault> {
+    if let Some(bucket) = shared_bucket(context)
+        && let Some(id) = bucket_id(bucket).await?
+    {
+        context.membership.set_bucket(id);
+    }
+    Ok(())
+}
+
+/// Waits for the member table, gives the bucket an id if it has none, and then checks the bucket.
 pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
-    if !context.me().bucket.is_empty() && !context.config.memberlist.join_members.is_empty() {
+    let Some(bucket) = shared_bucket(context) else { return Ok(()) };
+    if !context.config.memberlist.join_members.is_empty() {
         let mut changes = context.cluster.gossip().changed();
         // Not `wait_for`: its predicate holds the lock of the channel, and the member table sends under its own lock.
         let joined = async { while context.cluster.members().len() <= 1 && changes.changed().await.is_ok() {} };
         let _ = tokio::time::timeout(JOIN_WAIT, joined).await;
     }
+    let started = context.clock.monotonic_nanos();
+    // The members restore their id when they see this process. It appears only if the bucket is theirs.
+    while context.me().bucket.is_empty()
+        && context.cluster.bucket().is_some()
+        && context.clock.since(started) < RESTORE_WAIT
+    {
+        tokio::time::sleep(TICK).await;
+        identify(context).await?;
+    }
+    if context.me().bucket.is_empty() {
+        match offer_bucket_id(bucket, new_bucket_id(&*context.rng)).await {
+            Err(fault) if is_disk_full(&fault) => {}
+            id => context.membership.set_bucket(id?),
+        }
+    }
+    context.membership.announce(MemberState::Joining).await;
     check(context).await
+}
+
+/// Writes the id again if it is gone, as after a lifecycle rule or a restore. Works until the future is dropped.
+pub(crate) async fn keep_id(context: &Context) {
+    let Member { bucket: id, roles, .. } = context.me();
+    let Some(bucket) = shared_bucket(context).filter(|_| !id.is_empty()) else { return std::future::pending().await };
+    let mut checked = context.clock.monotonic_nanos();
+    loop {
+        tokio::time::sleep(TICK).await;
+        let is_asking = |member: &Member| {
+            member.state == MemberState::Joining && member.bucket.is_empty() && context.cluster.is_heard(member)
+        };
+        let is_due = roles.contains(&Role::Ingester) && context.clock.since(checked) >= KEEP_INTERVAL;
+        if !is_due && !context.cluster.members().iter().any(is_asking) {
+            continue;
+        }
+        checked = context.clock.monotonic_nanos();
+        // After a failure, the next check tries again.
+        if matches!(bucket_id(bucket).await, Ok(None)) && offer_bucket_id(bucket, id.clone()).await.is_ok() {
+            tracing::warn!(
+                "restored the id of the bucket, which was deleted: check that no lifecycle rule expires its objects"
+            );
+        }
+    }
 }
 
 /// Checks the bucket of a process that did not open it at the start. Returns false if no member has told its bucket yet.
@@ -41,7 +93,7 @@ pub(crate) async fn check_late(context: &Context) -> Result<bool, Fault> {
         return Ok(true);
     }
     let Some(other) = context.cluster.bucket() else { return Ok(false) };
-    let own = bucket_id(&context.bucket()?, &*context.rng).await?;
+    let own = bucket_id(&context.bucket()?).await?.unwrap_or_else(|| "none".into());
     if own != other {
         return Err(Fault::unavailable(format!(
             "storage.*: this process uses another bucket or prefix (id {own}) than the members of its cluster (id {other}): \

@@ -133,6 +133,15 @@ async fn the_public_port_serves_http_1_and_grpc() {
 }
 
 #[tokio::test]
+async fn a_client_that_sends_a_whole_large_body_first_gets_its_refusal() {
+    let server = start(|_| ()).await;
+    let mut stream = TcpStream::connect(server.http).await.unwrap();
+    stream.write_all(&post(&vec![0; 300 << 20])).await.unwrap();
+    let response = read_response(&mut stream).await;
+    assert!(response.starts_with("HTTP/1.1 413") && response.contains("connection: close"), "{response}");
+}
+
+#[tokio::test]
 async fn a_stop_finishes_active_requests_and_refuses_new_connections() {
     let mut server = start(|_| ()).await;
     let mut active = TcpStream::connect(server.http).await.unwrap();

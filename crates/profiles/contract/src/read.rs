@@ -158,6 +158,11 @@ impl Query {
         }
     }
 
+    /// The time range of the selection.
+    pub fn range(&self) -> Option<TimeRange> {
+        self.select().map(|select| select.range)
+    }
+
     pub fn select_mut(&mut self) -> Option<&mut Select> {
         match self {
             Query::Spans(SpanQuery { select, .. }) | Query::Cost { select, .. } => Some(select),

@@ -20,12 +20,13 @@ pub struct UploadStore {
 }
 
 impl UploadStore {
-    /// Returns one result for each upload, in order.
+    /// Returns one result for each upload, in order. `turn` is dropped when all uploads are decoded.
     pub async fn store(
         &self,
         tenant: &TenantId,
         uploads: Vec<Upload>,
         request_budget: &RequestBudget,
+        turn: impl Send,
     ) -> Vec<UploadResult> {
         let limits = self.overrides.of(tenant);
         let preparer = Preparer { limits: &limits, clock: &self.clock, rng: &*self.rng, request_budget };
@@ -62,6 +63,7 @@ impl UploadStore {
                 Err(fault) => result.refuse(fault.at(format_args!("profile {index} of the push")), sizes[at]),
             }
         }
+        drop(turn);
         let stored = if profiles.is_empty() { Vec::new() } else { self.ingester.push(tenant, profiles).await };
         let mut of_parts = stored.into_iter();
         for (at, parts, _reservation) in accepted {

@@ -43,6 +43,8 @@ pub struct Caller {
     pub limits: Arc<QueryLimits>,
     /// Whether the client accepts label names with characters other than ASCII letters, digits and underscores.
     pub utf8_names: bool,
+    /// Whether the client learns from `report` that an answer is partial. Otherwise the body must say so.
+    pub reads_report: bool,
     /// Receives what the requests of the caller have read and missed.
     pub report: QueryReport,
 }
@@ -51,7 +53,7 @@ impl Caller {
     /// `tenants` must not be empty.
     pub fn new(queriers: Arc<dyn Queriers>, tenants: &[TenantId]) -> Self {
         let limits = Arc::new(queriers.limits(tenants));
-        Caller { queriers, limits, utf8_names: true, report: QueryReport::default() }
+        Caller { queriers, limits, utf8_names: true, reads_report: true, report: QueryReport::default() }
     }
 
     /// Returns a caller whose requests give way to those of people.

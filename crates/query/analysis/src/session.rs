@@ -11,7 +11,7 @@ use flamestore_contract::{
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
 use flamestore_model::{Fault, FaultId, Missing, QueryReport, Reads, Select, TenantId, TimeRange};
-use flamestore_tasks::blocking;
+use flamestore_tasks::{Priority, blocking};
 use futures::{StreamExt, TryStreamExt};
 
 use crate::caller::RemoteQuerier;
@@ -224,13 +224,17 @@ impl Session {
 
     /// Adds what an answer has read and missed to the report. Fails if the tenant refuses answers that lack data.
     pub(crate) fn note<T>(&self, tenant: &TenantLimits, answer: &Answer<T>) -> Result<(), Fault> {
-        let missing = &answer.completeness;
+        // Rules and findings would otherwise stall at a loss until an operator accepts it.
+        let missing = &match self.limits.priority {
+            Priority::Interactive => answer.completeness.clone(),
+            Priority::Background => answer.completeness.without_losses(),
+        };
         if missing.lacks_data() && tenant.fails_if_partial {
             let message =
                 format!("the result would be incomplete (limits.fail_partial_queries): cannot read {missing}");
             return Err(Fault::of(FaultId::PartialResult, message));
         }
-        self.lacks_data.fetch_or(missing.lacks_data(), Ordering::Relaxed);
+        self.lacks_data.fetch_or(missing.without_losses().lacks_data(), Ordering::Relaxed);
         self.report.add(answer.reads, missing);
         Ok(())
     }

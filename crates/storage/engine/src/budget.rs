@@ -35,17 +35,19 @@ pub(crate) async fn admit(
         reserved = budget.reserve(bytes, max_wait) => reserved,
         never = waiting => never,
     };
-    reserved.ok_or_else(|| {
-        Fault::of(
-            FaultId::MemoryFull,
-            format!(
-                "profiles that are not in blocks yet hold {} of {} bytes of memory, and no room came free in {max_wait:?}: the \
-                 bucket is slow or down, or ingester.max_head_bytes is too small for what is pushed; try again later",
-                budget.used_bytes(),
-                budget.max_bytes()
-            ),
-        )
-    })
+    reserved.ok_or_else(|| no_room(budget, max_wait))
+}
+
+pub(crate) fn no_room(budget: &Budget, waited: Duration) -> Fault {
+    Fault::of(
+        FaultId::MemoryFull,
+        format!(
+            "profiles that are not in blocks yet hold {} of {} bytes of memory, and no room came free in {waited:.1?}: the \
+             bucket is slow or down, or ingester.max_head_bytes is too small for what is pushed; try again later",
+            budget.used_bytes(),
+            budget.max_bytes()
+        ),
+    )
 }
 
 #[cfg(test)]

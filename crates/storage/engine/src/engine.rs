@@ -10,9 +10,9 @@ use flamestore_contract::{
     Answer, AnswerSender, BlockSize, FoundSummary, Ingester, Presence, Pushed, PushedProfile, Query, Reader,
     ResultCache, SummarySearch,
 };
-use flamestore_index::{LocalStore, Snapshot};
+use flamestore_index::{LocalStore, Loss, Snapshot};
 use flamestore_memory::Budget;
-use flamestore_model::{Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Hole, Missing, ProfileId, Select, TenantId};
 use flamestore_objstore::Bucket;
 use flamestore_recovery::WriterRecord;
 use flamestore_scan::{ReadContext, ReadSnapshot};
@@ -250,6 +250,11 @@ impl Engine {
         store.wal.ready().map_err(|fault| store.explain_log_failure(fault))
     }
 
+    /// Fails at once while the memory for profiles stays full, so that a push need not be decoded and wait to learn that.
+    pub fn check_memory(&self) -> Result<(), Fault> {
+        self.started()?.check_memory()
+    }
+
     /// All zeros before the start.
     pub fn stats(&self) -> EngineStats {
         self.store().map(|store| store.stats()).unwrap_or_default()
@@ -278,7 +283,10 @@ impl Reader for Engine {
     async fn read(&self, tenant: &TenantId, queries: &[Query], out: &AnswerSender) -> Result<(), Fault> {
         let store = self.started()?;
         let snapshot = store.snapshot(tenant);
-        let missing = self.missing.read().iter().map(|ingester| Missing::ingester(ingester)).collect();
+        let mut missing: Completeness =
+            self.missing.read().iter().map(|ingester| Missing::ingester(ingester)).collect();
+        let ranges = queries.iter().filter_map(Query::range);
+        missing.add_if(Loss::any_overlaps(&store.index_summaries(tenant).losses, ranges), Missing::Lost);
         store.read_lacking(tenant, snapshot, &missing, queries, out).await
     }
 
@@ -288,7 +296,7 @@ impl Reader for Engine {
         search: SummarySearch<'_>,
     ) -> Result<Answer<Vec<FoundSummary>>, Fault> {
         let store = self.started()?;
-        let index = store.state.read().blocks.get(tenant).map(|known| known.summaries.clone()).unwrap_or_default();
+        let index = store.index_summaries(tenant);
         let all = index.listed.iter().chain(index.recent.iter().filter(|_| search.with_recent));
         let listed: Vec<_> = all.filter(|it| it.info.window().overlaps(search.range)).cloned().collect();
         if listed.is_empty() || !self.missing.read().is_empty() {
@@ -297,10 +305,10 @@ impl Reader for Engine {
         let snapshot = store.snapshot(tenant);
         let new = snapshot.blocks.iter().filter(|it| it.meta().level == 0 && !index.flushes.contains(&it.meta().ulid));
         let blocks = Arc::new(new.cloned().collect());
-        store
-            .reads
-            .summaries(tenant, listed, &store.reads.reader(ReadSnapshot { blocks, ..snapshot }), search.select)
-            .await
+        let unlisted = store.reads.reader(ReadSnapshot { blocks, ..snapshot });
+        let mut found = store.reads.summaries(tenant, listed, &unlisted, search.select).await?;
+        found.completeness.add_if(Loss::any_overlaps(&index.losses, std::iter::once(search.range)), Missing::Lost);
+        Ok(found)
     }
 
     async fn block_sizes(&self, tenant: &TenantId, select: &Select, max_blocks: usize) -> Option<Vec<BlockSize>> {
@@ -315,8 +323,7 @@ impl Reader for Engine {
     }
 
     async fn holes(&self, tenant: &TenantId) -> Result<Vec<Hole>, Fault> {
-        let index = self.started()?.state.read().blocks.get(tenant).map(|known| known.summaries.clone());
-        Ok(index.unwrap_or_default().holes.clone())
+        Ok(self.started()?.index_summaries(tenant).holes.clone())
     }
 }
 

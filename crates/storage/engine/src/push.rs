@@ -12,7 +12,7 @@ use flamestore_pprof::{Normalized, declared_bytes, decode, normalize};
 use flamestore_tasks::blocking;
 
 use crate::active_series::SampleLabels;
-use crate::budget::admit;
+use crate::budget::{admit, no_room};
 use crate::duplicates::LivePush;
 use crate::epoch::{Epoch, Guard};
 use crate::log_copy::LogCopier;
@@ -32,6 +32,8 @@ const LARGE_PUSH_SHARE: usize = 4;
 const MAX_INLINE_APPLY_BYTES: usize = 1 << 20;
 /// The same limit for decoding, in decompressed bytes.
 const MAX_INLINE_DECODE_BYTES: usize = 256 << 10;
+/// The memory does not count as full while this share of it is free, even if a large push has found no room.
+const FULL_SHARE: usize = 16;
 const IMPORT_POLL: Duration = Duration::from_millis(10);
 /// Queries alone cannot stall an import.
 const MAX_IMPORT_WAIT: Duration = Duration::from_millis(500);
@@ -56,6 +58,16 @@ impl Store {
             results.append(&mut self.push_batch(tenant, batch, live, &mut syncing).await);
         }
         (results, syncing)
+    }
+
+    /// Fails if the last push has waited for memory in vain, and there is still none.
+    pub(crate) fn check_memory(&self) -> Result<(), Fault> {
+        let lacking = self.lacking_bytes.load(Ordering::Relaxed);
+        if lacking == 0 || self.budget.has_room(lacking) {
+            return Ok(());
+        }
+        self.cut_for_memory(true);
+        Err(no_room(&self.budget, self.config.max_push_wait))
     }
 
     /// Lets an import wait for queries, and for a flush. While that runs, the free memory belongs to live pushes.
@@ -161,7 +173,10 @@ impl Store {
         let undecoded = profiles.iter().filter(|p| p.decoded.is_none());
         let to_decode: usize = undecoded.map(|p| declared_bytes(&p.raw).max(p.raw.len())).sum();
         let make_room = |has_waited| self.cut_for_memory(has_waited);
-        let reservation = admit(&self.budget, needs, self.config.max_push_wait, make_room).await?;
+        let admitted = admit(&self.budget, needs, self.config.max_push_wait, make_room).await;
+        let lacking = if admitted.is_ok() { 0 } else { needs.min(self.budget.max_bytes() / FULL_SHARE) };
+        self.lacking_bytes.store(lacking, Ordering::Relaxed);
+        let reservation = admitted?;
         let decode_all = move || profiles.into_iter().map(decode_one).collect::<Vec<_>>();
         let decoded = if to_decode <= MAX_INLINE_DECODE_BYTES { decode_all() } else { blocking(decode_all).await? };
         Ok((decoded, needs, reservation))

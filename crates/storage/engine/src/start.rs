@@ -98,6 +98,7 @@ impl Engine {
             flushed_below: flushed_below.into(),
             needs_trim: false.into(),
             has_flush_failed: false.into(),
+            lacking_bytes: 0.into(),
             log_space_bytes: u64::MAX.into(),
             closing: false.into(),
         });

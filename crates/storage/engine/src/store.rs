@@ -2,7 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use flamestore_block::summary::ListedSummary;
@@ -75,6 +75,8 @@ pub(crate) struct Store {
     pub(crate) needs_trim: AtomicBool,
     /// Whether the last attempt to flush has failed.
     pub(crate) has_flush_failed: AtomicBool,
+    /// The memory for which the last push has waited in vain. 0 if it has got its memory.
+    pub(crate) lacking_bytes: AtomicUsize,
     /// See [`crate::log_space`].
     pub(crate) log_space_bytes: AtomicU64,
     pub(crate) closing: AtomicBool,
@@ -101,26 +103,27 @@ pub(crate) struct TenantBlocks {
     pub(crate) summaries: Arc<IndexSummaries>,
 }
 
-/// The summaries of the last known index.
+/// The summaries of the last known index, and its record of gaps.
 #[derive(Default)]
 pub(crate) struct IndexSummaries {
     pub(crate) listed: Vec<ListedSummary>,
     pub(crate) recent: Vec<ListedSummary>,
     pub(crate) holes: Vec<Hole>,
+    pub(crate) losses: Vec<flamestore_index::Loss>,
     /// The flushed blocks that this index knows.
     pub(crate) flushes: HashSet<Ulid>,
 }
 
 impl IndexSummaries {
     pub(crate) fn is_empty(&self) -> bool {
-        self.listed.is_empty() && self.recent.is_empty() && self.holes.is_empty()
+        self.listed.is_empty() && self.recent.is_empty() && self.holes.is_empty() && self.losses.is_empty()
     }
 
     pub(crate) fn of(index: &flamestore_index::Snapshot) -> Arc<Self> {
         let listed = index.summaries_in(TimeRange::ALL);
         let recent = index.recent_summaries_in(TimeRange::ALL);
         let flushes = index.blocks.iter().filter(|meta| meta.level == 0).map(|meta| meta.ulid).collect();
-        Arc::new(IndexSummaries { listed, recent, holes: index.holes.clone(), flushes })
+        Arc::new(IndexSummaries { listed, recent, holes: index.holes.clone(), losses: index.losses.clone(), flushes })
     }
 }
 
@@ -130,6 +133,10 @@ impl Store {
         let epochs = state.flushing.iter().chain([&state.current]);
         let TenantBlocks { blocks, partial, .. } = state.blocks.get(tenant).cloned().unwrap_or_default();
         ReadSnapshot { heads: epochs.filter_map(|epoch| Some(epoch.get(tenant)? as _)).collect(), blocks, partial }
+    }
+
+    pub(crate) fn index_summaries(&self, tenant: &TenantId) -> Arc<IndexSummaries> {
+        self.state.read().blocks.get(tenant).map(|known| known.summaries.clone()).unwrap_or_default()
     }
 
     /// Answers queries from a snapshot, and marks all answers with `missing`.
@@ -264,7 +271,7 @@ impl Store {
                 let hidden = hidden.get(&block.meta().ulid).cloned().unwrap_or_default();
                 *block = Arc::new(block.hiding(hidden));
             }
-            if !blocks.is_empty() || !summaries.listed.is_empty() || state.blocks.contains_key(tenant) {
+            if !blocks.is_empty() || !summaries.is_empty() || state.blocks.contains_key(tenant) {
                 state.blocks.insert(tenant.clone(), TenantBlocks { blocks: Arc::new(blocks), summaries, ..before });
             }
             let flushed = |epoch: &&Arc<Epoch>| origins.contains(&self.origin_of(epoch));

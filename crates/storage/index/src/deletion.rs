@@ -115,6 +115,18 @@ impl Snapshot {
         }
     }
 
+    /// Makes the requests apply to a restored block that were made while it was marked, and therefore do not name it.
+    pub(crate) fn apply_later_deletions(&mut self, restored: &Meta) {
+        for deletion in &mut self.deletions {
+            if restored.origins().iter().all(|origin| origin.epoch < deletion.before_epoch)
+                && restored.range().overlaps(deletion.range())
+                && !restored.deletions.contains(&deletion.id)
+            {
+                deletion.apply_to(restored.ulid);
+            }
+        }
+    }
+
     /// Applies the requests of a rebuilt index to late blocks, which their stored form does not name. `older` is the last
     /// readable snapshot. Epochs alone cannot tell these blocks from later ones of an ingester whose clock is behind.
     pub(crate) fn apply_deletions_since(&mut self, older: &Snapshot, live: &[Meta]) {

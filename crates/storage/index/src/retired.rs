@@ -4,10 +4,11 @@
 //! missed apply to its blocks. It removes its entry when all of them are listed.
 
 use flamestore_block::{Meta, Origin};
-use flamestore_model::Fault;
+use flamestore_model::{Fault, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
 
+use crate::losses::LostPart;
 use crate::snapshot::Snapshot;
 use crate::store::Index;
 use crate::writers::{PARALLEL_METAS, PARALLEL_TENANTS, Writer};
@@ -36,10 +37,15 @@ impl Snapshot {
 
     pub fn end_retirement(&mut self, ingester: &str) {
         self.retired.retain(|retired| retired.ingester != ingester);
+        self.end_loss(&LostPart::Log(ingester.to_owned()));
     }
 
-    fn retire(&mut self, Writer { ingester, from_epoch, .. }: Writer, is_complete: bool, now_ms: i64) {
+    fn retire(&mut self, Writer { ingester, from_epoch, from_nanos }: Writer, is_complete: bool, now_ms: i64) {
         self.remove_writer(&ingester);
+        if !is_complete {
+            let range = TimeRange { from_nanos: from_nanos.unwrap_or(0), to_nanos: now_ms.saturating_mul(1_000_000) };
+            self.add_loss(LostPart::Log(ingester.clone()), range);
+        }
         self.retired.retain(|retired| now_ms.saturating_sub(retired.removed_ms) < KEEP_MS);
         if !self.is_retired(&ingester) {
             let removed_in = self.seq + 1;

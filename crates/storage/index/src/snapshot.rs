@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::brief::Brief;
 use crate::deletion::Deletion;
+use crate::losses::{Loss, LostPart};
 use crate::retired::Retired;
 use crate::writers::Writer;
 
@@ -64,6 +65,9 @@ pub struct Snapshot<B = Meta> {
     /// One for each hour and cause, sorted by these.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub holes: Vec<Hole>,
+    /// Oldest first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub losses: Vec<Loss>,
 }
 
 impl<B> Snapshot<B> {
@@ -84,6 +88,7 @@ impl<B> Snapshot<B> {
             recent_summaries: self.recent_summaries.clone(),
             evicted_until_nanos: self.evicted_until_nanos,
             holes: self.holes.clone(),
+            losses: self.losses.clone(),
         }
     }
 }
@@ -100,6 +105,9 @@ pub struct Dead {
     /// The `evicted_until_nanos` of the snapshot before this mark, so that a wrong mark can be taken back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub evicted_before_nanos: Option<i64>,
+    /// The time of the last profile of an evicted block. Marks of versions up to 0.5 lack it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max_time_nanos: Option<i64>,
 }
 
 /// The reason why a block is deleted.
@@ -197,6 +205,7 @@ impl Snapshot {
             recent_summaries: Vec::new(),
             evicted_until_nanos: None,
             holes: Vec::new(),
+            losses: Vec::new(),
         }
     }
 
@@ -249,8 +258,15 @@ impl Snapshot {
         if why.is_eviction() {
             self.record_eviction(&meta);
         }
-        let origins = meta.origins().to_vec();
-        let dead = Dead { ulid, marked_ms: now_ms, why, bytes: meta.stats.bytes, origins, evicted_before_nanos };
+        let dead = Dead {
+            ulid,
+            marked_ms: now_ms,
+            why,
+            bytes: meta.stats.bytes,
+            origins: meta.origins().to_vec(),
+            evicted_before_nanos,
+            max_time_nanos: why.is_eviction().then_some(meta.max_time_nanos),
+        };
         if let Err(at) = self.dead.binary_search_by_key(&ulid, |d| d.ulid) {
             self.dead.insert(at, dead);
         }
@@ -272,6 +288,7 @@ impl Snapshot {
     pub fn lose(&mut self, ulid: Ulid, fault: &str, now_ms: i64) -> bool {
         let Some(meta) = self.remove_listed(ulid) else { return false };
         self.outdate_summaries(&meta);
+        self.add_loss(LostPart::Block(ulid), meta.range());
         let lost = Lost {
             ulid,
             lost_ms: now_ms,
@@ -297,6 +314,7 @@ impl Snapshot {
         let known: HashSet<&Origin> = self.blocks.iter().flat_map(Meta::origins).collect();
         let elsewhere = meta.origins().iter().any(|origin| known.contains(origin));
         self.lost.remove(at);
+        self.end_loss(&LostPart::Block(meta.ulid));
         if elsewhere {
             return false;
         }
@@ -310,6 +328,7 @@ impl Snapshot {
         if let Ok(at) = self.dead.binary_search_by_key(&meta.ulid, |d| d.ulid) {
             self.dead.remove(at);
             self.undo_eviction(&meta, gone_until_nanos);
+            self.apply_later_deletions(&meta);
             self.list_again(meta);
         }
     }
@@ -440,6 +459,14 @@ mod tests {
     fn the_keys_of_version_0_4_are_read_and_written_again() {
         let stored = include_str!("../../../../tests/golden/index/keys-of-0.4.json");
         let snapshot: Snapshot = serde_json::from_str(stored).unwrap();
+        assert_eq!(serde_json::to_value(snapshot).unwrap(), stored.parse::<serde_json::Value>().unwrap());
+    }
+
+    #[test]
+    fn the_keys_of_version_0_6_are_read_and_written_again() {
+        let stored = include_str!("../../../../tests/golden/index/keys-of-0.6.json");
+        let snapshot: Snapshot = serde_json::from_str(stored).unwrap();
+        assert_eq!((snapshot.losses.len(), snapshot.dead[0].max_time_nanos), (2, Some(1_798_000_000_000_000_000)));
         assert_eq!(serde_json::to_value(snapshot).unwrap(), stored.parse::<serde_json::Value>().unwrap());
     }
 

@@ -85,6 +85,7 @@ impl Index {
                     rebuilt.writers = older.writers;
                     rebuilt.retired = older.retired;
                     rebuilt.holes = older.holes;
+                    rebuilt.losses = older.losses;
                     rebuilt.version = older.version;
                     rebuilt.evicted_until_nanos = older.evicted_until_nanos;
                 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use flamestore_model::Fault;
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 
+use crate::credentials::CredentialSource;
 use crate::deleted::{DeletedObjects, Dialect, WatchedResponses};
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
@@ -40,10 +41,18 @@ pub struct AzureSettings {
 pub fn open(settings: &AzureSettings, prefix: &str, env: Environment<'_>) -> Result<Bucket, Fault> {
     let (responses, outage) = (WatchedResponses::new(Dialect::Azure), Arc::<Outage>::default());
     let builder = builder(settings, env)?.with_http_connector(outage.around(responses.clone()));
+    let source = match builder.get_config_value(&AzureConfigKey::CredentialType).as_deref() {
+        Some("access_key") => "the account key in storage.azure",
+        Some("sas_token") => "the SAS token in storage.azure.connection_string",
+        Some("client_secret") => "Microsoft Entra ID, for the client secret",
+        Some("workload_identity") => "Microsoft Entra ID, for the workload identity in AZURE_FEDERATED_TOKEN_FILE",
+        _ => "the managed identity",
+    };
     let store = Arc::new(builder.build().map_err(|e| refusal::unusable("storage.azure", e))?);
     let deleted = DeletedObjects::Watched(responses);
+    let credentials = CredentialSource::new(source, store.credentials().clone());
     // Accounts with a hierarchical namespace keep empty folders.
-    Ok(Bucket::remote(store, Remote::new(outage), prefix, deleted)?.keeping_folders())
+    Ok(Bucket::remote(store, Remote::new(outage, credentials), prefix, deleted)?.keeping_folders())
 }
 
 fn builder(settings: &AzureSettings, env: Environment<'_>) -> Result<MicrosoftAzureBuilder, Fault> {

@@ -20,6 +20,7 @@ use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, PutOptions};
 
 use crate::account::Account;
 use crate::activity::Activity;
+use crate::credentials::CredentialSource;
 use crate::deleted::DeletedObjects;
 pub use parts::PART_BYTES;
 
@@ -166,6 +167,10 @@ impl Bucket {
         }
         self.observer = Some((observer, clock));
         self
+    }
+
+    pub(crate) fn credentials(&self) -> Option<&CredentialSource> {
+        self.remote.as_ref().map(|remote| &remote.credentials)
     }
 
     /// Returns whether the store is remote, so that every request costs a round trip.

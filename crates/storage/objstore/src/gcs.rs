@@ -6,6 +6,7 @@ use flamestore_model::Fault;
 use object_store::client::ReqwestConnector;
 use object_store::gcp::GoogleCloudStorageBuilder;
 
+use crate::credentials::CredentialSource;
 use crate::deleted::DeletedObjects;
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
@@ -52,13 +53,15 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
              all: use https, or leave the account out",
         ));
     }
-    if plain {
-        builder = builder.with_bearer_token("none");
+    let (builder, source) = if plain {
+        (builder.with_bearer_token("none"), "nowhere, because storage.gcs.endpoint is plain http")
     } else if !key.is_empty() {
-        builder = builder.with_service_account_key(key);
+        (builder.with_service_account_key(key), "storage.gcs.service_account")
     } else if let Some(file) = env("GOOGLE_APPLICATION_CREDENTIALS") {
-        builder = builder.with_application_credentials(file);
-    }
+        (builder.with_application_credentials(file), "the file in GOOGLE_APPLICATION_CREDENTIALS")
+    } else {
+        (builder, "the default credentials of gcloud, or the metadata server (Workload Identity)")
+    };
     let store = builder.build().map(Arc::new).map_err(|e| match key {
         "" => refusal::unusable("storage.gcs", e),
         // The cause is omitted, because the parser may quote the secret.
@@ -68,7 +71,8 @@ pub fn open(settings: &GcsSettings, prefix: &str, env: Environment<'_>) -> Resul
     let bucket = BucketSettings::new(&url, &settings.bucket, &remote::client(plain), store.credentials().clone())
         .map_err(|e| refusal::unusable("storage.gcs", e))?;
     let deleted = DeletedObjects::InSettings(Arc::new(bucket));
-    Bucket::remote(store, Remote::new(outage), prefix, deleted)
+    let credentials = CredentialSource::new(source, store.credentials().clone());
+    Bucket::remote(store, Remote::new(outage, credentials), prefix, deleted)
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ mod account;
 mod activity;
 mod aws_profile;
 mod bucket;
+mod credentials;
 mod deleted;
 mod durable;
 mod endpoint;

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use object_store::{BackoffConfig, ClientOptions, Error, RetryConfig};
 
+use crate::credentials::CredentialSource;
 use crate::hedge;
 use crate::outage::Outage;
 use crate::s3::Checksums;
@@ -36,6 +37,7 @@ pub const MAX_BACKOFF: Duration = Duration::from_secs(5);
 /// The parts of a bucket that only a remote store has.
 pub(crate) struct Remote {
     pub(crate) outage: Arc<Outage>,
+    pub(crate) credentials: CredentialSource,
     /// Only for S3.
     pub(crate) checksums: Option<Checksums>,
     /// Whether the provider bills every object for weeks, even if it is deleted earlier.
@@ -44,8 +46,8 @@ pub(crate) struct Remote {
 
 impl Remote {
     /// The HTTP clients of the store must report to `outage`.
-    pub(crate) fn new(outage: Arc<Outage>) -> Self {
-        Remote { outage, checksums: None, has_minimum_duration: false }
+    pub(crate) fn new(outage: Arc<Outage>, credentials: CredentialSource) -> Self {
+        Remote { outage, credentials, checksums: None, has_minimum_duration: false }
     }
 
     /// Sends a small request, and sends it again if there is no response for a while.

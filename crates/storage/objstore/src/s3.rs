@@ -5,6 +5,7 @@ use std::sync::Arc;
 use flamestore_model::Fault;
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 
+use crate::credentials::CredentialSource;
 use crate::deleted::{DeletedObjects, Dialect, WatchedResponses};
 use crate::endpoint::Endpoint;
 use crate::environment::Environment;
@@ -79,7 +80,7 @@ pub fn open(settings: &S3Settings, prefix: &str, env: Environment<'_>) -> Result
     let remote = Remote {
         checksums: Some(Checksums::new(builder.with_credentials(store.credentials().clone()))),
         has_minimum_duration: settings.endpoint.contains(WASABI),
-        ..Remote::new(outage)
+        ..Remote::new(outage, CredentialSource::new(credential_source(settings, env), store.credentials().clone()))
     };
     Bucket::remote(store, remote, prefix, DeletedObjects::Watched(responses))
 }
@@ -164,6 +165,26 @@ fn with_credentials(
         ));
     }
     Ok(builder)
+}
+
+/// Names the source that the client chooses with the settings of [`with_credentials`].
+fn credential_source(settings: &S3Settings, env: Environment<'_>) -> &'static str {
+    let has = |name| env(name).is_some();
+    if !settings.access_key_id.is_empty() {
+        "storage.s3.access_key_id"
+    } else if has("AWS_ACCESS_KEY_ID") {
+        "the variable AWS_ACCESS_KEY_ID"
+    } else if has("AWS_WEB_IDENTITY_TOKEN_FILE") && has("AWS_ROLE_ARN") {
+        "AWS STS, for the web identity with the role in AWS_ROLE_ARN"
+    } else if has("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI") {
+        "the task role of ECS"
+    } else if has("AWS_CONTAINER_CREDENTIALS_FULL_URI") && has("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE") {
+        "the agent of EKS Pod Identity"
+    } else if !IDENTITY.into_iter().any(has) && aws_profile::keys(env).is_ok_and(|keys| keys.is_some()) {
+        "the profile in the AWS credentials file"
+    } else {
+        "the instance metadata of EC2, because no other source is configured"
+    }
 }
 
 fn half(there: &str, missing: &str) -> Fault {

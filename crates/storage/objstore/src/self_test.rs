@@ -9,6 +9,8 @@ use crate::{Bucket, Put, refusal};
 /// The folder for test objects. It is not a valid tenant id.
 pub const FOLDER: &str = "self-test@flamestore";
 
+const REFUSED: &str = "the store refused the credentials";
+
 const FIRST: Bytes = Bytes::from_static(b"written by the self-test of flamestore");
 const SECOND: Bytes = Bytes::from_static(b"written over it");
 const MIDDLE: std::ops::Range<u64> = 8..15;
@@ -41,6 +43,9 @@ impl Right {
 /// Tests the bucket with temporary objects. `unique` must be different for each call, so that their names are unique.
 /// The error describes the missing feature or permission.
 pub async fn run(bucket: &Bucket, unique: u128) -> Result<(), Fault> {
+    if let Some(credentials) = bucket.credentials() {
+        credentials.check().await?;
+    }
     let folder = format!("{FOLDER}/{unique:032x}");
     let key = format!("{folder}/object");
     let large = format!("{folder}/large-object");
@@ -53,7 +58,12 @@ pub async fn run(bucket: &Bucket, unique: u128) -> Result<(), Fault> {
         let _ = bucket.delete(&key).await;
         let _ = bucket.delete(&large).await;
     }
-    tried
+    tried.map_err(|mut fault| {
+        if let Some(credentials) = bucket.credentials().filter(|_| fault.message.contains(REFUSED)) {
+            fault.message = format!("{}; the credentials come from {}", fault.message, credentials.name).into();
+        }
+        fault
+    })
 }
 
 async fn attempt(bucket: &Bucket, folder: &str, key: &str) -> Result<(), Fault> {
@@ -166,14 +176,11 @@ fn needs(right: Right, e: Fault) -> Fault {
         }
         // The store refused the credentials.
         Kind::Internal => Fault::invalid(format!(
-            "the bucket's self-test: the store refused the credentials: check that they are valid and allowed to {}; on Azure \
+            "the bucket's self-test: {REFUSED}: check that they are valid and allowed to {}; on Azure \
              the role Storage Blob Data Contributor has all required permissions",
             right.named()
         )),
-        kind => Fault::new(
-            kind,
-            format!("the bucket's self-test: the store cannot be reached or has failed: {cause}"),
-        ),
+        kind => Fault::new(kind, format!("the bucket's self-test: the store cannot be reached or has failed: {cause}")),
     }
     .caused_by(e)
 }

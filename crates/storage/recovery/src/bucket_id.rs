@@ -17,20 +17,20 @@ pub async fn probe_bucket(bucket: &Bucket) -> Result<(), Fault> {
     bucket.head(&key()).await.map(drop)
 }
 
-/// Writes the id of a running cluster into a bucket that was emptied, so that further processes can join.
-pub async fn restore_bucket_id(bucket: &Bucket, id: String) -> Result<(), Fault> {
-    bucket.put_create(&key(), id.into()).await.map(drop)
+/// Reads the id, if the bucket has one.
+pub async fn bucket_id(bucket: &Bucket) -> Result<Option<String>, Fault> {
+    match bucket.get(&key()).await {
+        Err(fault) if fault.kind == Kind::NotFound => Ok(None),
+        read => Ok(Some(String::from_utf8_lossy(&read?).chars().take(DIGITS).collect())),
+    }
 }
 
-/// Reads the id. The first process creates it.
-pub async fn bucket_id(bucket: &Bucket, rng: &dyn Rng) -> Result<String, Fault> {
-    let key = key();
-    let id = match bucket.get(&key).await {
-        Err(fault) if fault.kind == Kind::NotFound => {
-            bucket.put_create(&key, format!("{:0DIGITS$x}", rng.next_u64()).into()).await?;
-            bucket.get(&key).await?
-        }
-        read => read?,
-    };
-    Ok(String::from_utf8_lossy(&id).chars().take(DIGITS).collect())
+/// Writes an id into a bucket that has none. Returns the id that the bucket then has.
+pub async fn offer_bucket_id(bucket: &Bucket, id: String) -> Result<String, Fault> {
+    bucket.put_create(&key(), id.clone().into()).await?;
+    Ok(bucket_id(bucket).await?.unwrap_or(id))
+}
+
+pub fn new_bucket_id(rng: &dyn Rng) -> String {
+    format!("{:0DIGITS$x}", rng.next_u64())
 }

@@ -487,7 +487,7 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
-            description: "An ingester is gone without a complete copy of its log, a log is damaged, or an index has gone back. Answers are not marked as partial."
+            description: "An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back."
             runbook: docs/operations/runbook.md#flamestoreloglost
         - alert: FlamestoreFlushFailing
           expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0
@@ -576,6 +576,15 @@ spec:
             summary: "{{ $labels.instance }} deletes the oldest profiles because its disk is nearly full"
             description: "The history is shorter than the retention period."
             runbook: docs/operations/runbook.md#flamestoredeletingforspace
+        - alert: FlamestoreSuddenExpiry
+          expr: flamestore_compactor_suddenly_expired > 0
+          for: 0m
+          labels:
+            severity: critical
+          annotations:
+            summary: "Retention will delete far more history of tenant {{ $labels.tenant }} than usual"
+            description: "If the retention is wrong, correct it within compactor.deletion_delay, and the history returns."
+            runbook: docs/operations/runbook.md#flamestoresuddenexpiry
         - alert: FlamestoreDataLost
           expr: flamestore_compactor_lost_blocks > 0 or flamestore_compactor_quarantined_blocks > 0
           for: 5m
@@ -583,8 +592,17 @@ spec:
             severity: critical
           annotations:
             summary: "{{ $value }} blocks of tenant {{ $labels.tenant }} are damaged or gone"
-            description: "Answers over their time go on without them."
+            description: "Answers over their time are partial."
             runbook: docs/operations/runbook.md#flamestoredatalost
+        - alert: FlamestoreLossOpen
+          expr: flamestore_compactor_open_losses > 0
+          for: 30m
+          labels:
+            severity: warning
+          annotations:
+            summary: "Answers of tenant {{ $labels.tenant }} are partial because of {{ $value }} lost blocks or logs"
+            description: "They stay partial until the data returns or expires, or until you accept the loss."
+            runbook: docs/operations/runbook.md#flamestorelossopen
         - alert: FlamestoreSummariesIncomplete
           expr: max by (tenant) (flamestore_compactor_incomplete_summaries) > 0
           for: 1h
@@ -701,6 +719,15 @@ spec:
             summary: "{{ $labels.instance }} cannot reload {{ $labels.source }}"
             description: "The last valid version stays in use, so removed secrets still work. The process would not start again."
             runbook: docs/operations/runbook.md#flamestoresecretsnotreloaded
+        - alert: FlamestoreCertificateExpiring
+          expr: flamestore_tls_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+          for: 15m
+          labels:
+            severity: warning
+          annotations:
+            summary: "The certificate for {{ $labels.source }} of {{ $labels.instance }} expires within 7 days, or has expired"
+            description: "Open connections go on working, so the failure may show only after a restart."
+            runbook: docs/operations/runbook.md#flamestorecertificateexpiring
         - alert: FlamestorePanicked
           expr: increase(pyroscope_panic_total{job=~".*flamestore.*"}[15m]) > 0
           for: 0m
@@ -719,6 +746,15 @@ spec:
             summary: "{{ $value }} members of the ring {{ $labels.name }} are unhealthy"
             description: "They get no work. If they are ingesters, answers may lack their newest profiles."
             runbook: docs/operations/runbook.md#flamestoremembersunhealthy
+        - alert: FlamestoreMemberWithdrawn
+          expr: flamestore_member_withdrawn == 1
+          for: 5m
+          labels:
+            severity: warning
+          annotations:
+            summary: "{{ $labels.instance }} has withdrawn from its cluster"
+            description: "It is cut off, cannot call other members, or has a wrong clock. Its log has the reason."
+            runbook: docs/operations/runbook.md#flamestorememberwithdrawn
         - alert: FlamestoreClockSkew
           expr: abs(flamestore_clock_skew_seconds{job=~".*flamestore.*"}) > 10
           for: 10m

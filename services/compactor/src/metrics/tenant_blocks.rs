@@ -24,6 +24,8 @@ pub(crate) struct TenantTotals {
     pub(crate) quarantined: usize,
     /// Number of lost blocks.
     pub(crate) lost: usize,
+    pub(crate) losses: usize,
+    pub(crate) suddenly_expired: usize,
     pub(crate) incomplete_summaries: usize,
     pub(crate) holes: usize,
     /// Time since the last profile of the oldest block that was never compacted. Zero if there is none.
@@ -53,6 +55,10 @@ metrics! {
         quarantined: Gauge["tenant"] = "flamestore_compactor_quarantined_blocks";
         /// Blocks lost from the bucket in the last 30 days; queries omit their data.
         lost: Gauge["tenant"] = "flamestore_compactor_lost_blocks";
+        /// Lost blocks and logs that make answers partial, until they return, expire or are accepted.
+        losses: Gauge["tenant"] = "flamestore_compactor_open_losses";
+        /// Blocks and summarised hours that were more than a day past their retention when they were marked, and still exist.
+        suddenly_expired: Gauge["tenant"] = "flamestore_compactor_suddenly_expired";
         /// Summaries of hours that lack a service, because it is damaged or too large.
         incomplete_summaries: Gauge["tenant"] = "flamestore_compactor_incomplete_summaries";
         /// Hours whose profiles are gone and whose summaries lack data, without those that a deletion has caused.
@@ -95,8 +101,8 @@ struct Tenant {
 
 impl Tenant {
     fn is_damaged(&self) -> bool {
-        let TenantTotals { quarantined, lost, incomplete_summaries, holes, .. } = self.blocks;
-        quarantined + lost + incomplete_summaries + holes > 0
+        let TenantTotals { quarantined, lost, losses, suddenly_expired, incomplete_summaries, holes, .. } = self.blocks;
+        quarantined + lost + losses + suddenly_expired + incomplete_summaries + holes > 0
     }
 }
 
@@ -165,6 +171,8 @@ impl BlocksByTenant {
             gauge(blocks.partial),
             gauge(blocks.quarantined),
             gauge(blocks.lost),
+            gauge(blocks.losses),
+            gauge(blocks.suddenly_expired),
             gauge(blocks.incomplete_summaries),
             gauge(blocks.holes),
             gauge(blocks.index_seq),
@@ -185,12 +193,14 @@ impl BlocksByTenant {
         self.metrics.oldest_uncompacted_seconds.remove([name]);
     }
 
-    fn gauges(&self) -> [&By<Gauge, 1>; 10] {
+    fn gauges(&self) -> [&By<Gauge, 1>; 12] {
         [
             &self.metrics.marked,
             &self.metrics.partial,
             &self.metrics.quarantined,
             &self.metrics.lost,
+            &self.metrics.losses,
+            &self.metrics.suddenly_expired,
             &self.metrics.incomplete_summaries,
             &self.metrics.holes,
             &self.metrics.index_seq,
@@ -214,6 +224,8 @@ fn added(mut sum: Tenant, Tenant { blocks, jobs, .. }: &Tenant) -> Tenant {
     total.partial += blocks.partial;
     total.quarantined += blocks.quarantined;
     total.lost += blocks.lost;
+    total.losses += blocks.losses;
+    total.suddenly_expired += blocks.suddenly_expired;
     total.incomplete_summaries += blocks.incomplete_summaries;
     total.holes += blocks.holes;
     total.oldest_uncompacted = total.oldest_uncompacted.max(blocks.oldest_uncompacted);

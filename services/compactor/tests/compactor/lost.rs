@@ -51,7 +51,7 @@ async fn clean(world: &World, times: u32) {
 }
 
 #[test]
-fn answers_are_partial_until_a_block_counts_as_lost_and_it_can_be_restored() {
+fn answers_are_partial_until_a_lost_block_is_restored() {
     runtime().block_on(async {
         for file in [None, Some("samples.parquet"), Some("profiles.parquet"), Some("series.parquet")] {
             let mut world = filled(|_| {}).await;
@@ -84,7 +84,7 @@ fn answers_are_partial_until_a_block_counts_as_lost_and_it_can_be_restored() {
                     world.crash().await;
                 }
                 let (found, whole) = world.answered(0, "after the block is lost").await;
-                assert!(whole, "{file:?}, after a restart: {restart}");
+                assert!(!whole, "{file:?}, after a restart: {restart}");
                 assert_eq!(found.len() as u64, world.pushed.len() as u64 / 2 - block.stats.profiles);
             }
             world.compactor().compact_all().await.unwrap();
@@ -234,7 +234,10 @@ fn a_tenant_without_any_remaining_block_is_cleaned_too() {
         assert!(!world.answered(0, "all objects deleted").await.1);
         clean(&world, CLEANUPS_UNTIL_LOST).await;
         assert_eq!(listed(&world).await.lost.len(), 6);
-        assert!(world.answered(0, "after all blocks are lost").await.1);
+        assert!(!world.answered(0, "after all blocks are lost").await.1);
+        world.clock.advance(Duration::from_secs(25 * 3600));
+        clean(&world, 1).await;
+        assert_eq!(listed(&world).await.losses, [], "they have expired");
     });
 }
 

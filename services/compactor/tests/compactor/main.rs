@@ -18,6 +18,7 @@ mod lost;
 mod peers;
 mod random_history;
 mod recent;
+mod restore;
 mod same;
 mod service_reads;
 mod shards;

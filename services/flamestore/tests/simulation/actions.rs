@@ -169,7 +169,7 @@ impl Scenario {
         let hold = self.world.store.hold.clone();
         let id = self.process(at).context.me().id;
         self.begin_fault();
-        self.model.lock().stranded_after = self.unreplicated_after();
+        self.model.lock().retired_after = self.unreplicated_after();
         self.kill(at);
         hold.send_replace(Hold::NextOf(id.clone()));
         for _ in 0..2 {

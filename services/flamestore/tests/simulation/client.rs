@@ -50,6 +50,7 @@ pub(crate) struct Reply {
     /// 0 if there was no response.
     pub(crate) status: u16,
     pub(crate) missing: Option<String>,
+    pub(crate) reports_loss: bool,
     pub(crate) body: Bytes,
 }
 
@@ -75,17 +76,19 @@ impl Client {
 
     async fn send(&self, tenant: usize, request: http::request::Builder, body: Vec<u8>, timeout: Duration) -> Reply {
         let request = request.header("x-scope-orgid", format!("tenant-{tenant}"));
+        let request = request.header("accept", "*/*; reads-partial-headers=true");
         let exchange = async {
             self.machine.running().await;
             let (parts, body) = self.http.answer(request.body(Body::from(body)).unwrap()).await.into_parts();
             let text = |name: &str| parts.headers.get(name).map(|value| value.to_str().unwrap().to_owned());
             // Some profiles are expired when they arrive. That excuses no others from the answer.
             let has_failure =
-                |kinds: &String| kinds.split(", ").any(|it| !["expired-profiles", "history"].contains(&it));
+                |kinds: &String| kinds.split(", ").any(|it| !["expired-profiles", "history", "lost"].contains(&it));
             let missing = text("x-flamestore-missing-kinds").filter(has_failure).and(text("x-flamestore-missing"));
+            let reports_loss = text("x-flamestore-missing-kinds").is_some_and(|kinds| kinds.contains("lost"));
             let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.unwrap();
             self.machine.running().await;
-            Reply { status: parts.status.as_u16(), missing, body }
+            Reply { status: parts.status.as_u16(), missing, reports_loss, body }
         };
         tokio::select! {
             biased;

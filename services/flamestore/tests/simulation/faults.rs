@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use flamestore_ingester::WalMetrics;
 use tokio::time::sleep;
 
 use crate::environment::Condition;
@@ -63,7 +64,7 @@ impl Scenario {
 
     /// A takeover of an `async` copy lacks the last profiles until their ingester returns.
     pub(crate) fn expect_takeover(&self) {
-        self.model.lock().stranded_after = self.unreplicated_after().filter(|_| self.mode == Mode::Async);
+        self.model.lock().retired_after = self.unreplicated_after().filter(|_| self.mode == Mode::Async);
     }
 
     pub(crate) fn kill(&mut self, at: usize) {
@@ -120,7 +121,7 @@ impl Scenario {
             std::fs::remove_dir_all(&self.pods[*at].0.dir).unwrap();
         }
         self.unreplicated_after().inspect(|after| self.model.lock().allow_loss(*after));
-        self.model.lock().has_loss = self.mode != Mode::Sync;
+        self.model.lock().has_loss = self.mode == Mode::None;
         if count == 1 && self.random(2) == 0 {
             self.last().await?;
         }
@@ -138,7 +139,7 @@ impl Scenario {
         let at = self.running(INGESTER)[0];
         let id = self.process(at).context.me().id;
         let is_killed = self.random(2) == 0;
-        self.model.lock().stranded_after = self.unreplicated_after();
+        self.model.lock().retired_after = self.unreplicated_after();
         if is_killed {
             self.kill(at);
         } else {
@@ -224,8 +225,8 @@ impl Scenario {
             0 => (Condition { is_paused: true, ..healthy }, true),
             1 => (Condition { bucket_errors: (100, 0), ..cut }, true),
             2 => (cut, self.random(2) == 0),
-            3 => (Condition { is_deaf: true, ..healthy }, false),
-            4 => (Condition { is_mute: true, ..healthy }, false),
+            3 => (Condition { is_deaf: true, ..healthy }, self.random(2) == 0),
+            4 => (Condition { is_mute: true, ..healthy }, self.random(2) == 0),
             5 => (Condition { loss: 30, ..healthy }, false),
             6 => (Condition { extra_delay: Duration::from_millis(700), ..healthy }, false),
             7 => (Condition { is_disk_full: true, ..healthy }, false),
@@ -239,9 +240,14 @@ impl Scenario {
             self.model.lock().begin_losing_messages();
         }
         self.model.lock().may_time_out = condition.loss > 0 || !condition.extra_delay.is_zero();
+        let takeovers = self.process(at).context.metrics.get::<WalMetrics>().takeovers_total.clone();
+        let before = takeovers.get();
         self.process(at).set(condition, is_isolated);
         self.last().await?;
         self.process(at).set(healthy, false);
-        Ok(())
+        match takeovers.get() == before {
+            true => Ok(()),
+            false => Err("P11: the process with the fault has taken over a member of the majority".into()),
+        }
     }
 }

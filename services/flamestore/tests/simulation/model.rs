@@ -25,8 +25,10 @@ pub(crate) struct Profile {
     pub(crate) deleted: Option<Duration>,
     /// It was deleted during a fault, so that a querier may not have read the deletion.
     pub(crate) has_unknown_deletion: bool,
-    /// A deletion may apply to it, or the mode of the log copy allows its loss.
+    /// A deletion or a restore may apply to it.
     pub(crate) may_be_gone: bool,
+    /// The mode of the log copy allows its loss, which answers must report.
+    pub(crate) may_be_lost: bool,
     /// The number of its retries during a fault. Each may count until the cluster has healed.
     pub(crate) risky_retries: i64,
 }
@@ -37,6 +39,10 @@ pub(crate) struct Model {
     /// Until the current fault has healed, profiles that were acknowledged after this time may be only on a disk that
     /// the cluster has given up.
     pub(crate) stranded_after: Option<Duration>,
+    /// The same for a disk whose ingester may be retired. Answers without its profiles must report a loss.
+    pub(crate) retired_after: Option<Duration>,
+    /// A disk with acknowledged profiles is gone, so answers report a loss for the rest of the run.
+    pub(crate) has_lost_disk: bool,
     /// Ingesters may be unable to tell each other about their profiles.
     pub(crate) is_split: bool,
     /// The network of a process loses messages, so a distributor may itself retry a profile that is stored.
@@ -58,9 +64,11 @@ pub(crate) struct Answer {
     pub(crate) tenant: usize,
     pub(crate) until_nanos: i64,
     pub(crate) started: Duration,
-    /// The value of [`Model::stranded_after`] at the start.
+    /// The values of the model at the start.
     pub(crate) stranded_after: Option<Duration>,
+    pub(crate) retired_after: Option<Duration>,
     pub(crate) is_partial: bool,
+    pub(crate) reports_loss: bool,
     pub(crate) lacks_bucket: bool,
     pub(crate) counts: BTreeMap<usize, i64>,
 }
@@ -86,8 +94,9 @@ impl Model {
     }
 
     fn broken_promise(&self, profile: &Profile, count: i64, answer: &Answer) -> Option<&'static str> {
+        let retired = [self.retired_after, answer.retired_after].into_iter().filter(|_| answer.reports_loss);
         let due_before =
-            [self.stranded_after, answer.stranded_after].into_iter().flatten().fold(answer.started, Duration::min);
+            retired.chain([self.stranded_after, answer.stranded_after]).flatten().fold(answer.started, Duration::min);
         let is_due = |time: &&Duration| **time < due_before;
         let due = profile.acknowledged.iter().filter(is_due).count() as i64;
         if profile.tenant != answer.tenant {
@@ -103,7 +112,8 @@ impl Model {
             // A client that retries has no acknowledgement. A stand-in leaves the profile to the ingester that has the retry.
             let is_retried =
                 profile.risky_retries > 0 && (profile.is_in_flight || profile.sent_until >= answer.started);
-            let is_missing = count < due && !answer.is_partial && !profile.may_be_gone && !is_retried;
+            let is_marked = answer.is_partial || (answer.reports_loss && profile.may_be_lost);
+            let is_missing = count < due && !is_marked && !profile.may_be_gone && !is_retried;
             is_missing.then_some("P1, P6, P9: a complete answer lacks an acknowledged profile")
         }
     }
@@ -117,8 +127,9 @@ impl Model {
 
     /// Allows the loss of the profiles that were acknowledged after a time.
     pub(crate) fn allow_loss(&mut self, after: Duration) {
+        self.has_lost_disk = true;
         for profile in &mut self.profiles {
-            profile.may_be_gone |= profile.is_in_flight || profile.acknowledged.iter().any(|time| *time >= after);
+            profile.may_be_lost |= profile.is_in_flight || profile.acknowledged.iter().any(|time| *time >= after);
         }
     }
 }

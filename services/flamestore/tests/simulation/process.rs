@@ -109,12 +109,17 @@ impl Process {
         self.task.is_finished()
     }
 
-    /// `is_isolated` also cuts the process off from gossip.
+    /// `is_isolated` also cuts the process off from gossip: in one direction if its calls are lost in only that one.
     pub(crate) fn set(&self, condition: Condition, is_isolated: bool) {
         if !self.has_ended() {
             self.machine.is_impaired.store(true, Ordering::Relaxed);
             self.machine.condition.send_replace(condition);
-            self.gossip.set_partitioned(is_isolated);
+            let Condition { is_deaf, is_mute, .. } = condition;
+            let is_both_ways = is_deaf == is_mute;
+            self.gossip.set_partition(flamestore_ring::Partition {
+                is_deaf: is_isolated && (is_both_ways || is_deaf),
+                is_mute: is_isolated && (is_both_ways || is_mute),
+            });
         }
     }
 

@@ -93,6 +93,10 @@ impl Scenario {
                 ["-compactor.max-block-bytes=6000", "-compactor.summary-retention-period=90d"].map(String::from),
             );
         }
+        // In most runs, each tenant uses all ingesters.
+        if seed % 7 != 6 {
+            flags.push("-distributor.small-tenant-bytes=0".into());
+        }
         let world = World::new(seed);
         let history = vec![flags[..2].join(" ")];
         let (pods, model, clients, pushes, checks) = Default::default();
@@ -333,7 +337,11 @@ impl Scenario {
     pub(crate) fn push_again(&mut self) {
         let is_recent = |time: &Duration| self.world.elapsed() - *time < RETRY_WINDOW;
         let is_safe = |p: &&Profile| {
-            !p.is_folded && !p.is_in_flight && !p.may_be_gone && p.acknowledged.first().is_some_and(is_recent)
+            !p.is_folded
+                && !p.is_in_flight
+                && !p.may_be_gone
+                && !p.may_be_lost
+                && p.acknowledged.first().is_some_and(is_recent)
         };
         let stored: Vec<Profile> = self.model.lock().profiles.iter().filter(is_safe).cloned().collect();
         for tenant in 0..TENANTS {
@@ -405,6 +413,7 @@ impl Scenario {
                 }
                 sleep(Duration::from_secs(4)).await;
             }
+            self.model.lock().retired_after = None;
             self.model.lock().is_split = false;
             self.model.lock().loses_messages = false;
             if !is_after_retries {
@@ -479,9 +488,10 @@ pub(crate) async fn check(
 ) -> Result<Option<Problem>, String> {
     let started = world.elapsed();
     let stranded_after = model.lock().stranded_after;
+    let retired_after = model.lock().retired_after;
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
     // Costs come from summaries. They show which profiles count, but not how often.
-    let (Reply { status, missing, body }, counts) = if is_large(world.seed) && is_of_the_past {
+    let (Reply { status, missing, reports_loss, body }, counts) = if is_large(world.seed) && is_of_the_past {
         let (reply, numbers) = client.costs(tenant, until_ms).await;
         let sent = |number: usize| (number, model.lock().profiles.get(number).map_or(1, |profile| profile.sent));
         // Summaries outlast the profiles.
@@ -501,13 +511,18 @@ pub(crate) async fn check(
                 until_nanos: until_ms * 1_000_000,
                 started,
                 stranded_after,
+                retired_after,
                 is_partial: missing.is_some(),
+                reports_loss,
                 lacks_bucket: missing.as_ref().is_some_and(|missing| missing.contains("bucket")),
                 counts,
             };
             let model = model.lock();
             model.check(&answer).map_err(|broken| format!("{broken}, in the query at {started:?}"))?;
             let partial = missing.map(|missing| Problem::Incomplete(format!("an answer lacks {missing:?}")));
+            let is_false_loss = reports_loss && !model.has_lost_disk;
+            let partial =
+                partial.or_else(|| is_false_loss.then(|| Problem::Incomplete("an answer reports a loss".into())));
             Ok(partial.or_else(|| model.duplicate(&answer).map(Problem::Duplicate)))
         }
         0 | 503 | 504 => Ok(Some(Problem::Incomplete(format!("status {status} {body:?}")))),

@@ -7,7 +7,6 @@ use flamestore_index::Snapshot;
 use flamestore_index::store::{Latest, Stamp};
 use flamestore_index::writers::{CHECK_INTERVAL, MAX_CHECK_INTERVAL};
 use flamestore_model::{Fault, TenantId};
-use flamestore_recovery::restore_bucket_id;
 use flamestore_server::LossMetrics;
 use parking_lot::Mutex;
 
@@ -101,9 +100,6 @@ impl IndexWriter {
     /// The flush also saves the profiles whose copy in the bucket is gone.
     async fn recover(&self, tenants: Vec<TenantId>) -> Result<(), Fault> {
         self.rejoin(tenants.clone()).await?;
-        if let Some(id) = Some(self.context.me().bucket).filter(|id| !id.is_empty()) {
-            restore_bucket_id(&self.bucket, id).await?;
-        }
         let list = async |tenant: TenantId| {
             self.list(&tenant).await?;
             if std::mem::take(&mut self.registration(&tenant).edit.lock().await.has_gone_back) {

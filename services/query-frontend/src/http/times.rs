@@ -48,7 +48,7 @@ async fn read(frontend: &Frontend, caller: &Caller, query: Option<String>) -> Re
     times.series = frontend
         .compute_in(session, caller, async |session| session.times(profiles, ContentId::is_imported).await)
         .await?;
-    if caller.report.lacks_data() {
+    if caller.report.completeness().without_losses().lacks_data() {
         let message =
             "an ingester or the bucket is down, or a block cannot be read, so the stored profiles are not known";
         return Err(Fault::of(FaultId::PartialResult, message));

@@ -2,6 +2,9 @@
 
 import { CallQueue, type Priority } from './queue';
 
+/** The pages show the headers of a partial response, so its body needs no mark. */
+const ACCEPT = 'application/json; reads-partial-headers=true';
+
 export class ApiError extends Error {
   constructor(
     message: string,
@@ -38,12 +41,12 @@ export class Client {
   ) {}
 
   call(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
-    const headers = { 'Content-Type': 'application/json', Accept: 'application/json; allow-utf8-labelnames=true' };
+    const headers = { 'Content-Type': 'application/json', Accept: `${ACCEPT}; allow-utf8-labelnames=true` };
     return this.queued(method, { method: 'POST', headers, body: JSON.stringify(message) }, signal);
   }
 
   json(path: string, signal?: AbortSignal): Promise<unknown> {
-    return this.queued(path, { headers: { Accept: 'application/json' } }, signal);
+    return this.queued(path, { headers: { Accept: ACCEPT } }, signal);
   }
 
   private queued(path: string, init: RequestInit, signal?: AbortSignal): Promise<unknown> {

@@ -13,6 +13,9 @@ section! {
     pub struct DistributorSection {
         /// Timeout of a push to an ingester.
         push_timeout: Duration = "5s", active("distributor.pushtimeout", "distributor.push.timeout");
+        /// With multi-tenancy, all profiles of a tenant that sends at most this many bytes a second go to one ingester;
+        /// 0 = each service is placed on its own.
+        small_tenant_bytes: usize = "131072", ours("distributor.small_tenant_bytes", "distributor.small-tenant-bytes");
         /// Maximum total size of the push bodies in progress, as received. Further pushes wait, then get 503.
         max_inflight_bytes: usize = "67108864",
             ours("distributor.max_inflight_bytes", "distributor.max-inflight-bytes");
@@ -47,7 +50,7 @@ section! {
         /// bucket, else `async`.
         log_copy: String = "auto", ours("ingester.log_copy", "ingester.log-copy")
             .one_of(&["auto", "none", "async", "sync"]);
-        /// Minimum time between two uploads of the write-ahead log; 0 = 1s with `async` and 100ms with `sync`.
+        /// Minimum time between two uploads of the write-ahead log; 0 = 1s with `async` and 500ms with `sync`.
         log_copy_interval: Duration = "0s", ours("ingester.log_copy_interval", "ingester.log-copy-interval");
         /// Above 1, selects `sync` for `ingester.log_copy`. The bucket does the replication.
         replication_factor: u64 = "1",

@@ -169,6 +169,9 @@ table! {
         ["ingester.max_head_bytes", "distributor.max_inflight_bytes", "distributor.max_decoding_bytes"],
         "The memory for request bodies, decoding, unflushed profiles or large responses is in use.",
         "retry the request after a moment";
+    Overloaded = "overloaded", Unavailable, None, ["distributor.pushtimeout"],
+        "The ingesters get more profiles than they can store. The push was refused before it was decoded.",
+        "retry the request after a moment; if this lasts, add ingesters or give them more CPU";
     TooManyQueries = "too-many-queries", Unavailable, None, ["querier.max_queued", "frontend_worker.max_concurrent"],
         "The query queue is full.", "retry the query after a moment";
     LogFull = "log-full", Unavailable, None, [],

@@ -126,13 +126,13 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for HeaderTimeoutStream<T> {
     }
 }
 
-/// Maximum size of an unread body that is read and discarded, so that the client can reuse the connection.
-const MAX_DRAINED_BYTES: u64 = 1 << 20;
+/// After a larger unread body, the client is told not to reuse the connection, because the time limit may close it.
+const MAX_REUSE_BYTES: u64 = 1 << 20;
 /// Time limit for discarding an unread body.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A request body that fails with `TimedOut` if no data arrives for a while. If a handler drops it before its end on
-/// HTTP/1.1, the rest is read and discarded, so that the client can reuse the connection.
+/// HTTP/1.1, the rest is read and discarded, so that the client gets the response and can reuse the connection.
 pub(crate) struct TimeoutBody {
     /// `None` after the end.
     body: Option<Incoming>,
@@ -142,7 +142,7 @@ pub(crate) struct TimeoutBody {
     must_close: Option<MustClose>,
 }
 
-/// Set if the connection must be closed after the response, because the rest of the body is too large to discard.
+/// Set if the connection must be closed after the response, because much of the body is unread.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct MustClose(Arc<AtomicBool>);
 
@@ -164,25 +164,19 @@ impl Drop for TimeoutBody {
         if body.is_end_stream() {
             return;
         }
-        match tokio::runtime::Handle::try_current() {
-            Ok(runtime) if body.size_hint().lower() <= MAX_DRAINED_BYTES => {
-                runtime.spawn(tokio::time::timeout(DRAIN_TIMEOUT, drain(body)));
-            }
-            _ => must_close.0.store(true, Ordering::Relaxed),
+        let runtime = tokio::runtime::Handle::try_current();
+        if runtime.is_err() || body.size_hint().lower() > MAX_REUSE_BYTES {
+            must_close.0.store(true, Ordering::Relaxed);
+        }
+        if let Ok(runtime) = runtime {
+            runtime.spawn(timeout(DRAIN_TIMEOUT, drain(body)));
         }
     }
 }
 
-/// Reads and discards the body. Above the limit it is dropped, which closes the connection.
+/// Reads and discards the body. Many clients read the response only after they have sent all of it.
 async fn drain(mut body: Incoming) {
-    let mut remaining = MAX_DRAINED_BYTES;
-    while let Some(Ok(frame)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {
-        let size = frame.data_ref().map_or(0, |data| data.len() as u64);
-        remaining = match remaining.checked_sub(size) {
-            Some(remaining) => remaining,
-            None => return,
-        };
-    }
+    while let Some(Ok(_)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {}
 }
 
 impl Body for TimeoutBody {

@@ -20,6 +20,8 @@ metrics! {
         cluster_node_health_score: Gauge = "pyroscope_memberlist_client_cluster_node_health_score";
         /// By how much the clock of this process is ahead of the median of the other members; negative if it is behind.
         clock_skew_seconds: Gauge = "flamestore_clock_skew_seconds";
+        /// 1 while this process has withdrawn, because it is cut off, cannot call other members, or has a wrong clock.
+        withdrawn: Gauge = "flamestore_member_withdrawn";
     }
 }
 
@@ -38,6 +40,7 @@ impl RingMetrics {
         }
         self.cluster_node_health_score.set(gauge(cluster.gossip().health_score()));
         self.cluster_members_count.set(gauge(all.iter().filter(|member| cluster.is_healthy(member)).count()));
+        self.withdrawn.set(all.iter().any(|member| member.id == me && member.is_withdrawn).into());
         self.clock_skew_seconds.set(cluster.clock_skew_ms(me) / 1000);
     }
 }

@@ -120,6 +120,7 @@ impl Stored {
                 bytes: 0,
                 origins,
                 evicted_before_nanos: None,
+                max_time_nanos: None,
             });
         }
         self.now.dead.sort_by_key(|dead| dead.ulid);
