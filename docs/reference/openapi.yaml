@@ -26,6 +26,9 @@ info:
     | `X-Flamestore-Missing` | what is missing, for people, such as `a block; ingester NAME`. After eight names, it has the number of the others |
     | `X-Flamestore-Missing-Kinds` | the kinds of these, for programs, such as `block, process` |
 
+    Flame graphs, series and pprof messages that lack data also have a mark in their body (api-extensions.md), unless
+    `Accept` has the parameter `reads-partial-headers=true`.
+
     `X-Flamestore-Query-Stats` has these counts:
 
     | name | number of |
@@ -774,6 +777,28 @@ paths:
           description: Compaction reads the block again.
           content: { application/json: { schema: { type: object, properties: { released: { type: string } } } } }
         "404": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/losses:
+    get:
+      operationId: listLosses
+      tags: [blocks]
+      summary: List the times of lost blocks and logs
+      description: Queries that overlap a loss are partial.
+      responses:
+        "200":
+          description: The losses of the tenant.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Losses" } } }
+        default: { $ref: "#/components/responses/Error" }
+  /api/v1/losses/accept:
+    post:
+      operationId: acceptLosses
+      tags: [blocks]
+      summary: Accept all losses of the tenant
+      description: Queries over their times are then no longer partial. This cannot be undone. Any parameter gets 400.
+      responses:
+        "200":
+          description: The losses that this request has accepted.
+          content: { application/json: { schema: { $ref: "#/components/schemas/Losses" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/retention/plan:
     get:
@@ -1885,7 +1910,8 @@ components:
     Error:
       description: >-
         An error. After 503 with the id `push-pending`, the profile may be stored: send the same request again. 503 with
-        `partial-result` replaces an answer that lacks data if the tenant has `fail_partial_queries`.
+        `partial-result` replaces an answer that lacks data if the tenant has `fail_partial_queries`, or if a failure or a
+        loss has left a body empty that would get a mark.
       headers:
         X-Flamestore-Error: { $ref: "#/components/headers/ErrorId" }
         Retry-After: { $ref: "#/components/headers/RetryAfter" }
@@ -2078,6 +2104,21 @@ components:
         maxTimeMs: { type: integer, format: int64 }
         profiles: { type: integer, format: int64 }
         bytes: { type: integer, format: int64 }
+    Losses:
+      type: object
+      required: [losses]
+      properties:
+        losses:
+          type: array
+          items:
+            type: object
+            required: [kind, name, fromMs, untilMs]
+            properties:
+              kind: { type: string, enum: [block, log] }
+              name: { type: string, description: "The ULID of the block, or the name of the ingester." }
+              fromMs: { type: integer }
+              untilMs: { type: integer }
+      example: { losses: [{ kind: log, name: ingester-0-5f3a9c1e, fromMs: 1798890000000, untilMs: 1798891000000 }] }
     RetentionPlan:
       type: object
       properties:
