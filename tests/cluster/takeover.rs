@@ -116,7 +116,7 @@ fn without_a_copy_a_replaced_ingester_is_retired_and_the_loss_is_reported_until_
     until("the metric", || is(1, metric(&members[0].server.client(), "flamestore_wal_lost_total")));
     members[0].server.wait_for_log("its unflushed profiles are lost");
     until("a response that reports only the loss", || match total(&front, "api") {
-        Err(why) if why.contains("Some(\"profiles of a lost block or disk\")") => Ok(()),
+        Err(why) if why.contains("Some(\"the last profiles of a lost ingester\")") => Ok(()),
         other => Err(format!("{other:?}")),
     });
     assert_eq!(front.whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0), "another time");

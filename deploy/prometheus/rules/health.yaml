@@ -61,7 +61,7 @@ groups:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
-          description: "An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back."
+          description: "An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial."
           runbook: docs/operations/runbook.md#flamestoreloglost
       - alert: FlamestoreFlushFailing
         expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0

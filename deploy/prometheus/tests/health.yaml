@@ -84,7 +84,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back.
+              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
@@ -106,7 +106,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back.
+              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m

@@ -63,7 +63,7 @@ impl Compactor {
     /// Returns the number of blocks, and of hours of which only summaries remain, that were long overdue when they were marked.
     pub(crate) fn suddenly_expired(&self, tenant: &TenantId, snapshot: &Snapshot) -> usize {
         let now_ms = self.admin.deletion_clock.now_millis();
-        // The result is as old now as the range was a day before its mark.
+        // Moves a range towards the present, so that it has the age that it had a day before its mark.
         let before_mark = |range: TimeRange, marked_ms: i64| range.moved_back(marked_ms - now_ms - SUDDEN_AFTER_MS);
         let kept_from_nanos = self.admin.rules(&self.admin.parts.overrides.of(tenant)).older_than_nanos;
         let is_sudden_block = |dead: &&Dead| {
@@ -76,6 +76,7 @@ impl Compactor {
             let info = &summary.info;
             info.period == Period::Hour
                 && summary.is_evicted()
+                && !info.is_empty
                 && info.expired_ms.is_some_and(|marked_ms| ages.is_expired(before_mark(info.window(), marked_ms)))
         };
         snapshot.dead.iter().filter(is_sudden_block).count()

@@ -14,6 +14,7 @@ use flamestore_remote::CompactorHandler;
 use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec};
 use flamestore_telemetry::Metrics;
+use futures::FutureExt;
 use tokio_util::sync::CancellationToken;
 
 use crate::debug_info::SweepMetrics;
@@ -22,6 +23,8 @@ use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);
+
+const WITHDRAWAL_CHECK: std::time::Duration = std::time::Duration::from_secs(5);
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Compactor,
@@ -94,8 +97,27 @@ impl Component for CompactorRole {
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
         let sweeps = stop.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
-        tokio::join!(self.compactor.run(stop.cancelled()), sweeps);
+        let compactions = async {
+            while stop.run_until_cancelled(self.until_replaced(false)).await.is_some() {
+                self.compactor.run(stop.run_until_cancelled(self.until_replaced(true)).map(drop)).await;
+            }
+        };
+        tokio::join!(compactions, sweeps);
         Ok(())
+    }
+}
+
+impl CompactorRole {
+    /// Waits until this process has withdrawn and another compactor does its work, or until that has ended. With a wrong clock,
+    /// it would mark the blocks that the other one restores.
+    async fn until_replaced(&self, wanted: bool) {
+        let is_replaced = || {
+            let me = self.context.me();
+            me.is_withdrawn && self.context.cluster.ring(Role::Compactor).members().all(|member| member.id != me.id)
+        };
+        while is_replaced() != wanted {
+            tokio::time::sleep(WITHDRAWAL_CHECK).await;
+        }
     }
 }
 

@@ -37,6 +37,17 @@ impl Compactor {
         let mut swept = Swept::default();
         let mut last = Ok(());
         for dead in view.snapshot.dead.iter().filter(due) {
+            // Another compactor may have restored the block after a corrected retention.
+            if !at_once && dead.why.is_eviction() {
+                match index.latest().await {
+                    Ok(latest) if latest.snapshot.as_ref().is_ok_and(|now| now.block(dead.ulid).is_some()) => continue,
+                    Ok(_) => {}
+                    Err(fault) => {
+                        last = Err(fault);
+                        break;
+                    }
+                }
+            }
             tracing::info!(
                 target: "compactor", tenant = %index.tenant(), block = %dead.ulid, why = dead.why.as_str(),
                 bytes = dead.bytes, "compactor: cleanup: deleting block"

@@ -43,7 +43,8 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
         max_replay_bytes: (ingester.max_head_bytes as u64).clamp(defaults.max_replay_bytes, MAX_REPLAY_BYTES),
         shares_disk_with_bucket: !bucket.is_remote()
             && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path),
-        max_push_wait: max_wait.max(Duration::from_secs(1)),
+        max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
+        max_memory_wait: max_wait.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
         max_push_memory_bytes: memory.largest_heads_bytes,
         max_recent_ids: max_recent_ids(context),

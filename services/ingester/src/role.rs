@@ -267,8 +267,10 @@ impl IngesterRole {
     /// Refuses a push that cannot be stored in time. One of this process has already waited for the memory for decoding.
     async fn admit(&self, tenant: &TenantId, bytes: u64, time_left: Option<Duration>) -> Result<Option<Turn>, Fault> {
         self.serving()?;
+        if !self.context.is_standalone {
+            self.engine.check_memory()?;
+        }
         let Some(time_left) = time_left else { return Ok(None) };
-        self.engine.check_memory()?;
         self.admission.admit(tenant, bytes, time_left).await.map(Some)
     }
 

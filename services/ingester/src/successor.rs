@@ -6,7 +6,7 @@
 //! | this process has replaced it: same name and data folder, but another disk | at once | when it is unhealthy |
 //! | otherwise | when it is unhealthy | never: its disk may come back |
 //!
-//! An ingester that is [in the minority or has withdrawn](Context::may_take_over) takes over only in the first two cases.
+//! The last case also needs [`Context::may_take_over`], so that an ingester that is cut off leaves the others alone.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -17,6 +17,7 @@ use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
 use flamestore_recovery::{LogFolder, WriterRecord};
+use flamestore_remote::LOSSES_SINCE;
 use flamestore_ring::{Member, Role, key};
 use flamestore_server::{Context, LossMetrics};
 
@@ -202,7 +203,7 @@ impl Successor {
     }
 
     async fn take_over(&self, writer: &WriterRecord) -> Result<(), Fault> {
-        let Context { clock, metrics, .. } = &*self.context;
+        let Context { clock, cluster, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
         let copied_until_ms = self.copied_until_ms(writer).await?;
         let profiles = Box::pin(self.engine.take_over(writer)).await?;
@@ -212,8 +213,8 @@ impl Successor {
             let seconds = clock.since(started).as_secs_f64();
             tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
             if !writer.is_sync {
-                // The indexes record the possible loss of a cluster's ingester, until it returns.
-                if writer.is_standalone {
+                // The indexes record the possible loss of a cluster's ingester, until it returns. Older members drop that.
+                if writer.is_standalone || cluster.members().iter().any(|member| member.protocol < LOSSES_SINCE) {
                     metrics.get::<LossMetrics>().lost_total.inc();
                 }
                 let (from, until) =

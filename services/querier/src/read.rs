@@ -14,7 +14,6 @@ mod quantities;
 mod sources;
 
 use std::collections::HashMap;
-use std::iter::once;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -167,7 +166,7 @@ impl Reader for ClusterReader {
             tries += 1;
             let Listing { snapshot, mut completeness } = self.listing(tenant, tries > 1).await?;
             let ranges = queries.iter().filter_map(Query::range);
-            completeness.add_if(Loss::any_overlaps(&snapshot.losses, ranges), Missing::Lost);
+            completeness.merge(&Loss::missing_in(&snapshot.losses, ranges));
             let sources = &Sources { shared: &self.shared, listed: &snapshot, cluster: self };
             let mut parts = produce(|out| async move { sources.read(tenant, queries, &out).await });
             // A query can start again only as long as no part of its answer has been sent.
@@ -218,7 +217,7 @@ impl Reader for ClusterReader {
                 found => {
                     let mut found = found?;
                     found.completeness.merge(&completeness);
-                    found.completeness.add_if(Loss::any_overlaps(&snapshot.losses, once(search.range)), Missing::Lost);
+                    found.completeness.merge(&Loss::missing_in(&snapshot.losses, [search.range]));
                     return Ok(found);
                 }
             }

@@ -8,14 +8,14 @@ use flamestore_proto::types::v1::LabelPair;
 
 const LABEL: &str = "flamestore_incomplete";
 
-/// Returns what the body must say that it lacks. Fails if it is empty after a failure or a loss, because a client would show
-/// that as a time without profiles.
+/// Returns what the body must say that it lacks. Fails if it is empty and all profiles may be in the missing part, because a
+/// client would show a time without profiles.
 fn lacking(caller: &Caller, is_empty: bool) -> Result<Option<String>, Fault> {
     let missing = caller.report.completeness();
     if caller.reads_report || !missing.lacks_data() {
         return Ok(None);
     }
-    if is_empty && missing.iter().any(|it| it.is_failure() || *it == Missing::Lost) {
+    if is_empty && missing.iter().any(Missing::may_be_everything) {
         return Err(Fault::of(
             FaultId::PartialResult,
             format!("no profiles were found, but the query cannot read {missing}"),

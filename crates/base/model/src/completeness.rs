@@ -3,14 +3,18 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
+const NEWEST: &str = "the newest profiles";
+
 /// A reason why an answer is not exact.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Missing {
     Bucket,
     /// A block is damaged or gone.
     Block,
-    /// A block or the log of an ingester was lost in the time of the query.
-    Lost,
+    /// A block of the time was given up.
+    LostBlock,
+    /// An ingester was given up, and its disk may have had profiles of the time.
+    LostDisk,
     /// The lookup of names for native code has failed.
     Names,
     /// Only summaries remain of a time, and they cannot answer the query.
@@ -24,10 +28,11 @@ pub enum Missing {
 }
 
 impl Missing {
-    const FIXED: [Missing; 7] = [
+    const FIXED: [Missing; 8] = [
         Missing::Bucket,
         Missing::Block,
-        Missing::Lost,
+        Missing::LostBlock,
+        Missing::LostDisk,
         Missing::Names,
         Missing::ExpiredProfiles,
         Missing::History,
@@ -40,7 +45,7 @@ impl Missing {
 
     /// The profiles that an ingester has received since the last upload of its log.
     pub fn newest_of_ingester(id: &str) -> Self {
-        Missing::Process(format!("the newest profiles of ingester {id}"))
+        Missing::Process(format!("{NEWEST} of ingester {id}"))
     }
 
     /// The word for programs.
@@ -48,7 +53,7 @@ impl Missing {
         match self {
             Missing::Bucket => "bucket",
             Missing::Block => "block",
-            Missing::Lost => "lost",
+            Missing::LostBlock | Missing::LostDisk => "lost",
             Missing::Names => "names",
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
@@ -62,7 +67,8 @@ impl Missing {
         match self {
             Missing::Bucket => "bucket",
             Missing::Block => "a block",
-            Missing::Lost => "profiles of a lost block or disk",
+            Missing::LostBlock => "a lost block",
+            Missing::LostDisk => "the last profiles of a lost ingester",
             Missing::Names => "names of native code",
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
@@ -73,7 +79,19 @@ impl Missing {
 
     /// Whether a part of the system fails, so that a later query may get more.
     pub fn is_failure(&self) -> bool {
-        !matches!(self, Missing::Lost | Missing::ExpiredProfiles | Missing::History | Missing::Stacks)
+        !self.is_loss() && !matches!(self, Missing::ExpiredProfiles | Missing::History | Missing::Stacks)
+    }
+
+    fn is_loss(&self) -> bool {
+        matches!(self, Missing::LostBlock | Missing::LostDisk)
+    }
+
+    /// Whether all profiles of a query may be in the missing part, and not only the last ones before a crash.
+    pub fn may_be_everything(&self) -> bool {
+        match self {
+            Missing::Process(name) => !name.starts_with(NEWEST),
+            other => matches!(other, Missing::Bucket | Missing::Block | Missing::LostBlock),
+        }
     }
 }
 
@@ -109,7 +127,7 @@ impl Completeness {
     /// For work that must go on after a loss, because waiting would not bring the profiles back.
     #[must_use]
     pub fn without_losses(&self) -> Self {
-        self.iter().filter(|missing| **missing != Missing::Lost).cloned().collect()
+        self.iter().filter(|missing| !missing.is_loss()).cloned().collect()
     }
 
     pub fn add(&mut self, missing: Missing) {

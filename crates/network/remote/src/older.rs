@@ -30,6 +30,8 @@ pub const CHARGES_SINCE: u32 = 6;
 pub const WORKLOADS_SINCE: u32 = 6;
 /// The first protocol with durations of points.
 const DURATIONS_SINCE: u32 = 2;
+/// The first protocol whose members keep the losses when they edit an index.
+pub const LOSSES_SINCE: u32 = 7;
 /// Shorter ranges are not halved.
 const MIN_HALVED_NANOS: i64 = 1_000_000_000;
 

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
-use flamestore_index::{DeletedHistory, Deletion, Index, Request, Snapshot, View, hidden};
+use flamestore_index::{Dead, DeletedHistory, Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, Kind, MatchOp, Matcher, QueryText, Select, Selector, TenantId, TimeRange};
 
@@ -137,6 +137,9 @@ impl Admin {
             // The clock of an ingester may be ahead.
             let after_blocks = snapshot.origins().map(|origin| origin.epoch.saturating_add(1)).max().unwrap_or(0);
             let lost = snapshot.lost.iter().filter(|lost| lost.range().overlaps(range)).map(|lost| lost.ulid);
+            // The request waits for the other dead blocks without naming them; see `blocks_to_delete`.
+            let may_return = |dead: &Dead| dead.max_time_nanos.is_some_and(|nanos| nanos >= range.from_nanos);
+            let dead = snapshot.dead.iter().filter(|dead| dead.marked_ms > asked_ms || may_return(dead));
             let mut deletion = Deletion {
                 id,
                 listed_in: snapshot.seq + 1,
@@ -148,8 +151,7 @@ impl Admin {
                 profiles,
                 summaries: summaries.clone(),
                 blocks: snapshot.blocks.iter().filter(is_touched).map(|b| b.ulid).collect(),
-                // The request waits for the other dead blocks without naming them; see `blocks_to_delete`.
-                replaced: snapshot.dead.iter().filter(|d| d.marked_ms > asked_ms).map(|d| d.ulid).chain(lost).collect(),
+                replaced: dead.map(|dead| dead.ulid).chain(lost).collect(),
                 done_ms: None,
             };
             deletion.done_ms = is_finished(&deletion, snapshot, &view).then_some(asked_ms);

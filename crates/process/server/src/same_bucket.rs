@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, is_disk_full};
-use flamestore_recovery::{bucket_id, new_bucket_id, offer_bucket_id};
+use flamestore_recovery::{bucket_id, create_bucket_id, restore_bucket_id};
 use flamestore_ring::{Member, MemberState, Role};
 
 use crate::context::Context;
@@ -45,7 +45,7 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
         let _ = tokio::time::timeout(JOIN_WAIT, joined).await;
     }
     let started = context.clock.monotonic_nanos();
-    // The members restore their id when they see this process. It appears only if the bucket is theirs.
+    // The members restore their id when they see this process. The id appears only if the bucket is theirs.
     while context.me().bucket.is_empty()
         && context.cluster.bucket().is_some()
         && context.clock.since(started) < RESTORE_WAIT
@@ -54,7 +54,7 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
         identify(context).await?;
     }
     if context.me().bucket.is_empty() {
-        match offer_bucket_id(bucket, new_bucket_id(&*context.rng)).await {
+        match create_bucket_id(bucket, &*context.rng).await {
             Err(fault) if is_disk_full(&fault) => {}
             id => context.membership.set_bucket(id?),
         }
@@ -63,7 +63,8 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
     check(context).await
 }
 
-/// Writes the id again if it is gone, as after a lifecycle rule or a restore. Works until the future is dropped.
+/// Writes the id again if it is gone, as after a lifecycle rule or a restore, or if a process that has not found the cluster has
+/// written another one in its place. Works until the future is dropped.
 pub(crate) async fn keep_id(context: &Context) {
     let Member { bucket: id, roles, .. } = context.me();
     let Some(bucket) = shared_bucket(context).filter(|_| !id.is_empty()) else { return std::future::pending().await };
@@ -79,7 +80,11 @@ pub(crate) async fn keep_id(context: &Context) {
         }
         checked = context.clock.monotonic_nanos();
         // After a failure, the next check tries again.
-        if matches!(bucket_id(bucket).await, Ok(None)) && offer_bucket_id(bucket, id.clone()).await.is_ok() {
+        let is_wrong = bucket_id(bucket).await.is_ok_and(|stored| stored.as_ref() != Some(&id));
+        if is_wrong
+            && context.cluster.bucket().as_ref() == Some(&id)
+            && restore_bucket_id(bucket, id.clone()).await.is_ok()
+        {
             tracing::warn!(
                 "restored the id of the bucket, which was deleted: check that no lifecycle rule expires its objects"
             );

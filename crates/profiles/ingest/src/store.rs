@@ -20,7 +20,8 @@ pub struct UploadStore {
 }
 
 impl UploadStore {
-    /// Returns one result for each upload, in order. `turn` is dropped when all uploads are decoded.
+    /// Returns one result for each upload, in order. `turn` is the caller's permission to decode, which ends
+    /// before the wait for the log.
     pub async fn store(
         &self,
         tenant: &TenantId,

@@ -30,6 +30,8 @@ pub struct EngineConfig {
     pub shares_disk_with_bucket: bool,
     /// Maximum wait of a push for memory. After that it is refused as unavailable.
     pub max_push_wait: Duration,
+    /// Shortens the wait of a push for memory, so that its refusal reaches a caller that has a timeout.
+    pub max_memory_wait: Duration,
     /// Delay before a failed flush is retried.
     pub flush_retry: Duration,
     /// Timeout of the flush at shutdown. Profiles that are not flushed stay in the log.
@@ -56,6 +58,7 @@ impl EngineConfig {
             max_log_bytes: 8 << 30,
             shares_disk_with_bucket: false,
             max_push_wait: Duration::from_secs(5),
+            max_memory_wait: Duration::MAX,
             flush_retry: Duration::from_secs(1),
             shutdown_flush_timeout: Duration::from_secs(60),
             max_parallel_metas: 64,

@@ -286,7 +286,7 @@ impl Reader for Engine {
         let mut missing: Completeness =
             self.missing.read().iter().map(|ingester| Missing::ingester(ingester)).collect();
         let ranges = queries.iter().filter_map(Query::range);
-        missing.add_if(Loss::any_overlaps(&store.index_summaries(tenant).losses, ranges), Missing::Lost);
+        missing.merge(&Loss::missing_in(&store.index_summaries(tenant).losses, ranges));
         store.read_lacking(tenant, snapshot, &missing, queries, out).await
     }
 
@@ -307,7 +307,7 @@ impl Reader for Engine {
         let blocks = Arc::new(new.cloned().collect());
         let unlisted = store.reads.reader(ReadSnapshot { blocks, ..snapshot });
         let mut found = store.reads.summaries(tenant, listed, &unlisted, search.select).await?;
-        found.completeness.add_if(Loss::any_overlaps(&index.losses, std::iter::once(search.range)), Missing::Lost);
+        found.completeness.merge(&Loss::missing_in(&index.losses, [search.range]));
         Ok(found)
     }
 

@@ -60,6 +60,10 @@ impl Store {
         (results, syncing)
     }
 
+    fn memory_wait(&self) -> Duration {
+        self.config.max_push_wait.min(self.config.max_memory_wait)
+    }
+
     /// Fails if the last push has waited for memory in vain, and there is still none.
     pub(crate) fn check_memory(&self) -> Result<(), Fault> {
         let lacking = self.lacking_bytes.load(Ordering::Relaxed);
@@ -67,7 +71,7 @@ impl Store {
             return Ok(());
         }
         self.cut_for_memory(true);
-        Err(no_room(&self.budget, self.config.max_push_wait))
+        Err(no_room(&self.budget, self.memory_wait()))
     }
 
     /// Lets an import wait for queries, and for a flush. While that runs, the free memory belongs to live pushes.
@@ -173,7 +177,7 @@ impl Store {
         let undecoded = profiles.iter().filter(|p| p.decoded.is_none());
         let to_decode: usize = undecoded.map(|p| declared_bytes(&p.raw).max(p.raw.len())).sum();
         let make_room = |has_waited| self.cut_for_memory(has_waited);
-        let admitted = admit(&self.budget, needs, self.config.max_push_wait, make_room).await;
+        let admitted = admit(&self.budget, needs, self.memory_wait(), make_room).await;
         let lacking = if admitted.is_ok() { 0 } else { needs.min(self.budget.max_bytes() / FULL_SHARE) };
         self.lacking_bytes.store(lacking, Ordering::Relaxed);
         let reservation = admitted?;

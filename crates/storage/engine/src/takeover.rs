@@ -54,7 +54,9 @@ impl Engine {
             }
             // Another successor deletes objects only after it has marked the fence.
             if !folder.last().await.map(|(last, header)| last != number || header.is_flushed())? {
-                profiles = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
+                let has_damage;
+                (profiles, has_damage) = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
+                is_complete &= !has_damage;
             }
         }
         folder.finish(number, fence).await?;
@@ -67,14 +69,14 @@ impl Engine {
         Ok(profiles)
     }
 
-    /// Replays one epoch after the other.
+    /// Replays one epoch after the other. Returns the number of profiles, and whether records were damaged.
     async fn write_blocks(
         &self,
         writer: &WriterRecord,
         folder: &LogFolder,
         fence: CopyHeader,
         dir: &Path,
-    ) -> Result<u64, Fault> {
+    ) -> Result<(u64, bool), Fault> {
         let EngineParts { bucket, clock, .. } = &self.parts;
         let Catalog { committed, deleted, .. } =
             catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?;
@@ -95,6 +97,7 @@ impl Engine {
             ..Flushed::default()
         };
         let mut profiles = 0;
+        let mut has_damage = false;
         for number in epochs {
             let _memory = self.reserve_for_epoch().await?;
             let flushed = Flushed { only_epoch: Some(number), ..flushed.clone() };
@@ -103,13 +106,14 @@ impl Engine {
             let replay = self.write_epoch(&origin, replay, dir).await?;
             profiles += replay.found().profiles;
             if replay.found().damaged > 0 {
+                has_damage = true;
                 self.parts.observer.log_damaged();
             }
             let ids = [replay.restored_ids, replay.committed_ids].concat();
             IdFiles { bucket: bucket.clone(), clock: clock.clone() }.save(&writer.name, &ids).await?;
             self.store().inspect(|store| store.ids.lock().note_taken_over(&ids));
         }
-        Ok(profiles)
+        Ok((profiles, has_damage))
     }
 
     /// Returns the profiles whose retry this store or another ingester has stored.

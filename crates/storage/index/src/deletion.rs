@@ -115,7 +115,7 @@ impl Snapshot {
         }
     }
 
-    /// Makes the requests apply to a restored block that were made while it was marked, and therefore do not name it.
+    /// Makes the requests of versions up to 0.5 apply to a restored block. They do not name the blocks that were marked.
     pub(crate) fn apply_later_deletions(&mut self, restored: &Meta) {
         for deletion in &mut self.deletions {
             if restored.origins().iter().all(|origin| origin.epoch < deletion.before_epoch)

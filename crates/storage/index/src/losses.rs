@@ -2,7 +2,7 @@
 //! an operator accepts the loss, or the time expires.
 
 use flamestore_block::Ulid;
-use flamestore_model::TimeRange;
+use flamestore_model::{Completeness, Missing, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use crate::snapshot::Snapshot;
@@ -23,8 +23,15 @@ pub enum LostPart {
 }
 
 impl Loss {
-    pub fn any_overlaps(losses: &[Loss], mut ranges: impl Iterator<Item = TimeRange>) -> bool {
-        ranges.any(|range| !range.is_empty() && losses.iter().any(|loss| loss.range.overlaps(range)))
+    /// Returns what a read of some ranges lacks.
+    pub fn missing_in(losses: &[Loss], ranges: impl IntoIterator<Item = TimeRange>) -> Completeness {
+        let ranges = ranges.into_iter().filter(|range| !range.is_empty());
+        let overlapping = ranges.flat_map(|range| losses.iter().filter(move |loss| loss.range.overlaps(range)));
+        let missing = |loss: &Loss| match loss.part {
+            LostPart::Block(_) => Missing::LostBlock,
+            LostPart::Log(_) => Missing::LostDisk,
+        };
+        overlapping.map(missing).collect()
     }
 }
 

@@ -25,12 +25,14 @@ pub async fn bucket_id(bucket: &Bucket) -> Result<Option<String>, Fault> {
     }
 }
 
-/// Writes an id into a bucket that has none. Returns the id that the bucket then has.
-pub async fn offer_bucket_id(bucket: &Bucket, id: String) -> Result<String, Fault> {
+/// Gives the bucket a random id unless it has one. Returns the id that it then has.
+pub async fn create_bucket_id(bucket: &Bucket, rng: &dyn Rng) -> Result<String, Fault> {
+    let id = format!("{:0DIGITS$x}", rng.next_u64());
     bucket.put_create(&key(), id.clone().into()).await?;
     Ok(bucket_id(bucket).await?.unwrap_or(id))
 }
 
-pub fn new_bucket_id(rng: &dyn Rng) -> String {
-    format!("{:0DIGITS$x}", rng.next_u64())
+/// Writes the id of a running cluster, so that further processes can join.
+pub async fn restore_bucket_id(bucket: &Bucket, id: String) -> Result<(), Fault> {
+    bucket.put(&key(), id.into()).await
 }

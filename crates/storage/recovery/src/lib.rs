@@ -7,7 +7,7 @@ mod log_folder;
 mod recent_ids;
 mod writer;
 
-pub use bucket_id::{bucket_id, new_bucket_id, offer_bucket_id, probe_bucket};
+pub use bucket_id::{bucket_id, create_bucket_id, probe_bucket, restore_bucket_id};
 pub use id_files::IdFiles;
 pub use log_folder::{CopyHeader, LogFolder};
 pub use recent_ids::RecentIds;
