@@ -1,7 +1,6 @@
 package main
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -12,21 +11,42 @@ import (
 
 const cgroupRoot = "/sys/fs/cgroup"
 
-// A memoryGroup is a cgroup that limits a process as a container does. Its limit includes the page cache.
-type memoryGroup struct {
+// A cgroup limits a process as a container does.
+type cgroup struct {
 	dir  string
 	isV1 bool
 }
 
+// newGroup returns a group with a controller, which is removed at the end of the run.
+func (b *bench) newGroup(controller string) cgroup {
+	parent, isV1 := parentGroup(controller)
+	g := cgroup{must(os.MkdirTemp(parent, "flamestore-bench-")), isV1}
+	b.onClose(func() {
+		// A group stays in use for a moment after its process has ended.
+		poll(b.clock, 5*time.Second, 20*time.Millisecond, func() bool { return os.Remove(g.dir) == nil })
+	})
+	return g
+}
+
+// A cpuGroup has a quota of CPU time.
+type cpuGroup struct{ cgroup }
+
+func (g cpuGroup) limit(cores float64) error {
+	const periodMicros = 100_000 // the default of the kernel, and of Kubernetes
+	quota := int64(cores * periodMicros)
+	if g.isV1 {
+		return os.WriteFile(filepath.Join(g.dir, "cpu.cfs_quota_us"), fmt.Append(nil, quota), 0)
+	}
+	return os.WriteFile(filepath.Join(g.dir, "cpu.max"), fmt.Append(nil, quota, periodMicros), 0)
+}
+
+// A memoryGroup has a limit of memory, which includes the page cache.
+type memoryGroup struct{ cgroup }
+
 // newMemoryGroup returns nil, and says why, if the machine does not allow one.
 func (b *bench) newMemoryGroup(limitBytes int64) (g *memoryGroup) {
 	err := attempt(func() {
-		parent, isV1 := parentGroup()
-		g = &memoryGroup{must(os.MkdirTemp(parent, "flamestore-bench-")), isV1}
-		b.onClose(func() {
-			// A group stays in use for a moment after its process has ended.
-			poll(b.clock, 5*time.Second, 20*time.Millisecond, func() bool { return os.Remove(g.dir) == nil })
-		})
+		g = &memoryGroup{b.newGroup("memory")}
 		check(g.limit(limitBytes))
 	})
 	if err != nil {
@@ -37,25 +57,25 @@ func (b *bench) newMemoryGroup(limitBytes int64) (g *memoryGroup) {
 }
 
 // parentGroup returns the group in which this process can create others.
-func parentGroup() (dir string, isV1 bool) {
+func parentGroup(controller string) (dir string, isV1 bool) {
 	for line := range strings.Lines(string(must(os.ReadFile("/proc/self/cgroup")))) {
 		_, rest, _ := strings.Cut(strings.TrimSpace(line), ":")
 		controllers, path, _ := strings.Cut(rest, ":")
-		if slices.Contains(strings.Split(controllers, ","), "memory") {
-			own := filepath.Join(cgroupRoot, "memory", path)
+		if slices.Contains(strings.Split(controllers, ","), controller) {
+			own := filepath.Join(cgroupRoot, controller, path)
 			if _, err := os.Stat(own); err != nil {
-				own = filepath.Join(cgroupRoot, "memory") // in a container, the path can be that of the host
+				own = filepath.Join(cgroupRoot, controller) // in a container, the path can be that of the host
 			}
 			return own, true
 		}
 		for dir := filepath.Join(cgroupRoot, path); controllers == "" && strings.HasPrefix(dir, cgroupRoot); dir = filepath.Dir(dir) {
 			passed, _ := os.ReadFile(filepath.Join(dir, "cgroup.subtree_control"))
-			if slices.Contains(strings.Fields(string(passed)), "memory") {
+			if slices.Contains(strings.Fields(string(passed)), controller) {
 				return dir, false
 			}
 		}
 	}
-	panic(abort{errors.New("no group has the memory controller")})
+	panic(abort{fmt.Errorf("no group has the %s controller", controller)})
 }
 
 // limit also forbids swap. Kernels that do not account for swap lack that file, so its error is ignored.
@@ -73,7 +93,7 @@ func (g *memoryGroup) limit(bytes int64) error {
 }
 
 // inside returns a command that joins the group and then becomes the given one, with the same process id.
-func (g *memoryGroup) inside(command []string) []string {
+func (g cgroup) inside(command []string) []string {
 	return append([]string{"sh", "-c", `echo $$ > "$0" && exec "$@"`, filepath.Join(g.dir, "cgroup.procs")}, command...)
 }
 

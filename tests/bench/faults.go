@@ -55,9 +55,23 @@ func declareFaults(flags *flag.FlagSet) func(*bench) {
 	faultFor := flags.Duration("fault-for", 15*time.Second, "how long a fault lasts")
 	resets := flags.Bool("reset", false, "a cut resets the connections to the bucket, instead of letting them hang")
 	short := flags.Bool("short", false, "the form for CI: a tiny fleet, faults that last a few requests, and no check of times")
+	overloadMode := flags.String("overload", "first", "`when` the overload run takes place: first (unless -short), only or none")
+	cores := flags.Float64("ingester-cores", 0.1, "the CPU quota of each ingester in the overload run")
 	return func(b *bench) {
 		if b.url != "" || b.ingesters > 0 || *unflushed < usualInterval {
 			abortf("this scenario starts its own cluster, so it takes neither -url nor -ingesters; -unflushed must be at least 15s")
+		}
+		if !slices.Contains([]string{"first", "only", "none"}, *overloadMode) || *cores < 0.01 || *cores > 1 {
+			abortf("-overload must be first, only or none, and -ingester-cores from 0.01 to 1")
+		}
+		if *overloadMode == "only" {
+			check(runOverload(b, *cores))
+			return
+		}
+		if *overloadMode == "first" && !*short {
+			if err := runOverload(b, *cores); err != nil {
+				b.say("skipped, because %v: the overload run", err)
+			}
 		}
 		f := &faults{short: *short, faultFor: *faultFor, cutState: linkSilent}
 		if *resets {

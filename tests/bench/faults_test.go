@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 )
@@ -75,6 +76,31 @@ func TestQuickRulesKeepTheirThresholds(t *testing.T) {
 		"process_start_time_seconds < 3600": "process_start_time_seconds < 60",
 	} {
 		if got := quickRules(shipped); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestEachTargetOfOverloadCanBeMissed(t *testing.T) {
+	const capacity, quota = 10, 0.1
+	for want, spoil := range map[string]func(*phase){
+		"":                    func(*phase) {},
+		"of the capacity":     func(p *phase) { p.outcomes[0].answered = p.end() },
+		"p99 of refusals":     func(p *phase) { p.outcomes[29].answered = p.begin.Add(2 * time.Second) },
+		"quiet tenant":        func(p *phase) { p.outcomes[29].tenant = quietTenant },
+		"not stored":          func(p *phase) { p.lost = 1 },
+		"generator":           func(p *phase) { p.outcomes = p.outcomes[:20] },
+		"capacity is too low": func(p *phase) { p.perSecond, p.cores[3] = 0, quota/2 },
+	} {
+		p := &phase{perSecond: 3 * capacity, begin: testEnd, length: time.Second, cores: []float64{0, 0, quota, quota}}
+		for n := range 3 * capacity {
+			p.add(outcome{sent: p.begin, answered: p.begin})
+			if n >= leastOfCapacity*capacity {
+				p.outcomes[n].refusal = "503 unavailable"
+			}
+		}
+		spoil(p)
+		if got := p.problems(capacity, quota); len(got) != min(len(want), 1) || !strings.Contains(strings.Join(got, ""), want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

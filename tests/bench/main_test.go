@@ -54,6 +54,8 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	checkRun(t, "large-service -binary x -ingesters 2", 1, "takes none of")
 	checkRun(t, "questions -binary x -samples 5", 1, "at least 20")
 	checkRun(t, "faults -binary x -roles querier,typo", 2, `unknown role "typo"`)
+	checkRun(t, "faults -binary x -overload typo", 1, "first, only or none")
+	checkRun(t, "tenants -url x", 1, "starts its own cluster")
 	checkRun(t, "fleet -binary x -shape round", 1, `unknown shape "round"`)
 }
 

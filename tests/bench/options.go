@@ -32,7 +32,9 @@ type target struct {
 	kernelLimit   bool // a cgroup enforces the memory limit of the first process
 	defaultLimits bool // the limits of age and rate are not lifted
 	scraper       *scraper
-	redundant     bool // each role has a second process, and each process has its own link to the bucket
+	redundant     bool       // each role has a second process, and each process has its own link to the bucket
+	writersOnly   bool       // a cluster has only its distributor and its ingesters
+	ingesterCPU   []cpuGroup // one for each ingester, or none
 
 	url, tenant string
 	pids        []int

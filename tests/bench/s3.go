@@ -44,7 +44,7 @@ func s3Flags(address, bucketDir string) []string {
 }
 
 func (b *bench) startDelayingProxy(address string, delay time.Duration) string {
-	return b.startProxy(address, func() bool {
+	return b.startProxy(address, func(*http.Request) bool {
 		b.clock.sleep(delay)
 		return true
 	})
@@ -53,16 +53,16 @@ func (b *bench) startDelayingProxy(address string, delay time.Duration) string {
 // startThrottlingProxy refuses every fourth request while it is on.
 func (b *bench) startThrottlingProxy(address string, isOn *atomic.Bool) string {
 	var requests atomic.Int64
-	return b.startProxy(address, func() bool { return !isOn.Load() || requests.Add(1)%4 != 0 })
+	return b.startProxy(address, func(*http.Request) bool { return !isOn.Load() || requests.Add(1)%4 != 0 })
 }
 
 // startProxy returns its address. It keeps the Host header, which is part of the signature.
-func (b *bench) startProxy(address string, admit func() bool) string {
+func (b *bench) startProxy(address string, admit func(*http.Request) bool) string {
 	forward := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: address})
 	forward.Transport = newClient("").http.Transport
 	forward.ErrorLog = log.New(io.Discard, "", 0)
 	proxy := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if admit() {
+		if admit(r) {
 			forward.ServeHTTP(w, r)
 		} else {
 			refuse(w, http.StatusServiceUnavailable, "SlowDown")

@@ -132,12 +132,15 @@ func (s *server) roles() []string {
 		return slices.Concat([]string{"distributor", "distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters),
 			[]string{"query-frontend", "query-frontend", "querier", "querier", "compactor", "compactor", "store-gateway", "store-gateway"})
 	}
+	writers := append([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters)...)
+	if s.writersOnly {
+		return writers
+	}
 	readers := []string{"querier,query-frontend"}
 	if s.queriers > 0 {
 		readers = append([]string{"query-frontend"}, slices.Repeat([]string{"querier"}, s.queriers)...)
 	}
-	return slices.Concat([]string{"distributor"}, slices.Repeat([]string{"ingester"}, s.ingesters),
-		readers, []string{"compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
+	return slices.Concat(writers, readers, []string{"compactor"}, slices.Repeat([]string{"store-gateway"}, max(s.storeGateways, 1)))
 }
 
 type compaction bool
@@ -191,6 +194,9 @@ func (s *server) start(compaction compaction) {
 		if s.group != nil && i == 0 {
 			words = s.group.inside(words)
 		}
+		if role == "ingester" && s.ingesterCPU != nil {
+			words = s.ingesterCPU[i-slices.Index(roles, role)].inside(words)
+		}
 		child := exec.Command(words[0], words[1:]...)
 		child.Env = append(child.Environ(), env...)
 		p := startProcess(name, "http://127.0.0.1:"+ports[3*i], filepath.Join(s.dir, name+".log"), child)
@@ -206,6 +212,9 @@ func (s *server) start(compaction compaction) {
 	s.readyAfter = b.clock.now().Sub(begin)
 	if len(roles) > 1 {
 		b.clock.sleep(2 * time.Second) // until all members know each other
+	}
+	if s.writersOnly {
+		return
 	}
 	// The first cleanup would otherwise be counted as a cost of what follows.
 	s.await("the first cleanup", 10*time.Minute, 100*time.Millisecond, func() bool {
