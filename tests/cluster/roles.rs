@@ -100,7 +100,10 @@ fn partial_responses_name_the_missing_ingester() {
             .expect("an answer");
         assert_eq!(status, 200, "{body}");
     }
-    until("a complete response without its profiles", || is(0, total(&frontend, "api")));
+    until("a response that reports the loss", || match total(&frontend, "api") {
+        Err(why) if why.contains("Some(\"the last profiles of a lost ingester\")") => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
     at(&mut members, "ingester").start_again(&addresses);
     until("the profile after the restart", || is(5, total(&frontend, "api")));
 }

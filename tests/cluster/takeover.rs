@@ -91,6 +91,40 @@ fn ingesters_that_all_lose_their_disks_recover_from_the_bucket() {
 }
 
 #[test]
+fn the_takeover_of_an_idle_ingester_with_an_async_copy_leaves_no_loss() {
+    let dir = tempfile::tempdir().unwrap();
+    let own = ["-ingester.log-copy=async", "-ingester.heartbeat-period=500ms", "-ring.heartbeat-timeout=6s"];
+    let mut members = start_with_ingesters(2, &[shared_directory(dir.path()), own.map(String::from).to_vec()].concat());
+    let front = members[2].server.client();
+    push(&front, "api", 5);
+    let has_profile = |member: &Member| metric(&member.server.client(), "pyroscope_head_profiles ") == Ok(1);
+    let owner = until("the owner", || members[..2].iter().position(has_profile).ok_or_else(String::new));
+    until("the claim that the copy is whole", || {
+        let known = members[1 - owner].server.client().get("/memberlist?format=json")?;
+        known.contains(r#""copied_lsn":1"#).then_some(()).ok_or(known)
+    });
+    members[owner].server.lose_disk();
+    members[1 - owner].server.wait_for_log("took over the log");
+    until("a complete response", || is(5, total(&front, "api")));
+    assert_eq!(metric(&members[1 - owner].server.client(), "flamestore_wal_lost_total"), Ok(0));
+}
+
+#[test]
+fn a_single_process_with_an_async_copy_reports_a_possible_loss() {
+    let store = Emulator::start(StoreFaults::default());
+    let mut server = Server::start(&store.flags().iter().map(String::as_str).collect::<Vec<_>>());
+    push(&server.client(), "api", 5);
+    server.stop();
+    server.start_again();
+    push(&server.client(), "other", 1);
+    server.lose_disk();
+    server.start_again();
+    let (flame, missing) = server.client().found_cpu("{service_name=\"api\"}", now() - 60, now() + 1).unwrap();
+    assert_eq!((flame.total, missing.as_deref()), (50_000_000, Some("Some(\"the last profiles of a lost ingester\")")));
+    assert_eq!(server.client().whole_cpu("{}", now() - 7200, now() - 3600).map(|flame| flame.total), Ok(0));
+}
+
+#[test]
 fn a_single_process_recovers_from_a_remote_bucket() {
     let store = Emulator::start(StoreFaults::default());
     let flags = [store.flags(), vec!["-ingester.log-copy=sync".into()]].concat();

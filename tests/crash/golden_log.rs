@@ -116,6 +116,7 @@ fn a_damaged_log_counts_as_a_loss() {
 
     let server = start(&[&format!("-pyroscopedb.data-path={}", dir.path().display())]);
     assert!(server.client().get("/metrics").expect("metrics").contains("\nflamestore_wal_lost_total 1\n"));
+    assert!(server.client().get("/api/v1/losses").expect("losses").contains("(damaged)"));
 }
 
 #[test]

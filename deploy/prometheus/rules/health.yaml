@@ -52,16 +52,19 @@ groups:
           description: "The profiles of that time are on one disk only. With log_copy: sync, the process refuses pushes."
           runbook: docs/operations/runbook.md#flamestorelogcopylagging
       - alert: FlamestoreLogLost
-        # A new process can count the loss before its first scrape, which increase() does not see.
+        # A new process can count the loss before its first scrape, which increase() does not see. The takeover of an async copy
+        # often loses nothing, so it is left to FlamestoreLossOpen.
         expr: |
-          increase(flamestore_wal_lost_total[1h]) > 0
-          or (flamestore_wal_lost_total > 0 and time() - process_start_time_seconds < 3600)
+          (increase(flamestore_wal_lost_total[1h]) > 0
+            unless increase(flamestore_wal_async_takeovers_total[1h]) >= increase(flamestore_wal_lost_total[1h]))
+          or ((flamestore_wal_lost_total > 0 unless flamestore_wal_async_takeovers_total >= flamestore_wal_lost_total)
+            and time() - process_start_time_seconds < 3600)
         for: 0m
         labels:
           severity: critical
         annotations:
           summary: "{{ $labels.instance }} reports that acknowledged profiles may be lost"
-          description: "An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial."
+          description: "An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial."
           runbook: docs/operations/runbook.md#flamestoreloglost
       - alert: FlamestoreFlushFailing
         expr: increase(pyroscope_head_flushed_blocks_total{job=~".*flamestore.*", status="failed"}[5m]) > 0

@@ -84,10 +84,25 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial.
+              description: An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h40m
+
+  - name: the takeover of an async copy is not critical
+    interval: 1m
+    input_series:
+      - series: 'flamestore_wal_lost_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0x30 1x90'
+      - series: 'flamestore_wal_async_takeovers_total{instance="flamestore:4040", job="flamestore"}'
+        values: '0x30 1x90'
+      - series: 'process_start_time_seconds{instance="flamestore:4040", job="flamestore"}'
+        values: '0x121'
+    alert_rule_test:
+      - alertname: FlamestoreLogLost
+        eval_time: 35m
+      - alertname: FlamestoreLogLost
+        eval_time: 1h10m
 
   - name: a log is lost before the first scrape of the replacement
     interval: 1m
@@ -106,7 +121,7 @@ tests:
               job: flamestore
             exp_annotations:
               summary: flamestore:4040 reports that acknowledged profiles may be lost
-              description: An ingester is gone without a copy of its log, a single process has lost its disk, a log is damaged, or an index has gone back. Only the first case marks answers as partial.
+              description: An ingester is gone without a copy of its log, a log is damaged, or an index has gone back. In the last case, answers are not marked as partial.
               runbook: docs/operations/runbook.md#flamestoreloglost
       - alertname: FlamestoreLogLost
         eval_time: 2h10m

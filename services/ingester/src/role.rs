@@ -15,6 +15,7 @@ use flamestore_recovery::WriterRecord;
 use flamestore_remote::IngesterHandler;
 use flamestore_ring::{Member, Role};
 use flamestore_server::{Component, Context, RoleSpec, process_name, silent_member};
+use flamestore_tasks::{Periodic, cores};
 use flamestore_telemetry::Metrics;
 use flamestore_telemetry::metrics::gauge;
 use tokio_util::sync::CancellationToken;
@@ -31,6 +32,8 @@ use crate::writer::IndexWriter;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// After the last block is listed, queries that use an older index snapshot still need this process.
 const LAST_QUERIES: Duration = Duration::from_secs(2);
+/// Interval at which an ingester checks whether the copy has its whole log.
+const CLAIM_INTERVAL: Duration = Duration::from_millis(250);
 /// The work for any profile, as a size of its file.
 const PROFILE_OVERHEAD_BYTES: u64 = 1024;
 /// Pushes that are decoded at a time, for each core. A second one keeps the core busy between two turns.
@@ -98,7 +101,7 @@ async fn build(context: Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     let successor =
         Successor { context: context.clone(), engine: engine.clone(), lookups: lookups.clone(), bucket, me };
     let role = Arc::new(IngesterRole {
-        admission: Admission::new(SLOTS_PER_CORE * flamestore_tasks::cores(), context.clock.clone()),
+        admission: Admission::new(SLOTS_PER_CORE * cores(), context.clock.clone()),
         context,
         engine,
         writer,
@@ -223,11 +226,13 @@ impl IngesterRole {
             stop.run_until_cancelled(self.successor.run()).await;
             std::future::pending::<()>().await;
         };
+        let claims =
+            Periodic::pausing(CLAIM_INTERVAL).run(|| self.context.announce_copied_lsn(self.engine.claim_copied_lsn()));
         let duplicates = Duplicates::new(&self.context, &self.engine, &self.lookups);
         tokio::select! {
             biased;
             stored = storing => stored,
-            _ = async { tokio::join!(writer.run(), self.lookups.run(), duplicates.run(), succeeding) } => Ok(None),
+            _ = async { tokio::join!(writer.run(), self.lookups.run(), duplicates.run(), succeeding, claims) } => Ok(None),
         }
     }
 

@@ -12,7 +12,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_engine::Engine;
+use flamestore_engine::{Engine, TakenOver};
 use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
@@ -206,17 +206,19 @@ impl Successor {
         let Context { clock, cluster, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
         let copied_until_ms = self.copied_until_ms(writer).await?;
-        let profiles = Box::pin(self.engine.take_over(writer)).await?;
+        let copied_lsn = cluster.member(&writer.name).and_then(|member| member.copied_lsn);
+        let TakenOver { profiles, has_whole_copy } = Box::pin(self.engine.take_over(writer, copied_lsn)).await?;
         self.lookups.reload_absent();
         if writer.has_copy {
             metrics.get::<WalMetrics>().takeovers_total.inc();
             let seconds = clock.since(started).as_secs_f64();
             tracing::info!(ingester = writer.name, profiles, seconds, "took over the log of an ingester from its copy");
-            if !writer.is_sync {
-                // The indexes record the possible loss of a cluster's ingester, until it returns. Older members drop that.
-                if writer.is_standalone || cluster.members().iter().any(|member| member.protocol < LOSSES_SINCE) {
-                    metrics.get::<LossMetrics>().lost_total.inc();
+            if !has_whole_copy {
+                // The indexes record the possible loss until the disk returns, but older members drop that.
+                if cluster.members().iter().all(|member| member.protocol >= LOSSES_SINCE) {
+                    metrics.get::<LossMetrics>().async_takeovers_total.inc();
                 }
+                metrics.get::<LossMetrics>().lost_total.inc();
                 let (from, until) =
                     (rfc3339(copied_until_ms.unwrap_or(writer.session as i64)), rfc3339(clock.now_millis()));
                 tracing::warn!(

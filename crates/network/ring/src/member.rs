@@ -93,6 +93,10 @@ pub struct Member {
     /// It is cut off, cannot call other members, or has a wrong clock.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_withdrawn: bool,
+    /// The last LSN of an idle ingester whose `async` copy has its whole log. It changes often, so it counts as a part of the
+    /// heartbeat.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub copied_lsn: Option<u64>,
 }
 
 impl Member {
@@ -102,8 +106,8 @@ impl Member {
 
     /// Whether two records of a member are equal except for the heartbeat.
     pub(crate) fn equals_except_heartbeat(&self, other: &Member) -> bool {
-        let Member { heartbeat_ms, silence, clock_skew_ms, .. } = *self;
-        *self == Member { heartbeat_ms, silence, clock_skew_ms, ..other.clone() }
+        let Member { heartbeat_ms, silence, clock_skew_ms, copied_lsn, .. } = *self;
+        *self == Member { heartbeat_ms, silence, clock_skew_ms, copied_lsn, ..other.clone() }
     }
 }
 

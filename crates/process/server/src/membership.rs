@@ -8,13 +8,22 @@ use flamestore_model::Fault;
 use flamestore_ring::{Cluster, Member, MemberState, PROTOCOL, StaticGossip, host_name};
 use parking_lot::Mutex;
 
-use crate::context::Host;
+use crate::context::{Context, Host};
 use crate::role::RoleSpec;
 use crate::version;
 
 pub(crate) struct Membership {
     pub(crate) cluster: Arc<Cluster>,
     me: Mutex<Member>,
+}
+
+impl Context {
+    /// Tells the other members if [`Member::copied_lsn`] has changed.
+    pub async fn announce_copied_lsn(&self, lsn: Option<u64>) {
+        if std::mem::replace(&mut self.membership.me.lock().copied_lsn, lsn) != lsn {
+            self.cluster.gossip().publish(self.me()).await;
+        }
+    }
 }
 
 impl Membership {

@@ -140,6 +140,8 @@ impl Page {
                 "started_ms": member.started_ms,
                 "heartbeat_ms": member.heartbeat_ms,
                 "clock_skew_ms": member.clock_skew_ms,
+                "withdrawn": member.is_withdrawn,
+                "copied_lsn": member.copied_lsn,
                 "share": share,
             })
         };

@@ -28,7 +28,7 @@ pub(crate) struct Catalog {
     /// Blocks that this store wrote recently but that are not in the bucket. This happens if the bucket was restored
     /// from an older copy or replaced.
     pub(crate) absent: HashSet<Ulid>,
-    /// Tenants whose index lists this store as retired.
+    /// Tenants whose index lists this store as retired, or its log as lost.
     pub(crate) retired_in: Vec<TenantId>,
     /// Tenants whose index lists this store as a writer.
     pub(crate) writer_in: HashSet<TenantId>,
@@ -153,7 +153,7 @@ async fn load_tenant(
     Ok(Tenant {
         deleted: Deleted::of(&tenant, &view.snapshot, ingester),
         last_epoch: committed.iter().map(|(epoch, _)| *epoch).fold(last_deleted, u64::max),
-        is_retired: view.snapshot.is_retired(ingester),
+        is_retired: view.snapshot.is_retired(ingester) || view.snapshot.has_lost_log(ingester),
         is_writer: view.snapshot.writer(ingester).is_some(),
         needs_listing: view.unlisted > 0 && view.snapshot.writers.is_empty(),
         name: tenant,

@@ -198,6 +198,11 @@ impl Engine {
         self.store().is_some_and(|store| store.copier.as_ref().is_some_and(|copier| copier.is_failing()))
     }
 
+    /// Returns the last LSN while an `async` copy has the whole log. The caller must tell the cluster, and ask again within a second.
+    pub fn claim_copied_lsn(&self) -> Option<u64> {
+        self.store()?.copier.as_ref()?.claim()
+    }
+
     /// Cuts the heads now and waits until every profile pushed so far is in the bucket.
     pub async fn flush(&self) -> Result<(), Fault> {
         self.started()?.flush_now().await

@@ -58,7 +58,8 @@ impl Engine {
         if continued.is_none() {
             if let Some(found) = &found {
                 // A copy that this disk cannot continue may be from a backup, and lack acknowledged profiles.
-                self.take_over(&WriterRecord { is_sync: found.is_sync && last.1.is_fence, ..found.clone() }).await?;
+                self.take_over(&WriterRecord { is_sync: found.is_sync && last.1.is_fence, ..found.clone() }, None)
+                    .await?;
             }
             if saved.is_some() {
                 tracing::warn!(

@@ -31,6 +31,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const DELETE_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The bucket counts as failing if a check or an upload takes this much longer than its interval.
 const MAX_DELAY: Duration = Duration::from_secs(10);
+/// Time after the last [`LogCopier::claim`] by which the other members have heard of its end.
+const CLAIM_LIFETIME: Duration = Duration::from_millis(1500);
 
 /// The reason why a store must stop using its log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -68,6 +70,10 @@ pub(crate) struct LogCopier {
     objects: Mutex<VecDeque<(u64, u64)>>,
     /// Monotonic time of the oldest record that is not copied.
     behind_since: Mutex<Option<u64>>,
+    /// The uploader would send a new record at once.
+    is_idle: AtomicBool,
+    /// The LSN and the monotonic time of the last [`LogCopier::claim`].
+    claimed: Mutex<Option<(u64, u64)>>,
     checked_nanos: AtomicU64,
     /// The last request to the bucket failed.
     has_failed: AtomicBool,
@@ -114,6 +120,8 @@ impl LogCopier {
             progress: Mutex::new(header),
             objects: Mutex::new(numbers.into_iter().map(|number| (number, header.last_lsn)).collect()),
             behind_since: Mutex::default(),
+            is_idle: false.into(),
+            claimed: Mutex::default(),
             checked_nanos: clock.monotonic_nanos().into(),
             has_failed: false.into(),
             is_log_unreadable: false.into(),
@@ -166,9 +174,33 @@ impl LogCopier {
         Ok(())
     }
 
+    /// Returns the last LSN if an `async` copy has all records. The ingester tells it to the others, so that a successor that
+    /// finds this LSN in the copy knows that nothing is lost. It must call this again within a second, and tell each change.
+    pub(crate) fn claim(&self) -> Option<u64> {
+        let mut claimed = self.claimed.lock();
+        let lsn = *self.copied_lsn.borrow();
+        if self.mode != CopyMode::Async || !self.is_idle.load(Ordering::Relaxed) || lsn != self.log.synced_lsn() {
+            return None;
+        }
+        *claimed = Some((lsn, self.clock.monotonic_nanos()));
+        Some(lsn)
+    }
+
+    /// Waits until a successor would no longer believe the last claim: the copy has passed its LSN, or its end is known.
+    async fn until_claim_is_void(&self) {
+        let Some((lsn, nanos)) = *self.claimed.lock() else { return };
+        let left = CLAIM_LIFETIME.saturating_sub(self.clock.since(nanos));
+        if !left.is_zero() {
+            drop(tokio::time::timeout(left, self.copied_lsn.subscribe().wait_for(|copied| *copied > lsn)).await);
+        }
+    }
+
     /// Waits until the records up to an LSN may be acknowledged. Fails if the store is evicted first.
     pub(crate) async fn until_durable(&self, lsn: u64) -> Result<(), Fault> {
         if self.mode != CopyMode::Sync {
+            if lsn > *self.copied_lsn.borrow() {
+                self.until_claim_is_void().await;
+            }
             return Ok(());
         }
         let mut copied = self.copied_lsn.subscribe();
@@ -239,7 +271,9 @@ impl LogCopier {
             match self.catch_up().await {
                 Ok(()) => {
                     tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))).await;
+                    self.is_idle.store(true, Ordering::Relaxed);
                     self.wake_uploader.notified().await;
+                    self.is_idle.store(false, Ordering::Relaxed);
                 }
                 Err(_) => tokio::time::sleep(RETRY_DELAY).await,
             }

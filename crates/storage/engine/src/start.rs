@@ -108,6 +108,7 @@ impl Engine {
         store.observer.replayed(&replayed);
         if replayed.damaged > 0 {
             store.observer.log_damaged();
+            Box::pin(self.record_damage(&store, flushed_below)).await;
         }
         // Skipped records are no longer needed. If records are damaged, the log stays for inspection until the next
         // flush.
@@ -127,6 +128,24 @@ impl Engine {
         store.measure_log_space();
         *self.store.write() = Some(store);
         Ok(replayed)
+    }
+
+    /// Records a loss for each tenant to which the damaged records may belong. A failure does not stop the start.
+    async fn record_damage(&self, store: &Store, from_ms: u64) {
+        let is_standalone = self.recovery.process.is_standalone;
+        let mut tenants = store.writer_in.clone();
+        if is_standalone {
+            tenants.extend(store.tenants_in_heads());
+            tenants.extend(store.state.read().blocks.keys().cloned());
+        }
+        // With the name of the ingester, its next start would end the loss.
+        let name = format!("{} (damaged)", store.ingester);
+        let recorded = self.record_loss(&name, from_ms, tenants.into_iter().collect()).await.and_then(|snapshots| {
+            snapshots.iter().filter(|_| is_standalone).try_for_each(|(tenant, snapshot)| store.follow(tenant, snapshot))
+        });
+        if let Err(fault) = recorded {
+            tracing::error!(%fault, "the log is damaged, and answers cannot be marked as partial");
+        }
     }
 
     pub(crate) fn catalog_source<'a>(&'a self, ingester: &'a str) -> catalog::Source<'a> {

@@ -36,15 +36,23 @@ use parts::Parts;
 /// The folder for the downloaded log, in the data folder.
 const FOLDER: &str = "takeover";
 
+#[derive(Debug)]
+pub struct TakenOver {
+    pub profiles: u64,
+    /// The ingester had uploaded all profiles that it has acknowledged.
+    pub has_whole_copy: bool,
+}
+
 impl Engine {
-    /// Ends the log of an ingester, writes its copied profiles as blocks, and removes it from all indexes. Returns the
-    /// number of these profiles. Only one call may run at a time.
-    pub async fn take_over(&self, writer: &WriterRecord) -> Result<u64, Fault> {
+    /// Ends the log of an ingester, writes its copied profiles as blocks, and removes it from all indexes. `copied_lsn` is
+    /// its last [claim](Engine::claim_copied_lsn). Only one call may run at a time.
+    pub async fn take_over(&self, writer: &WriterRecord, copied_lsn: Option<u64>) -> Result<TakenOver, Fault> {
         let EngineParts { bucket, clock, .. } = &self.parts;
         let folder = LogFolder::new(bucket.clone(), &writer.name, writer.generation);
         let (number, fence) = folder.fence().await?;
         let mut profiles = 0;
-        let mut is_complete = writer.is_sync;
+        let has_whole_copy = writer.is_sync || copied_lsn == Some(fence.last_lsn);
+        let mut is_complete = has_whole_copy;
         if !fence.is_flushed() {
             let dir = TemporaryFolder::create(self.parts.config.data_dir.join(FOLDER))?;
             let is_intact = download(&folder, (number, fence), &dir.0, self.takeover_bytes()).await?;
@@ -58,6 +66,11 @@ impl Engine {
                 (profiles, has_damage) = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
                 is_complete &= !has_damage;
             }
+            // A single process is a writer in no index, so any tenant may have lost profiles.
+            if writer.is_standalone && !is_complete {
+                let tenants = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.blocks.into_keys();
+                self.record_loss(&writer.name, fence.flushed_below.max(writer.session), tenants.collect()).await?;
+            }
         }
         folder.finish(number, fence).await?;
         // The record is read after the entries. If it is still current, they are not those of a later generation.
@@ -66,7 +79,7 @@ impl Engine {
             retire(registrations, is_complete).await?;
             writer.delete(bucket).await?;
         }
-        Ok(profiles)
+        Ok(TakenOver { profiles, has_whole_copy })
     }
 
     /// Replays one epoch after the other. Returns the number of profiles, and whether records were damaged.

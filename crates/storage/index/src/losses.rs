@@ -18,7 +18,7 @@ pub struct Loss {
 #[serde(rename_all = "snake_case")]
 pub enum LostPart {
     Block(Ulid),
-    /// The profiles that only the disk of this ingester has.
+    /// The profiles that only the disk of this ingester has, or those of a damaged log.
     Log(String),
 }
 
@@ -36,7 +36,11 @@ impl Loss {
 }
 
 impl Snapshot {
-    pub(crate) fn add_loss(&mut self, part: LostPart, range: TimeRange) {
+    pub fn has_lost_log(&self, ingester: &str) -> bool {
+        self.losses.iter().any(|loss| matches!(&loss.part, LostPart::Log(name) if name == ingester))
+    }
+
+    pub fn add_loss(&mut self, part: LostPart, range: TimeRange) {
         match self.losses.iter_mut().find(|known| known.part == part) {
             Some(known) => known.range = known.range.span(range),
             None => self.losses.push(Loss { part, range }),

@@ -46,10 +46,7 @@ impl Snapshot {
             let range = TimeRange { from_nanos: from_nanos.unwrap_or(0), to_nanos: now_ms.saturating_mul(1_000_000) };
             self.add_loss(LostPart::Log(ingester.clone()), range);
         }
-        // An ingester that returns finds its entry, and then ends the loss.
-        let has_loss = |name: &String| self.losses.iter().any(|loss| loss.part == LostPart::Log(name.clone()));
-        self.retired
-            .retain(|retired| now_ms.saturating_sub(retired.removed_ms) < KEEP_MS || has_loss(&retired.ingester));
+        self.retired.retain(|retired| now_ms.saturating_sub(retired.removed_ms) < KEEP_MS);
         if !self.is_retired(&ingester) {
             let removed_in = self.seq + 1;
             self.retired.push(Retired { ingester, from_epoch, removed_in, removed_ms: now_ms, is_complete });

@@ -9,8 +9,9 @@ use futures::future::BoxFuture;
 use futures::{StreamExt, TryStreamExt};
 
 use crate::cover::cover;
+use crate::losses::LostPart;
 use crate::request::Request;
-use crate::snapshot::{Snapshot, Why};
+use crate::snapshot::{Lost, Snapshot, Why};
 use crate::store::{Index, KEEP_SNAPSHOTS, Latest};
 
 /// All blocks of a tenant, by state.
@@ -172,7 +173,10 @@ impl Index {
             last_readable.inspect(|older| view.snapshot.apply_deletions_since(older, &view.live));
             view.snapshot.quarantined.retain(|q| view.live.iter().any(|meta| meta.ulid == q.ulid));
             let counted: HashSet<&Origin> = view.live.iter().flat_map(Meta::origins).collect();
-            view.snapshot.lost.retain(|lost| lost.origins.iter().all(|origin| !counted.contains(origin)));
+            let is_back = |lost: &mut Lost| lost.origins.iter().any(|origin| counted.contains(origin));
+            for back in Vec::from_iter(view.snapshot.lost.extract_if(.., is_back)) {
+                view.snapshot.end_loss(&LostPart::Block(back.ulid));
+            }
         } else {
             // A compacted block is live once it is listed. A flushed block is live at once, unless a listed block
             // already has its profiles. Competing takeovers write several blocks with the same profiles.

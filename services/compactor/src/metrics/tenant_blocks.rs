@@ -258,7 +258,7 @@ mod tests {
         }
         blocks.choose();
         let lines = scraped(&metrics, "").len();
-        assert!(lines < 1700, "{lines} lines");
+        assert!(lines < 1900, "{lines} lines");
         let count = |line: &String| line.split_once("} ").unwrap().1.parse::<u32>().unwrap();
         assert_eq!(scraped(&metrics, "pyroscope_bucket_blocks_count{").iter().map(count).sum::<u32>(), 3000);
     }

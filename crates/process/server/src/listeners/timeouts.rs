@@ -126,9 +126,11 @@ impl<T: AsyncWrite + Unpin> AsyncWrite for HeaderTimeoutStream<T> {
     }
 }
 
-/// After a larger unread body, the client is told not to reuse the connection, because the time limit may close it.
+/// After a larger unread body, the client is told not to reuse the connection, because the limits below may close it.
 const MAX_REUSE_BYTES: u64 = 1 << 20;
-/// Time limit for discarding an unread body.
+/// Limits for discarding an unread body.
+const MAX_DRAINED_BYTES: usize = 512 << 20;
+const MAX_DRAIN_PAUSE: Duration = Duration::from_secs(5);
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// A request body that fails with `TimedOut` if no data arrives for a while. If a handler drops it before its end on
@@ -174,9 +176,15 @@ impl Drop for TimeoutBody {
     }
 }
 
-/// Reads and discards the body. Many clients read the response only after they have sent all of it.
+/// Reads and discards the body. Many clients read the response only after they have sent all of it. Beyond the limits the
+/// body is dropped, which closes the connection.
 async fn drain(mut body: Incoming) {
-    while let Some(Ok(_)) = poll_fn(|cx| Pin::new(&mut body).poll_frame(cx)).await {}
+    let mut drained = 0;
+    while drained <= MAX_DRAINED_BYTES
+        && let Ok(Some(Ok(frame))) = timeout(MAX_DRAIN_PAUSE, poll_fn(|cx| Pin::new(&mut body).poll_frame(cx))).await
+    {
+        drained += frame.data_ref().map_or(0, Bytes::len);
+    }
 }
 
 impl Body for TimeoutBody {

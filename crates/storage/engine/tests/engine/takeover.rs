@@ -30,10 +30,10 @@ fn successors_with_any_memory_write_one_block_for_each_tenant_of_an_epoch() {
             let writer = WriterRecord::read(&disk.bucket, &lost.name().unwrap()).await.unwrap().unwrap();
             let successor = |bytes| disk.copying("new", |config| config.max_replay_head_bytes = bytes);
             disk.puts_left.store(puts, SeqCst);
-            successor(first_bytes).take_over(&writer).await.unwrap_err();
+            successor(first_bytes).take_over(&writer, None).await.unwrap_err();
             disk.heal();
             let second = successor(second_bytes);
-            second.take_over(&writer).await.unwrap();
+            second.take_over(&writer, None).await.unwrap();
             second.start().await.unwrap();
             model.check(&second, &format!("{first_bytes} and {second_bytes} bytes")).await;
             for tenant in [0, 1].map(tenant) {
