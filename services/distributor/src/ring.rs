@@ -15,6 +15,7 @@ use flamestore_remote::{Outcome, Peers, STAND_INS_SINCE, no_member};
 use flamestore_ring::{Cluster, Member, Placement, Role};
 use futures::future::join_all;
 
+use crate::pauses::Pauses;
 use crate::repeats::RepeatBudget;
 use crate::sick::{Rank, SickIngesters};
 
@@ -28,12 +29,15 @@ const MAX_DELAY: Duration = Duration::from_secs(2);
 /// An ingester is slow if it needs this long for a call of at most this size.
 const SLOW_CALL: Duration = Duration::from_secs(1);
 const SMALL_CALL_BYTES: usize = 256 << 10;
+/// The [pause](Pauses) after a refusal, as a share of the timeout of a call.
+const PAUSE_SHARE: u32 = 8;
 
 pub(crate) struct IngesterRing {
     placement: Placement,
     cluster: Arc<Cluster>,
     peers: Arc<Peers>,
     sick: SickIngesters,
+    pauses: Pauses,
     repeats: RepeatBudget,
 }
 
@@ -58,6 +62,7 @@ impl IngesterRing {
             cluster,
             peers,
             sick: SickIngesters::default(),
+            pauses: Pauses::default(),
             repeats: RepeatBudget::new(),
         }
     }
@@ -128,9 +133,16 @@ impl IngesterRing {
         mut uploads: Vec<&mut PlacedUpload>,
         budget: &RequestBudget,
     ) {
+        let started = self.cluster.clock().monotonic_nanos();
+        if let Some(refusal) = self.pauses.refusal(tenant, &owner.id, started) {
+            for placed in uploads {
+                let result = UploadResult::refused(refusal.again(), placed.upload.profile.pprof.len());
+                self.record(placed, &owner, result, false);
+            }
+            return;
+        }
         let copies: Vec<Upload> = uploads.iter_mut().map(|placed| placed.copy()).collect();
         let is_small = copies.iter().map(|upload| upload.profile.pprof.len()).sum::<usize>() <= SMALL_CALL_BYTES;
-        let started = self.cluster.clock().monotonic_nanos();
         let outcome = self.peers.of(&owner).upload(tenant, copies, budget).await;
         let (fault, may_be_stored) = match outcome {
             Outcome::Answered(results) => {
@@ -138,7 +150,15 @@ impl IngesterRing {
                 if is_slow || results.iter().any(|result| result.is_degraded) {
                     self.sick.add(&owner, false);
                 }
+                let mut faults = results.iter().filter_map(|result| result.fault.as_ref());
+                if let Some(refusal) = faults.find(|fault| fault.id == FaultId::Overloaded) {
+                    let pause_nanos = (self.peers.timeouts.push / PAUSE_SHARE).as_nanos() as u64;
+                    self.pauses.start(tenant, &owner.id, refusal, self.cluster.clock().monotonic_nanos(), pause_nanos);
+                }
                 for (placed, result) in uploads.into_iter().zip(results) {
+                    if is_for_load(&result) && placed.result.is_some() {
+                        self.repeats.note_refused_repetition();
+                    }
                     let is_pending = result.fault.as_ref().is_some_and(|fault| fault.id == FaultId::PushPending);
                     self.record(placed, &owner, result, is_pending);
                 }
@@ -177,11 +197,7 @@ impl IngesterRing {
             placed.tried.push(owner.id.clone());
         }
         placed.untried = placed.untried.saturating_sub(1);
-        let is_for_load = is_for_load(&result);
-        if is_for_load && placed.result.is_some() {
-            self.repeats.note_refused_repetition();
-        }
-        if (!is_unavailable(&result) && !may_be_stored) || (is_for_load && !self.repeats.allows_repetition()) {
+        if (!is_unavailable(&result) && !may_be_stored) || (is_for_load(&result) && !self.repeats.allows_repetition()) {
             placed.owners.clear();
         } else if placed.in_doubt {
             if placed.upload.content_id.is_none() || (may_be_stored && owner.protocol < STAND_INS_SINCE) {

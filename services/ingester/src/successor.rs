@@ -206,7 +206,11 @@ impl Successor {
         let Context { clock, cluster, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
         let copied_until_ms = self.copied_until_ms(writer).await?;
-        let copied_lsn = cluster.member(&writer.name).and_then(|member| member.copied_lsn);
+        // Gossip also knows of profiles that have arrived during an outage of the bucket.
+        let copied_lsn = match cluster.member(&writer.name).filter(|member| member.heartbeat_ms > 0) {
+            Some(heard) => heard.copied_lsn,
+            None => LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).idle_lsn().await?,
+        };
         let TakenOver { profiles, has_whole_copy } = Box::pin(self.engine.take_over(writer, copied_lsn)).await?;
         self.lookups.reload_absent();
         if writer.has_copy {

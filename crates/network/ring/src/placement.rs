@@ -166,18 +166,22 @@ impl State {
         if max_rate == 0.0 {
             return false;
         }
+        let Some(owner) = self.ring.owner_indices(key).next() else { return false };
         if self.tenants.len() < MAX_SERVICES || self.tenants.contains_key(&key) {
             let tenant = self.tenants.entry(key).or_default();
+            let was_large = tenant.is_large;
             tenant.load.add(bytes, now);
-            tenant.is_large = tenant.load.rate(now) > if tenant.is_large { SHRINK * max_rate } else { max_rate };
+            tenant.is_large = tenant.load.rate(now) > if was_large { SHRINK * max_rate } else { max_rate };
             if tenant.is_large {
+                // Its services would otherwise all avoid the ingester that has had them so far.
+                if !was_large {
+                    self.loads[owner].remove(&tenant.load);
+                }
                 return false;
             }
         }
         self.total.add(bytes, now);
-        if let Some(owner) = self.ring.owner_indices(key).next() {
-            self.loads[owner].add(bytes, now);
-        }
+        self.loads[owner].add(bytes, now);
         true
     }
 
@@ -285,7 +289,9 @@ mod tests {
         let tenants: Vec<String> = (0..30).map(|number| format!("team-{number}")).collect();
         assert!(tenants.chunks(1).all(|tenant| ingesters(tenant, 100) == 1));
         assert_eq!(ingesters(&tenants, 100), 3);
-        assert_eq!(ingesters(&tenants[..1], 100_000), 3);
+        ingesters(&tenants[..1], 3800);
+        ingesters(&tenants[..1], 200);
+        assert_eq!(ingesters(&tenants[..1], 200), 3, "it has grown");
     }
 
     #[test]

@@ -239,6 +239,7 @@ impl LogCopier {
             self.folder.delete(numbers).await?;
             self.bucket.delete(&self.folder.parts_key()).await?;
             self.bucket.delete(&self.folder.trimmed_key()).await?;
+            self.bucket.delete(&self.folder.idle_key()).await?;
             self.folder.delete(last.into_iter().collect()).await?;
         }
         self.record.delete(&self.bucket).await
@@ -272,11 +273,25 @@ impl LogCopier {
                 Ok(()) => {
                     tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))).await;
                     self.is_idle.store(true, Ordering::Relaxed);
-                    self.wake_uploader.notified().await;
+                    tokio::select! {
+                        biased;
+                        () = self.wake_uploader.notified() => {}
+                        () = self.store_claim() => self.wake_uploader.notified().await,
+                    }
                     self.is_idle.store(false, Ordering::Relaxed);
                 }
                 Err(_) => tokio::time::sleep(RETRY_DELAY).await,
             }
+        }
+    }
+
+    /// Writes the claim for a successor that has never heard this ingester, as after a restore. Without it, that one records a loss.
+    async fn store_claim(&self) {
+        tokio::time::sleep(self.interval / 2).await;
+        if !self.record.is_standalone
+            && let Some(lsn) = self.claim().filter(|lsn| *lsn > 0)
+        {
+            drop(self.bucket.put(&self.folder.idle_key(), lsn.to_string().into()).await);
         }
     }
 

@@ -109,6 +109,20 @@ impl LogFolder {
         format!("{}/trimmed", self.folder)
     }
 
+    /// The key of the last LSN of an ingester that has become idle with all its records in an `async` copy.
+    pub fn idle_key(&self) -> String {
+        format!("{}/idle", self.folder)
+    }
+
+    /// Returns the LSN in [`LogFolder::idle_key`]. `None` after a fence, because others may have known a later state.
+    pub async fn idle_lsn(&self) -> Result<Option<u64>, Fault> {
+        if self.last().await?.1.is_fence {
+            return Ok(None);
+        }
+        let text = existing(self.bucket.get(&self.idle_key()).await)?;
+        Ok(text.and_then(|text| str::from_utf8(&text).ok()?.parse().ok()))
+    }
+
     /// The numbers of the objects, sorted. They start at 1.
     pub async fn numbers(&self) -> Result<Vec<u64>, Fault> {
         Ok(self.sizes().await?.into_keys().collect())
@@ -203,6 +217,7 @@ impl LogFolder {
             self.bucket.put(&self.key(number), fence.to_bytes()).await?;
         }
         self.bucket.delete(&self.parts_key()).await?;
+        self.bucket.delete(&self.idle_key()).await?;
         self.trim(self.numbers().await?.into_iter().filter(|older| older + 1 < number).collect()).await
     }
 
