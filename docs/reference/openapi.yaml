@@ -2194,6 +2194,8 @@ components:
         started_ms: { type: integer, format: int64 }
         heartbeat_ms: { type: integer, format: int64 }
         clock_skew_ms: { type: integer, format: int64 }
+        withdrawn: { type: boolean, description: "It is cut off, cannot call other members, or has a wrong certificate or clock." }
+        copied_lsn: { type: [integer, "null"], description: The last record of an idle ingester whose async copy has its whole log. }
         share: { type: [number, "null"] }
     # The rest of this file is generated from proto/ by tests/docs/messages.rs.
     adhocprofiles.v1.AdHocProfilesDiffRequest:

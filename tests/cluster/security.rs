@@ -81,6 +81,27 @@ fn a_process_without_the_cluster_secret_cannot_join_or_call() {
 }
 
 #[test]
+fn an_ingester_with_a_certificate_of_another_ca_withdraws() {
+    let dir = tempfile::tempdir().unwrap();
+    let ca = TestCa::new("cluster");
+    let mut flags = [shared_directory(dir.path()), tls_flags(&ca)].concat();
+    flags.push("-ingester.client.tls-enabled".into());
+    let other_ca = TestCa::new("other");
+    // It is ready as long as it is the only ingester.
+    let wrong = [Member::start(
+        "wrong",
+        "ingester",
+        &[flags.clone(), other_ca.issue(&["flamestore"]).flags("grpc")].concat(),
+        &[],
+    )];
+    let _right = Member::start("right", "ingester", &flags, &wrong);
+    until("the withdrawal", || match wrong[0].server.client().try_get("/ready")? {
+        (503, text) if text.contains("do not trust its certificate") => Ok(()),
+        other => Err(format!("{other:?}")),
+    });
+}
+
+#[test]
 fn credentials_in_a_cluster_without_a_secret_are_reported() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("credentials.yaml");

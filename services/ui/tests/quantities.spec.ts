@@ -143,6 +143,9 @@ test('small charts show all labels and profile types at once, and lead to each',
   await chart('zone').getByRole('link').click();
   await expect(page.locator('.functions tbody tr')).toHaveCount(2);
   await page.goBack();
+  // The charts above move the link down while they load.
+  await expect(chart('zone').locator('.legend li')).toHaveCount(2);
+  await expect(chart('Memory in use')).toContainText('100 MiB');
   await chart('Memory in use').getByRole('link').click();
   await expect(page.locator('.mean')).toHaveText('100 MiB on average');
 });

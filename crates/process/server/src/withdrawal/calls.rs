@@ -34,6 +34,9 @@ impl Calls {
         if is_recent {
             return None;
         }
+        if let Some(reason) = wrong_certificate(context, me).await {
+            return Some(reason);
+        }
         let mut others = context.cluster.members();
         others.retain(|it| it.id != me.id && it.state == MemberState::Active && context.cluster.is_healthy(it));
         let failure = first_failure(context, me, &others).await;
@@ -58,6 +61,17 @@ impl Calls {
         let is_new = self.failing.0.is_some_and(|since| context.clock.since(since) < START_PATIENCE);
         self.last_failure.clone().filter(|_| is_new && self.has_never_worked())
     }
+}
+
+/// Calls this process as the others would. Other failures of that call prove nothing, because a process may be unable to reach
+/// its own advertised address.
+async fn wrong_certificate(context: &Context, me: &Member) -> Option<String> {
+    let is_called = [Role::Ingester, Role::Querier, Role::StoreGateway].into_iter().any(|role| me.has(role));
+    if !is_called || context.config.tls.client.is_none() {
+        return None;
+    }
+    let fault = context.peers.at_address(me).probe(false).await.err()?;
+    fault.message.contains("invalid peer certificate").then(|| format!("members do not trust its certificate: {fault}"))
 }
 
 /// Returns a group of members of which this process needs one and none answers, with the reason.

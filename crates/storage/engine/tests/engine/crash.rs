@@ -7,7 +7,9 @@ use fail::FailScenario;
 use flamestore_engine::EngineConfig;
 use flamestore_model::Kind;
 
-use crate::support::{Disk, Model, Spec, exclusive_fail_points, runtime, shared_fail_points, total};
+use crate::support::{
+    Disk, Model, Spec, everything, exclusive_fail_points, query, runtime, shared_fail_points, tenant, total,
+};
 
 /// Fail points at every step of a push and a flush that writes to a disk.
 const POINTS: [&str; 12] = [
@@ -197,7 +199,11 @@ fn a_damaged_log_record_is_reported_and_the_others_are_replayed() {
         let replayed = engine.start().await.unwrap();
         assert_eq!((replayed.damaged, replayed.profiles), (1, 4));
         model.pushed.remove(2);
+        model.has_loss = true;
         model.check(&engine, "without the damaged record").await;
+        let tree =
+            flamestore_contract::Reader::tree(&*engine, &tenant(0), &query(None, 0, everything())).await.unwrap();
+        assert_eq!(tree.completeness, flamestore_model::Missing::LostDisk.into());
     });
 }
 

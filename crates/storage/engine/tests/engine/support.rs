@@ -201,7 +201,8 @@ impl Disk {
             config.data_dir = self.dir.path().join(folder);
             change(config);
         };
-        let recovery = Recovery { mode: CopyMode::Sync, copy_interval: Duration::ZERO, ..Recovery::default() };
+        let mut recovery = Recovery { mode: CopyMode::Sync, copy_interval: Duration::ZERO, ..Recovery::default() };
+        recovery.process.is_sync = true;
         self.engine(in_folder, |_| {}).with_recovery(recovery)
     }
 
@@ -257,6 +258,8 @@ pub(crate) struct Model {
     pub(crate) pushed: Vec<(Spec, ProfileId)>,
     /// The number of pushes, including those of deleted profiles.
     count: u128,
+    /// Answers may report that profiles are lost.
+    pub(crate) has_loss: bool,
 }
 
 impl Model {
@@ -334,7 +337,7 @@ impl Model {
                     let q = query(service, of_type, range);
                     let what = format!("{when}: tenant {t}, service {service:?}, type {of_type}, {range:?}");
                     let tree = engine.tree(&id, &q).await.unwrap();
-                    assert!(!tree.is_partial(), "{what}");
+                    assert!(self.has_loss || !tree.is_partial(), "{what}");
                     assert_eq!(paths(&tree.value), self.tree(t, service, of_type, range), "{what}");
                     let found = engine.points(&id, &q).await.unwrap().value;
                     let mut points = Points::new();
