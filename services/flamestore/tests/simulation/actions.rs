@@ -234,6 +234,8 @@ impl Scenario {
             sleep(Duration::from_secs(2)).await;
             self.process(single).set(Condition { is_dead: true, ..Condition::default() }, true);
             self.pods[single].1 = None;
+            // Its disk may never return, and a single process does not tell that its copy is whole.
+            self.model.lock().has_lost_disk |= self.mode == Mode::Async;
             detach(&self.pods[single].0.dir);
         }
         for at in fronts {
@@ -328,7 +330,8 @@ impl Scenario {
             processes.push(started.map_err(|fault| format!("the second installation does not start: {fault}"))?);
         }
         let client = Client::of(&processes[1]);
-        let deadline = self.world.elapsed() + 2 * HEARTBEAT_TIMEOUT;
+        // Its two processes are a minority beside the three ingesters of the copy, so they wait for ten timeouts.
+        let deadline = self.world.elapsed() + 13 * HEARTBEAT_TIMEOUT;
         loop {
             self.load(Duration::from_secs(10), 3).await?;
             let mut problem = None;
