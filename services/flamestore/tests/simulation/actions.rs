@@ -321,7 +321,8 @@ impl Scenario {
         let world = self.world.beside();
         let profiles = self.model.lock().profiles.clone();
         world.store.restore(self.world.store.backup().await).await;
-        let model = Mutex::new(Model { profiles, ..Model::default() });
+        // The copy of a running ingester's `async` log may lack its last profiles.
+        let model = Mutex::new(Model { profiles, has_lost_disk: self.mode == Mode::Async, ..Model::default() });
         let mut processes = Vec::new();
         for target in [INGESTER, FRONT] {
             let at = self.add_pod(target);
