@@ -114,9 +114,7 @@ fn a_single_process_with_an_async_copy_reports_a_possible_loss() {
     let store = Emulator::start(StoreFaults::default());
     let mut server = Server::start(&store.flags().iter().map(String::as_str).collect::<Vec<_>>());
     push(&server.client(), "api", 5);
-    server.stop();
-    server.start_again();
-    push(&server.client(), "other", 1);
+    until("the copy", || store.keys().into_iter().find(|key| key.contains("/logs/")).ok_or_else(String::new));
     server.lose_disk();
     server.start_again();
     let (flame, missing) = server.client().found_cpu("{service_name=\"api\"}", now() - 60, now() + 1).unwrap();

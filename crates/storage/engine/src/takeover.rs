@@ -66,11 +66,11 @@ impl Engine {
                 (profiles, has_damage) = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
                 is_complete &= !has_damage;
             }
-        }
-        // A single process is a writer in no index, so any tenant may have lost profiles.
-        if writer.is_standalone && !is_complete {
-            let tenants = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.blocks.into_keys();
-            self.record_loss(&writer.name, fence.flushed_below.max(writer.session), tenants.collect()).await?;
+            // A single process is a writer in no index, so any tenant may have lost profiles.
+            if writer.is_standalone && !is_complete {
+                let tenants = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.blocks.into_keys();
+                self.record_loss(&writer.name, fence.flushed_below.max(writer.session), tenants.collect()).await?;
+            }
         }
         folder.finish(number, fence).await?;
         // The record is read after the entries. If it is still current, they are not those of a later generation.
