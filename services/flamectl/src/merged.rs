@@ -3,10 +3,9 @@
 use std::io::{Cursor, Read};
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
-use flamestore_model::labels::names::{PROFILE_ID, SPAN_ID, TRACE_ID};
 use flamestore_model::measure::Measure;
 use flamestore_model::short_types::UncountedServices;
-use flamestore_model::{Matcher, MillisRange, ProfileType, Selector};
+use flamestore_model::{MillisRange, ProfileType, Selector};
 use flamestore_pprof::{Location, Profile};
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::{
@@ -59,8 +58,7 @@ impl Selection {
 
     /// One request has an amount, and no rate.
     pub(crate) fn weights(&self, wants_sums: bool) -> Weights {
-        let is_id = |it: &Matcher| [SPAN_ID, TRACE_ID, PROFILE_ID].contains(&&*it.name) && !it.matches_value("");
-        let names_ids = Selector::parse(&self.labels).is_ok_and(|selector| selector.matchers.iter().any(is_id));
+        let names_ids = Selector::parse(&self.labels).is_ok_and(|selector| selector.names_ids());
         if wants_sums || names_ids || self.samples.id.is_some() { Weights::Equal } else { Weights::Time }
     }
 

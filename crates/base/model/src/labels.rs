@@ -36,6 +36,10 @@ pub mod names {
     pub const TRACE_ID: &str = "trace_id";
     /// The old name of `span_id` on samples.
     pub const PROFILE_ID: &str = "profile_id";
+    /// The names by which a query selects ids as if they were labels.
+    pub const IDS: [&str; 3] = [SPAN_ID, TRACE_ID, PROFILE_ID];
+    /// The name by which a query selects a profile type as if it were a label.
+    pub const TYPE_IN_QUERY: &str = "profile_type";
 }
 
 /// One label. Names and values are any UTF-8.

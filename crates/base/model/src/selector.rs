@@ -238,6 +238,11 @@ impl Selector {
         let names_service = |matcher: &&Matcher| matcher.name == names::SERVICE_NAME && matcher.op == MatchOp::Equal;
         self.matchers.iter().find(names_service).map(|matcher| &*matcher.value)
     }
+
+    /// Whether it asks for certain spans, traces or profiles. The "all" of a dashboard does not.
+    pub fn names_ids(&self) -> bool {
+        self.matchers.iter().any(|matcher| names::IDS.contains(&&*matcher.name) && !matcher.matches_value(""))
+    }
 }
 
 /// Selects the series that queries of a tenant see. Profiles that sampling has stripped are hidden unless its limits say so.

@@ -10,6 +10,7 @@ use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, DeletedHistory, Deletion, Index, Request, Snapshot, View, hidden};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::labels::names::{IDS, TYPE_IN_QUERY};
 use flamestore_model::{Fault, FaultId, Kind, MatchOp, Matcher, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;
@@ -59,7 +60,9 @@ struct Matches {
 }
 
 /// A query finds profiles by these names, but a deletion would match none.
-const ONLY_IN_QUERIES: [&str; 4] = ["span_id", "trace_id", "profile_id", "profile_type"];
+fn is_only_in_queries(name: &str) -> bool {
+    IDS.contains(&name) || name == TYPE_IN_QUERY
+}
 
 fn selection(selector: &str, from_ms: i64, until_ms: i64) -> Result<(Selector, TimeRange), Fault> {
     let parsed = QueryText::selector_of(selector)?;
@@ -67,7 +70,7 @@ fn selection(selector: &str, from_ms: i64, until_ms: i64) -> Result<(Selector, T
         return Err(Fault::invalid("query: the selector is empty: to delete everything, use {service_name=~\".+\"}"));
     }
     if let Some(Matcher { name, .. }) =
-        parsed.matchers.iter().find(|it| it.op == MatchOp::Equal && ONLY_IN_QUERIES.contains(&&*it.name))
+        parsed.matchers.iter().find(|it| it.op == MatchOp::Equal && is_only_in_queries(&it.name))
     {
         return Err(Fault::invalid(format!(
             "query: a deletion takes whole series by their labels, and {name} is none: use =~ if your sender has such a label"

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{Summary, reach_range};
-use flamestore_model::labels::names::{PROFILE_ID, PROFILE_TYPE, SERVICE_NAME, SPAN_ID, TRACE_ID};
+use flamestore_model::labels::names::{IDS, PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::{Gauge, estimate, gaps, instances, is_estimate};
 use flamestore_model::senders::USUAL_DURATION_MS;
@@ -163,7 +163,7 @@ impl Toolbox {
                     "no profile has {name}{}{value} from {period} (set from for an earlier time); {near}",
                     matcher.op.as_str()
                 ));
-            } else if ![SERVICE_NAME, SPAN_ID, TRACE_ID, PROFILE_ID].contains(&&*matcher.name) {
+            } else if matcher.name != SERVICE_NAME && !IDS.contains(&&*matcher.name) {
                 let labels = self.caller.label_names(select).await?;
                 let near = names::suggestions(&matcher.name, &public_labels(&labels));
                 return Ok(format!("no profile has the label {name} from {period}; {near}"));

@@ -8,7 +8,6 @@ use flamestore_flamegraph::quantity::reach_range;
 use flamestore_model::senders::{Timing, USUAL_DURATION_MS};
 use flamestore_model::{Fault, Point, Select, SeriesPoints, TimeRange, TreeQuery};
 
-use crate::pseudo_labels::names_ids;
 use crate::session::Session;
 
 impl Session {
@@ -28,7 +27,7 @@ impl Session {
     /// Returns the range of a selection, extended to the times of the profiles that reach into it and have its spans.
     pub(crate) async fn overlapping_range(&self, select: &Select) -> Result<TimeRange, Fault> {
         let asked = select.range;
-        if asked.is_empty() || !(select.filters_samples() || names_ids(&select.selector)) {
+        if asked.is_empty() || !(select.filters_samples() || select.selector.names_ids()) {
             return Ok(asked);
         }
         let reach = reach_range(asked);

@@ -6,16 +6,14 @@ use std::collections::HashMap;
 use std::slice;
 
 use flamestore_contract::{Query, whole};
-use flamestore_model::labels::names::{PROFILE_ID, SERVICE_NAME, SPAN_ID, TRACE_ID};
+use flamestore_model::labels::names::{IDS, PROFILE_ID, SERVICE_NAME, SPAN_ID, TRACE_ID, TYPE_IN_QUERY};
 use flamestore_model::{
-    Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, QueryText, Select, Selector, TenantId, value_of,
+    Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, QueryText, Select, TenantId, value_of,
 };
 use futures::lock::Mutex;
 
 use crate::limits::TenantLimits;
 use crate::session::Session;
-
-const PROFILE_TYPE: &str = "profile_type";
 
 /// The result of looking for a real label, by tenant and condition. The first read of a request decides for all of them.
 pub(crate) type RealLabels = Mutex<HashMap<(TenantId, String), RealLabel>>;
@@ -31,11 +29,7 @@ pub(crate) enum RealLabel {
 
 /// A condition that holds without a label, such as the "all" of a dashboard, stays one on a label.
 pub(crate) fn is_pseudo_label(matcher: &Matcher) -> bool {
-    [SPAN_ID, TRACE_ID, PROFILE_ID, PROFILE_TYPE].contains(&&*matcher.name) && !matcher.matches_value("")
-}
-
-pub(crate) fn names_ids(selector: &Selector) -> bool {
-    selector.matchers.iter().any(|matcher| is_pseudo_label(matcher) && matcher.name != PROFILE_TYPE)
+    (IDS.contains(&&*matcher.name) || matcher.name == TYPE_IN_QUERY) && !matcher.matches_value("")
 }
 
 impl Session {
@@ -91,7 +85,7 @@ fn apply(matcher: &Matcher, select: &mut Select) -> Option<()> {
     };
     let span = |text: &str| hex(text, 16).map(|id| id as u64);
     match (&*matcher.name, &values[..]) {
-        (PROFILE_TYPE, [name]) => {
+        (TYPE_IN_QUERY, [name]) => {
             select.selector.matchers.extend(QueryText::selector_of(&format!("{name}{{}}")).ok()?.matchers);
             Some(())
         }
@@ -131,7 +125,7 @@ fn hex(text: &str, max_digits: usize) -> Option<u128> {
 fn unsupported(matcher: &Matcher) -> Fault {
     let name = &matcher.name;
     Fault::invalid(match &**name {
-        PROFILE_TYPE => format!("{matcher}: no profile has this label: write {name}=\"cpu\", or use __profile_type__"),
+        TYPE_IN_QUERY => format!("{matcher}: no profile has this label: write {name}=\"cpu\", or use __profile_type__"),
         _ => {
             format!(
                 "{matcher}: {name} is no label, and takes only hexadecimal ids: write {name}=\"ID\" or {name}=~\"ID|ID\""

@@ -4,8 +4,6 @@ use flamestore_model::short_types::{TypePart, usual_type};
 use flamestore_model::{AnyId, Fault, ProfileId, ProfileType, Select, Selector, StackFilter, TimeRange, TreeQuery};
 use serde::{Deserialize, Serialize};
 
-use crate::pseudo_labels::names_ids;
-
 /// Maximum number of ids in a selector.
 pub const MAX_SELECTED_IDS: usize = 10_000;
 
@@ -74,7 +72,7 @@ impl CheckedSelect {
 
     pub fn has_ids(&self) -> bool {
         !(self.profile_ids.is_empty() && self.span_ids.is_empty() && self.trace_ids.is_empty())
-            || names_ids(&self.selector)
+            || self.selector.names_ids()
     }
 
     /// Narrows the selection to the samples of an id.
