@@ -30,6 +30,9 @@ use absent::AbsentIds;
 use state::{Call, LookupState};
 
 const PROBE_INTERVAL: Duration = Duration::from_millis(500);
+/// A replay waits this long for a retry that another ingester is storing. Afterwards, a merge removes the second copy.
+const MAX_PENDING_WAIT: Duration = Duration::from_secs(5);
+const ASK_AGAIN_AFTER: Duration = Duration::from_millis(200);
 
 pub(crate) struct Lookups {
     context: Arc<Context>,
@@ -122,6 +125,19 @@ impl Lookups {
         found.ok()
     }
 
+    /// Like [`Lookups::ask`], but waits for the end of the pushes of these profiles that the ingester is running.
+    async fn ask_until_decided(&self, member: &Member, lookup: &Lookup) -> Option<Vec<Presence>> {
+        let clock = &self.context.clock;
+        let started = clock.monotonic_nanos();
+        loop {
+            let found = self.ask(member, lookup).await?;
+            if !found.contains(&Presence::Pending) || clock.since(started) > MAX_PENDING_WAIT {
+                return Some(found);
+            }
+            tokio::time::sleep(ASK_AGAIN_AFTER).await;
+        }
+    }
+
     /// Loads the ids of the ingesters that cannot be asked. Returns whether they are complete.
     async fn load_absent(&self) -> bool {
         let present =
@@ -173,7 +189,7 @@ impl OtherIngesters for Lookups {
         self.asked(&lookup);
         let mut others = self.ingesters();
         others.retain(|member| member.id != writer);
-        let answers = join_all(others.iter().map(|member| self.ask(member, &lookup))).await;
+        let answers = join_all(others.iter().map(|member| self.ask_until_decided(member, &lookup))).await;
         self.load_absent().await;
         let stored = answers.into_iter().flatten().flat_map(|answers| ids.iter().zip(answers));
         let stored = stored.filter(|(_, answer)| *answer == Presence::Stored).map(|(id, _)| id);

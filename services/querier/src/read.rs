@@ -175,6 +175,11 @@ impl Reader for ClusterReader {
             while !queries.is_empty() {
                 let mut part = match next_part(&mut parts).await {
                     Err(fault) if fault.id == FaultId::IndexMoved && can_restart => break,
+                    // With this fault, the query moves to another querier.
+                    Err(fault) if fault.id == FaultId::IndexMoved && snapshot.seq == WITHOUT_INDEX => {
+                        let message = "the index cannot be read from the bucket, and the last known one is too old";
+                        return Err(Fault::of(FaultId::BucketFailing, message).caused_by(fault));
+                    }
                     part => part?,
                 };
                 if part.answer.is_partial()

@@ -40,7 +40,8 @@ impl QuerierPool {
         QuerierPool { context, turn: AtomicUsize::new(0), assigned: Mutex::default() }
     }
 
-    /// Returns the querier of this process, and then the others round-robin. Those that have failed lately are last.
+    /// Returns the querier of this process, and then the others round-robin. Those that have failed lately follow. The querier
+    /// of this process is last if it is impaired and another one is not.
     pub(crate) fn queriers(&self) -> Vec<Member> {
         let ring = self.context.cluster.ring(Role::Querier);
         let me = self.context.me();
@@ -48,9 +49,9 @@ impl QuerierPool {
         let first = self.turn.fetch_add(1, Ordering::Relaxed) % queriers.len().max(1);
         queriers.rotate_left(first);
         queriers.sort_by_cached_key(|member| self.context.peers.is_avoided(member));
-        let is_impaired = |querier: &Member| querier.lacks_bucket || querier.is_withdrawn;
-        if me.has(Role::Querier) && (!is_impaired(&me) || queriers.iter().all(is_impaired)) {
-            queriers.insert(0, me);
+        if me.has(Role::Querier) {
+            let is_last = is_impaired(&me) && !queriers.iter().all(is_impaired);
+            queriers.insert(if is_last { queriers.len() } else { 0 }, me);
         }
         queriers
     }
@@ -60,7 +61,7 @@ impl QuerierPool {
         let mut assigned = self.assigned.lock();
         let load = |querier: &Member| {
             let used = assigned.get(&querier.id).map_or(0, |count| count * 1000 / self.slots_of(querier));
-            (self.context.peers.is_avoided(querier), used)
+            (is_impaired(querier), self.context.peers.is_avoided(querier), used)
         };
         let querier = queriers.remove((0..queriers.len()).min_by_key(|at| load(&queriers[*at]))?);
         *assigned.entry(querier.id.clone()).or_default() += 1;
@@ -76,6 +77,10 @@ impl QuerierPool {
         let members = first.map(|first| &first.querier).into_iter().chain(others);
         Failover::new(&self.context.peers, Role::Querier, members)
     }
+}
+
+fn is_impaired(querier: &Member) -> bool {
+    querier.lacks_bucket || querier.is_withdrawn
 }
 
 #[async_trait]

@@ -60,6 +60,12 @@ impl ProfileIds {
         }
     }
 
+    /// Adds the ids of profiles in blocks whose flush may have ended before it saved them.
+    pub(crate) fn insert_committed(&mut self, ids: Vec<ProfileId>) {
+        ids.iter().for_each(|id| self.insert(*id));
+        self.unsaved.extend(ids);
+    }
+
     pub(crate) fn note_taken_over(&mut self, ids: &[ProfileId]) {
         let room = self.max_new - self.taken_over.len();
         self.taken_over.extend(ids.iter().filter(|id| id.series().is_some()).take(room));

@@ -74,6 +74,8 @@ pub(crate) struct LogCopier {
     is_idle: AtomicBool,
     /// The LSN and the monotonic time of the last [`LogCopier::claim`].
     claimed: Mutex<Option<(u64, u64)>>,
+    /// The LSN of the last claim that may be in the bucket, also from an earlier process.
+    stored_claim: AtomicU64,
     checked_nanos: AtomicU64,
     /// The last request to the bucket failed.
     has_failed: AtomicBool,
@@ -122,6 +124,7 @@ impl LogCopier {
             behind_since: Mutex::default(),
             is_idle: false.into(),
             claimed: Mutex::default(),
+            stored_claim: header.last_lsn.into(),
             checked_nanos: clock.monotonic_nanos().into(),
             has_failed: false.into(),
             is_log_unreadable: false.into(),
@@ -186,15 +189,22 @@ impl LogCopier {
         Some(lsn)
     }
 
-    /// A single process has nobody to tell. Its successor takes a copy without unflushed records for a claim, so the next
-    /// record is uploaded at once.
-    fn implies_claim(&self) -> bool {
-        let is_flushed = *self.copied_lsn.borrow() < self.progress.lock().needed_lsn.max(1);
-        self.record.is_standalone && self.mode == CopyMode::Async && is_flushed
+    /// Whether a successor would conclude from the bucket alone that the copy is whole. Such a claim does not expire, so the
+    /// next record is uploaded at once.
+    fn has_claim_in_bucket(&self) -> bool {
+        if self.mode != CopyMode::Async {
+            return false;
+        }
+        let copied_lsn = *self.copied_lsn.borrow();
+        if self.record.is_standalone {
+            // The successor of a single process takes a copy without unflushed records for a claim.
+            return copied_lsn < self.progress.lock().needed_lsn.max(1);
+        }
+        copied_lsn > 0 && copied_lsn == self.stored_claim.load(Ordering::Relaxed)
     }
 
     fn last_claim(&self) -> Option<(u64, u64)> {
-        if !self.implies_claim() {
+        if !self.has_claim_in_bucket() {
             return *self.claimed.lock();
         }
         let since_nanos = *self.behind_since.lock();
@@ -286,7 +296,7 @@ impl LogCopier {
             let started = self.clock.monotonic_nanos();
             match self.catch_up().await {
                 Ok(()) => {
-                    if !self.implies_claim() {
+                    if !self.has_claim_in_bucket() {
                         tokio::time::sleep(self.interval.saturating_sub(self.clock.since(started))).await;
                     }
                     self.is_idle.store(true, Ordering::Relaxed);
@@ -308,6 +318,7 @@ impl LogCopier {
         if !self.record.is_standalone
             && let Some(lsn) = self.claim().filter(|lsn| *lsn > 0)
         {
+            self.stored_claim.store(lsn, Ordering::Relaxed);
             drop(self.bucket.put(&self.folder.idle_key(), lsn.to_string().into()).await);
         }
     }

@@ -95,6 +95,7 @@ impl Store {
                 }
                 self.flush_all().await?;
             }
+            self.ids.lock().insert_committed(replay.committed_ids);
             self.flush_now().await?;
             tracing::info!(profiles = stored, "stored the profiles of a log that was taken over");
             small_file::remove(folder, FILE)?;

@@ -201,8 +201,8 @@ impl Store {
             }
         };
         let mut ids = self.ids.lock();
-        replay.restored_ids.iter().chain(&replay.committed_ids).for_each(|id| ids.insert(*id));
-        ids.unsaved.append(&mut replay.committed_ids);
+        replay.restored_ids.iter().for_each(|id| ids.insert(*id));
+        ids.insert_committed(std::mem::take(&mut replay.committed_ids));
         drop(ids);
         let current = self.open_epoch(next_number(replay.last_epoch.max(last_epoch), opened_ms));
         let mut state = self.state.write();

@@ -1,10 +1,11 @@
 //! Tests takeovers by stores with less memory than the lost one had.
 
 use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
 
 use flamestore_engine::{CopyMode, Recovery};
 use flamestore_index::Index;
-use flamestore_recovery::WriterRecord;
+use flamestore_recovery::{LogFolder, WriterRecord};
 
 use crate::support::{Disk, Model, Spec, runtime, shared_fail_points, tenant};
 
@@ -72,4 +73,38 @@ fn a_single_process_with_an_async_copy_loses_no_first_push_after_its_start_or_a_
             assert_eq!(taken_over.profiles, 1, "after {flushes} flushes");
         });
     }
+}
+
+#[test]
+fn the_stored_claim_of_an_idle_ingester_ends_before_its_next_push_is_acknowledged() {
+    let _shared = shared_fail_points();
+    runtime().block_on(async {
+        let (disk, mut model) = (Disk::in_memory(), Model::default());
+        let recovery = Recovery { mode: CopyMode::Async, process: WriterRecord::default(), ..Recovery::default() };
+        let lost = disk.copying("lost", |_| {}).with_recovery(recovery);
+        lost.start().await.unwrap();
+        let writer = WriterRecord::read(&disk.bucket, &lost.name().unwrap()).await.unwrap().unwrap();
+        let folder = LogFolder::new(disk.bucket.clone(), &writer.name, writer.generation);
+        let pause = || tokio::time::sleep(Duration::from_millis(10));
+        let push = async {
+            model.push(&lost, Spec::simple(1)).await.unwrap();
+            while folder.idle_lsn().await.unwrap().is_none() {
+                pause().await;
+            }
+            // The upload that reports the flush has no new record, so the claim in the bucket still fits the copy.
+            lost.flush().await.unwrap();
+            while !folder.last().await.unwrap().1.is_flushed() {
+                pause().await;
+            }
+            disk.clock.advance(Duration::from_secs(2));
+            model.push(&lost, Spec::simple(2)).await.unwrap();
+        };
+        tokio::select! {
+            biased;
+            () = push => {}
+            _ = lost.run(std::future::pending()) => unreachable!(),
+        }
+        let claim = folder.idle_lsn().await.unwrap();
+        assert_eq!(disk.copying("new", |_| {}).take_over(&writer, claim).await.unwrap().profiles, 1);
+    });
 }
