@@ -1362,6 +1362,9 @@ paths:
         and `summary`. A value times `scale` is its mean, and times `scalePerInstance` its cost for each instance. The total is exact. `weightError` is
         the largest part of it that may be in wrong stacks. That is normally below 0.01, and more if the range is only a few profiles long.
 
+        `groups` of a weighted request has `groupBy`, `step` and `limit`, as in `SelectQuantities`. The response then has those series in `quantity.groups`,
+        from the same read as the weights. It lacks them if they do not fit into memory, or while a cluster has members of version 0.5.
+
         ### Function tables
 
         To get a flame graph and its table from one merge, ask for the flame graph, and set `maxFunctions` to the number of rows. The response then has both

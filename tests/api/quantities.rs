@@ -222,6 +222,22 @@ fn levels_of_pods_add_up_and_a_limit_reports_the_rest() {
 }
 
 #[test]
+fn a_weighted_graph_comes_with_the_series_of_its_pods() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    scene.cpu("pod=a", [0, 120], 15, "main;work", 1);
+    scene.cpu("pod=b", [60, 120], 10, "main;work", 3);
+    scene.cpu("pod=c", [0, 30], 15, "main;work", 1);
+    let groups = json!({"groupBy": ["pod", "host"], "step": 60, "limit": 2});
+    let request = scene.request(CPU, [0, 120], &json!({"weighted": true, "groups": groups}));
+    let graph = scene.reader.call(&format!("{QUERIER}/SelectMergeStacktraces"), &request);
+    let found = &graph["quantity"]["groups"];
+    assert_eq!(scene.points(&found[0], CORE), [(60, 3.0)]);
+    assert_eq!(scene.points(&found[1], CORE), [(0, 1.0), (60, 1.0)]);
+    assert_eq!(*found, scene.ask(CPU, [0, 120], groups)["groups"]);
+}
+
+#[test]
 fn one_profile_reads_as_its_own_rate() {
     let server = Server::start(&[]);
     let scene = Scene::of(&server);
@@ -280,6 +296,7 @@ fn invalid_requests_are_refused_with_the_reason() {
         ("SelectQuantities", request(json!({"step": -1})), "at least 1 ms"),
         ("SelectQuantities", request(json!({"end": 0})), "missing time range"),
         ("SelectMergeStacktraces", request(json!({"weighted": true, "format": 4})), "cannot be weighted"),
+        ("SelectMergeStacktraces", request(json!({"groups": {"groupBy": ["pod"]}})), "also set weighted"),
         ("Diff", json!({"left": weighted, "right": weighted}), "cannot be weighted"),
     ] {
         let path = format!("/{QUERIER}/{method}");

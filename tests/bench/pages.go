@@ -69,25 +69,6 @@ func (v visit) page(name string) (queries []query) {
 		}
 		queries = append(queries, q)
 	}
-	if v.matchers != "" {
-		return withOriginsInGraph(queries)
-	}
-	return queries
-}
-
-// withOriginsInGraph adapts the page of a whole service to a part of it. The web UI then takes the kinds of code from the
-// flame graph instead of the costs, also for a long range. A test in traffic.spec.ts checks that.
-func withOriginsInGraph(page []query) (queries []query) {
-	askForOrigins := strings.NewReplacer(`"origins":false`, `"origins":true`).Replace
-	for _, q := range page {
-		switch q.method {
-		case costs:
-		case flameGraph:
-			queries = append(queries, q.rewritten(askForOrigins))
-		default:
-			queries = append(queries, q)
-		}
-	}
 	return queries
 }
 

@@ -61,17 +61,6 @@ func TestEachSelectorOfANarrowedPageHasTheMatcher(t *testing.T) {
 	}
 }
 
-func TestANarrowedPageGetsTheKindsOfCodeWithItsGraph(t *testing.T) {
-	for name, isNarrowed := range map[string]bool{"UI: one pod, yesterday": true, "UI: all of yesterday": false} {
-		page := slices.Concat(questionOf(t, testFleet(), name).stages...)
-		hasOrigins := strings.Contains(lineOf(firstOf(t, page, flameGraph)), `"origins":true`)
-		hasCosts := slices.ContainsFunc(page, func(q query) bool { return q.method == costs })
-		if hasOrigins != isNarrowed || hasCosts == isNarrowed {
-			t.Errorf("%s: origins %v, costs %v", name, hasOrigins, hasCosts)
-		}
-	}
-}
-
 func TestSidePanelsWaitForTheGraph(t *testing.T) {
 	stages := questionOf(t, testFleet(), "UI: last hour").stages
 	firstOf(t, stages[0], flameGraph)

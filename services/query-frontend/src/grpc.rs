@@ -131,9 +131,10 @@ impl QuerierService for QuerierRpc {
     ) -> Answer<wire::SelectMergeStacktracesResponse> {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
-            let merge = MergeRequest { origins: request.get_ref().origins, ..merge_request(request.get_ref())? };
+            let r = request.get_ref();
+            let merge = MergeRequest { origins: r.origins, groups: quantities::groups(r)?, ..merge_request(r)? };
             let mut out = wire::SelectMergeStacktracesResponse::default();
-            let merged = if request.get_ref().weighted {
+            let merged = if r.weighted {
                 let (merged, quantity) = caller.run(WeightedRequest(merge)).await?;
                 out.quantity = Some(quantities::of_tree(quantity));
                 merged

@@ -117,7 +117,7 @@ test('the benchmark has the requests of the pages, and no page repeats one', asy
   }
 });
 
-test('side panels wait for the graph, and only two requests of a service need single profiles', async ({ page }) => {
+test('side panels wait for the graph, and only the graph of a service needs single profiles', async ({ page }) => {
   const traffic = new Traffic(page);
   const graph = new Promise<() => Promise<void>>((held) => {
     page.route('**/SelectMergeStacktraces', (route) => held(() => route.continue()));
@@ -132,20 +132,19 @@ test('side panels wait for the graph, and only two requests of a service need si
   await expect(page.locator('.timeline canvas')).toBeVisible();
   await traffic.settled(1);
   const matching = (pattern: RegExp) => traffic.sent.filter((line) => pattern.test(line));
-  expect(matching(/advice|deploys|costs|groupBy/)).toEqual([]);
+  expect(matching(/advice|deploys|costs/)).toEqual([]);
   expect(matching(/SelectQuantities/)).toHaveLength(1);
 
   await release();
   await expect(page.getByRole('application')).toBeVisible();
   await traffic.settled();
   expect(matching(/advice/)).toEqual([]);
-  // The timeline, and the pods for the search for an outlier.
-  expect(matching(/SelectQuantities/)).toHaveLength(2);
+  expect(matching(/SelectQuantities/)).toHaveLength(1);
   await page.getByRole('link', { name: 'Functions' }).click();
   await expect(page.locator('tbody tr', { hasText: FUNCTION })).toBeVisible();
   await traffic.settled();
   expect(matching(/advice/)).toHaveLength(1);
-  expect(matching(/weighted|exemplars|"pod"/)).toHaveLength(2);
+  expect(matching(/weighted|exemplars|"pod"/)).toHaveLength(1);
   expect(traffic.sent).toEqual([...new Set(traffic.sent)]);
 });
 
@@ -169,9 +168,8 @@ test('the first page of a large fleet shows the stored advice, unless it has a f
   await expect(card).toHaveCount(0);
 });
 
-// The benchmark narrows a recorded page in the same way.
-test('a day of one pod gets the kinds of its code with the graph', async ({ page }) => {
-  const sent = await record(page, `explore?query=${query(SERVICE, 'pod="a"')}&from=today-1d&until=today`);
+test('a month of one pod gets the kinds of its code with the graph', async ({ page }) => {
+  const sent = await record(page, `explore?query=${query(SERVICE, 'pod="a"')}&from=now-30d`);
   expect(sent.filter((line) => line.includes('"origins":true'))).toHaveLength(1);
   expect(sent.filter((line) => line.includes('api/v1/costs'))).toEqual([]);
 });
@@ -228,12 +226,12 @@ test('the table is also shown if the server ignores maxFunctions, as version 0.4
 });
 
 test('a range of the maximum length has the kinds of its code', async ({ browser }) => {
-  const server = await start(['-querier.max-query-length=24h'], WIDE_LIMITS);
+  const server = await start(['-querier.max-query-length=30d'], WIDE_LIMITS);
   await fill(server.url);
   const page = await browser.newPage();
   await page.clock.setFixedTime(NOW * 1000);
   const kinds = page.waitForResponse((response) => response.url().includes('api/v1/costs') && response.ok());
-  await page.goto(server.url + PAGES['service page, 24 h']);
+  await page.goto(`${server.url}${EXPLORE}&from=now-30d`);
   expect(await (await kinds).json()).toMatchObject({ rows: [{ name: FUNCTION }] });
   await page.close();
   await server.stop();

@@ -175,6 +175,7 @@ impl BitOr for Marks {
 }
 
 impl BitOrAssign for Marks {
+    #[inline]
     fn bitor_assign(&mut self, other: Marks) {
         self.0 |= other.0;
     }

@@ -72,6 +72,9 @@ pub struct TreeQuery {
     /// Only the sum of the points of each series is needed. They may be joined into fewer, with any time in the range.
     #[serde(default)]
     pub joins_points: bool,
+    /// A tree may be empty. The query loads the names of its blocks into the cache, for the queries that follow.
+    #[serde(default)]
+    pub only_loads_names: bool,
 }
 
 impl TreeQuery {
@@ -85,6 +88,7 @@ impl TreeQuery {
             uncached: false,
             origins: false,
             joins_points: false,
+            only_loads_names: false,
         }
     }
 

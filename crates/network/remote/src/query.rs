@@ -77,6 +77,7 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     message.uncached = query.uncached;
     message.origins = query.origins;
     message.joins_points = query.joins_points;
+    message.only_loads_names = query.only_loads_names;
     message.some_labels = query.group_by.is_some();
     message.label_names = query.group_by.clone().unwrap_or_default();
     message.include = patterns.include;
@@ -96,6 +97,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let uncached = query.uncached;
     let origins = query.origins;
     let joins_points = query.joins_points;
+    let only_loads_names = query.only_loads_names;
     let select = select(&query)?;
     let tree = |query: wire::Query, select| {
         let wire::Query { call_site, include, exclude, include_regex, exclude_regex, some_labels, label_names, .. } =
@@ -109,6 +111,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             uncached,
             origins,
             joins_points,
+            only_loads_names,
         })
     };
     Ok(match kind {
@@ -267,6 +270,7 @@ mod tests {
             uncached: true,
             origins: true,
             joins_points: true,
+            only_loads_names: true,
             select,
             stacks: StackFilter { call_site: vec!["main".into()], frames: FrameFilter::new(patterns).unwrap() },
         }

@@ -6,7 +6,7 @@ use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, QueryText, Select, TimeRange};
-use flamestore_report::costs::CostRow;
+use flamestore_report::costs::CostReport;
 use flamestore_report::endpoints::{EndpointReport, EndpointRow};
 use flamestore_report::spans::{SPAN_NAME, SpanReport};
 use foldhash::HashMap;
@@ -52,40 +52,39 @@ impl EndpointsRequest {
 impl Session {
     pub(crate) async fn endpoints(&self, request: EndpointsRequest) -> Result<EndpointReport, Fault> {
         let EndpointsRequest { compare_ms, limit, .. } = request;
-        let named = request.costs_by("service", Matcher::not_equal(SPAN_NAME, ""), MAX_SERVICES);
-        let services = self.costs(named.clone()).await?;
-        let mut report = EndpointReport {
-            unit: services.unit,
-            seconds: services.seconds,
-            compare_ms,
-            omitted_services: services.matched - services.rows.len(),
-            ..EndpointReport::default()
-        };
-        let CostsRequest { profile_type: wanted, selector, from_ms, until_ms, offset_ms, .. } = named;
+        let CostsRequest { profile_type: wanted, selector, from_ms, until_ms, offset_ms, .. } = request.costs.clone();
+        let named = selector.clone().and(Matcher::not_equal(SPAN_NAME, ""));
         let asked = self.limits.checked(from_ms, until_ms)?;
         let moved_back = |ms: i64| asked.and_then(|range| self.limits.moved_back(range, offset_ms.saturating_add(ms)));
         let range = moved_back(0);
-        let chosen = self.types(TypesRequest { wanted, selector: selector.clone(), range, shown: None }).await?;
+        let (chosen, (services, mut report)) = futures::try_join!(
+            self.types(TypesRequest { wanted, selector: named.clone(), range, shown: None }).boxed(),
+            self.services_with_endpoints(&request).boxed(),
+        )?;
         report.profile_type = chosen.profile_type.to_string();
-        let all = CheckedSelect::new(chosen.profile_type.clone(), request.costs.selector.clone());
+        let all = CheckedSelect::new(chosen.profile_type.clone(), selector);
         let all = CheckedSelect { type_parts: chosen.parts.clone(), ..all };
         let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
-        let select =
-            Select { selector, profile_type: Some(chosen.profile_type), type_parts: chosen.parts, ..everything };
+        let profile_type = Some(chosen.profile_type);
+        let select = Select { selector: named, profile_type, type_parts: chosen.parts, ..everything };
         let mut reads = Vec::new();
-        for CostRow { name: service, .. } in &services.rows {
+        for service in &services {
             // One row has the samples without a span.
             let of_service = request.costs_by(SPAN_NAME, Matcher::equal(SERVICE_NAME, service), limit + 1);
             reads.push(self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).boxed());
         }
         let (running, running_earlier, costs, spans) = futures::try_join!(
-            self.running_seconds(&all, range, &services.rows).boxed(),
-            self.running_seconds(&all, moved_back(compare_ms), &services.rows).boxed(),
+            self.running_seconds(&all, range, &services).boxed(),
+            self.running_seconds(&all, moved_back(compare_ms), &services).boxed(),
             futures::stream::iter(reads).buffered(MAX_MERGES).try_collect::<Vec<_>>(),
             self.spans_by_name(select, SLOWEST).boxed(),
         )?;
+        if let ([only], true) = (&costs[..], report.unit.is_empty()) {
+            report.unit.clone_from(&only.unit);
+            report.seconds = only.seconds;
+        }
 
-        for (CostRow { name: service, .. }, names) in services.rows.iter().zip(costs) {
+        for (service, names) in services.iter().zip(costs) {
             let seconds = |of: &BTreeMap<String, f64>| of.get(service).copied().unwrap_or(0.0);
             // Otherwise a service that has just started would seem to have grown.
             let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0)
@@ -106,16 +105,31 @@ impl Session {
         Ok(report)
     }
 
+    /// Returns the services to read, and the start of the report. If the request names its service, the report has no unit yet.
+    async fn services_with_endpoints(
+        &self,
+        request: &EndpointsRequest,
+    ) -> Result<(Vec<String>, EndpointReport), Fault> {
+        let report = EndpointReport { compare_ms: request.compare_ms, ..EndpointReport::default() };
+        if let Some(service) = request.costs.selector.service() {
+            return Ok((vec![service.to_owned()], report));
+        }
+        let CostReport { rows, unit, seconds, matched, .. } =
+            self.costs(request.costs_by("service", Matcher::not_equal(SPAN_NAME, ""), MAX_SERVICES)).await?;
+        let report = EndpointReport { unit, seconds, omitted_services: matched - rows.len(), ..report };
+        Ok((rows.into_iter().map(|row| row.name).collect(), report))
+    }
+
     /// Returns the time in which each of some services ran.
     async fn running_seconds(
         &self,
         all: &CheckedSelect,
         range: Option<TimeRange>,
-        services: &[CostRow],
+        services: &[String],
     ) -> Result<BTreeMap<String, f64>, Fault> {
         let Some(range) = range.filter(|_| !services.is_empty()) else { return Ok(BTreeMap::new()) };
         let mut wanted = all.clone();
-        wanted.selector.matchers.push(Matcher::any_of(SERVICE_NAME, services.iter().map(|row| &*row.name))?);
+        wanted.selector.matchers.push(Matcher::any_of(SERVICE_NAME, services.iter().map(String::as_str))?);
         let options = QuantityOptions { group_by: vec![SERVICE_NAME.to_owned()], ..QuantityOptions::default() };
         let sum =
             self.read(Query::Quantities(quantity_query(&wanted, range, Some(range), options))).await?.quantities()?;

@@ -2,8 +2,8 @@
 
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
 use flamestore_flamegraph::Tree;
-use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, Summary};
-use flamestore_model::{Fault, TimeRange, TreeQuery};
+use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, Summary, TreePlan};
+use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -34,7 +34,7 @@ pub struct WeightedTree {
 }
 
 /// The meaning of the values of a [`WeightedTree`].
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct TreeQuantity {
     pub kind: QuantityKind,
     pub summary: Summary,
@@ -43,6 +43,9 @@ pub struct TreeQuantity {
     pub scale_per_instance: f64,
     /// The largest part of the total that may be attributed to wrong stacks.
     pub weight_error: f64,
+    /// The groups that the request has asked for. There are none if they do not fit into memory.
+    #[serde(default)]
+    pub groups: Vec<QuantitySeries>,
 }
 
 /// Asks for the stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.
@@ -59,13 +62,18 @@ impl QuantitiesRequest {
         let readable = limits.checked(start_ms, end_ms)?;
         // Steps and coverage refer to the requested range, also if the retention shortens it.
         let asked = TimeRange::from_millis(start_ms, end_ms);
-        let last_ms = without_end(asked).to_nanos.saturating_sub(asked.from_nanos) / 1_000_000;
-        if let Some(step_ms) = options.step_ms.filter(|step_ms| last_ms / step_ms.max(&1) >= MAX_STEPS) {
-            let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
-            return Err(Fault::invalid(message));
-        }
+        check_steps(asked, &options)?;
         Ok(quantity_query(&wanted, asked, readable, options))
     }
+}
+
+fn check_steps(range: TimeRange, options: &QuantityOptions) -> Result<(), Fault> {
+    let last_ms = without_end(range).to_nanos.saturating_sub(range.from_nanos) / 1_000_000;
+    if let Some(step_ms) = options.step_ms.filter(|step_ms| last_ms / step_ms.max(&1) >= MAX_STEPS) {
+        let message = format!("step {step_ms} ms results in more than {MAX_STEPS} points: increase the step");
+        return Err(Fault::invalid(message));
+    }
+    Ok(())
 }
 
 /// Asks for the quantities of `asked`, of which only `readable` is read. The ends of both are excluded.
@@ -97,7 +105,18 @@ impl Session {
         let query = request.query(&self.limits)?;
         let window = query.steps.window;
         let step_ms = query.steps.options.step_ms.unwrap_or(0);
-        let mut quantities = finished(self.read(Query::Quantities(query)).await?).await?;
+        let quantities = finished(self.read(Query::Quantities(query)).await?).await?;
+        self.as_far_as_known(quantities, window, step_ms, end_ms).await
+    }
+
+    /// Limits the means and the points to the part of the window whose profiles can have arrived.
+    async fn as_far_as_known(
+        &self,
+        mut quantities: Quantities,
+        window: TimeRange,
+        step_ms: i64,
+        end_ms: i64,
+    ) -> Result<Quantities, Fault> {
         if let Some(data) = DataTimes::of(&quantities) {
             quantities.set_range_seconds(self.known_seconds(window, data).await?);
             quantities.drop_unfinished_points(step_ms, data.complete_until_ms(self.limits.now_ms));
@@ -114,30 +133,40 @@ impl Session {
                 *range = TimeRange { to_nanos: read.to_nanos.saturating_add(1), ..read };
             }
         }
-        let WeightedTree { tree, quantity } = self.weighted_merge(&wanted, range, false).await?;
+        let WeightedTree { tree, quantity } = self.weighted_merge(&wanted, range, false, None).await?;
         blocking(move || WeightedTree { tree: tree.into_shown(), quantity }).await
     }
 
-    /// The tree has the stored names, with their origins if these are asked for.
+    /// The tree has the stored names, with their origins if these are asked for. `groups` come from the rows that give the weights.
     pub(crate) async fn weighted_merge(
         &self,
         wanted: &CheckedSelect,
         range: Option<TimeRange>,
         origins: bool,
+        groups: Option<QuantityOptions>,
     ) -> Result<WeightedTree, Fault> {
         let kind = QuantityKind::of(&wanted.profile_type);
         let Some(range) = range else {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
-        let options = QuantityOptions { plans_by: Some(Vec::new()), ..QuantityOptions::default() };
-        let mut query = quantity_query(wanted, range, Some(range), options);
-        query.steps.has_weights = true;
-        let sum = self.read(Query::Quantities(query)).await?.quantities()?.value;
-        let (plan, quantities) = blocking(move || (sum.tree_plan(), sum.finish())).await?;
-        let mut summary = quantities.total.summary;
-        if let Some(data) = DataTimes::of(&quantities) {
-            summary.range_seconds = self.known_seconds(without_end(range), data).await?;
-        }
+        let weights = async {
+            let Some(options) = groups else { return self.weights(wanted, range, QuantityOptions::default()).await };
+            match self.weights(wanted, range, options).await {
+                Err(fault) if fault.id == FaultId::MergeTooLarge => {
+                    self.weights(wanted, range, QuantityOptions::default()).await
+                }
+                found => found,
+            }
+        };
+        // Origins take about as long as the weights, and do not depend on them.
+        let names = async {
+            if origins {
+                let query = TreeQuery { origins, only_loads_names: true, ..wanted.over(without_end(range)) };
+                self.read(Query::Tree(query)).await?;
+            }
+            Ok(())
+        };
+        let ((plan, quantities), ()) = futures::try_join!(Box::pin(weights), Box::pin(names))?;
 
         let mut queries = Vec::new();
         for part in &plan.parts {
@@ -154,7 +183,25 @@ impl Session {
         }
         let merged = merger.answer(&Query::Tree(wanted.over(range)), Answer::whole(()));
         self.note_truncation(merged.is_partial());
-        Ok(WeightedTree::new(merged.tree()?.value, kind, summary, plan.error))
+        let mut weighted = WeightedTree::new(merged.tree()?.value, kind, quantities.total.summary, plan.error);
+        weighted.quantity.groups = quantities.groups;
+        Ok(weighted)
+    }
+
+    async fn weights(
+        &self,
+        wanted: &CheckedSelect,
+        range: TimeRange,
+        options: QuantityOptions,
+    ) -> Result<(TreePlan, Quantities), Fault> {
+        check_steps(range, &options)?;
+        let step_ms = options.step_ms.unwrap_or(0);
+        let options = QuantityOptions { plans_by: Some(Vec::new()), ..options };
+        let mut query = quantity_query(wanted, range, Some(range), options);
+        query.steps.has_weights = true;
+        let sum = self.read(Query::Quantities(query)).await?.quantities()?.value;
+        let (plan, quantities) = blocking(move || (sum.tree_plan(), sum.finish())).await?;
+        Ok((plan, self.as_far_as_known(quantities, without_end(range), step_ms, range.to_nanos / 1_000_000).await?))
     }
 }
 
@@ -164,7 +211,8 @@ impl WeightedTree {
         let scale_to = |value: f64| if total > 0 { value / total as f64 } else { 0.0 };
         let scale = scale_to(summary.mean);
         let scale_per_instance = scale_to(summary.per_instance);
-        WeightedTree { tree, quantity: TreeQuantity { kind, summary, scale, scale_per_instance, weight_error } }
+        let quantity = TreeQuantity { kind, summary, scale, scale_per_instance, weight_error, groups: Vec::new() };
+        WeightedTree { tree, quantity }
     }
 }
 

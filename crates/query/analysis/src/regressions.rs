@@ -15,6 +15,7 @@ mod subjects;
 mod workloads;
 
 use flamestore_detect::{BASELINE_MS, MAX_DEPLOYS, Sufficiency};
+use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
 use serde::{Deserialize, Serialize};
@@ -77,8 +78,10 @@ fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool) -> Option<Strin
 impl Session {
     pub(crate) async fn deploys(
         &self,
-        DeploysRequest { request, subject }: DeploysRequest,
+        DeploysRequest { mut request, subject }: DeploysRequest,
     ) -> Result<Vec<DeployMark>, Fault> {
+        // All endpoints of a process have its version, and summaries do not have the versions of each.
+        request.selector.matchers.retain(|matcher| matcher.name != SPAN_NAME);
         let history = self.history(&subject, &request, deploys::LOOKBACK_MS, None).await?;
         let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
         history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await

@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use bytes::Bytes;
 use flamestore_contract::{Answer, Query, QueryResult};
+use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, ListedOrigin, PprofMeta, ProfileMerge, Sandwich, Tree};
 use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
@@ -64,6 +65,9 @@ pub struct MergeRequest {
     /// Adds the origins of the names to a flame graph with a table. A querier of version 0.5 ignores it.
     #[serde(default)]
     pub origins: bool,
+    /// Adds groups to the quantity of a weighted merge. A querier of version 0.5 ignores it.
+    #[serde(default)]
+    pub groups: Option<QuantityOptions>,
     pub form: MergeForm,
     pub go_pgo: Option<GoPgo>,
 }
@@ -87,6 +91,7 @@ impl MergeRequest {
             max_nodes: None,
             max_functions: None,
             origins: false,
+            groups: None,
             form: MergeForm::Flamegraph,
             go_pgo: None,
         }
@@ -154,7 +159,8 @@ impl Session {
         let max_nodes = self.limits.max_nodes(request.max_nodes)?;
         let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
-        let WeightedTree { tree, quantity } = self.weighted_merge(&request.wanted, range, request.origins).await?;
+        let WeightedTree { tree, quantity } =
+            self.weighted_merge(&request.wanted, range, request.origins, request.groups.clone()).await?;
         let limits = self.limits.clone();
         blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
     }

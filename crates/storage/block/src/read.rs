@@ -211,6 +211,11 @@ impl Block {
                 (false, true) => |block, batch| block.uncached_names_of(batch).boxed(),
                 (false, false) => |block, batch| block.names_of(batch).boxed(),
             };
+            if query.only_loads_names {
+                let footers = self.open_ahead(self.tables_for_sums(batch[0], filter, Joining::Lines));
+                futures::join!(self.load_in_parts(&batch, load), footers).0?;
+                continue;
+            }
             let batch = self.sums_with(&batch, filter, Joining::Lines, place, load).await?;
             let mut merger = std::mem::take(into);
             let mut sums = std::mem::take(shared);

@@ -35,8 +35,8 @@ use local::Local;
 /// The pauses before a create-only put is repeated.
 const CONFLICT_PAUSES: [Duration; 2] = [Duration::from_millis(50), Duration::from_millis(200)];
 
-/// Ranges of an object at most this far apart are read in one request from a remote store. Transferring this many bytes
-/// takes about as long as another request.
+/// If a call reads many ranges of an object from a remote store, those at most this far apart share a request. Transferring
+/// this many bytes takes about as long as another round trip.
 pub const REMOTE_GAP_BYTES: u64 = 512 << 10;
 /// The same limit for a local disk, where a request is a system call.
 pub const LOCAL_GAP_BYTES: u64 = 16 << 10;

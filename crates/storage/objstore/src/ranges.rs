@@ -4,8 +4,24 @@ use std::ops::Range;
 
 use bytes::Bytes;
 
+/// Gaps up to this size cost less than another request.
+const SMALL_GAP_BYTES: u64 = 64 << 10;
+/// So many requests run at the same time without a noticeable cost. To join them would save no round trip.
+const FEW_READS: usize = 8;
+
+/// Returns the reads that cover all of `wanted`. They have gaps of up to `max_gap` bytes, the smallest first, until they are few.
+pub(crate) fn plan_reads(wanted: &[Range<u64>], max_gap: u64) -> Vec<Range<u64>> {
+    let reads = coalesce(wanted, max_gap.min(SMALL_GAP_BYTES));
+    if reads.len() <= FEW_READS {
+        return reads;
+    }
+    let mut gaps: Vec<u64> = reads.windows(2).map(|pair| pair[1].start - pair[0].end).collect();
+    gaps.sort_unstable();
+    coalesce(&reads, gaps[reads.len() - FEW_READS - 1].min(max_gap))
+}
+
 /// Returns sorted, disjoint ranges that cover all of `wanted`. Ranges at most `gap` bytes apart are merged.
-pub(crate) fn coalesce(wanted: &[Range<u64>], gap: u64) -> Vec<Range<u64>> {
+fn coalesce(wanted: &[Range<u64>], gap: u64) -> Vec<Range<u64>> {
     let mut sorted: Vec<_> = wanted.iter().filter(|r| r.start < r.end).cloned().collect();
     sorted.sort_unstable_by_key(|r| (r.start, r.end));
     let mut out: Vec<Range<u64>> = Vec::new();
@@ -39,6 +55,23 @@ mod tests {
     fn neighbours_within_the_gap_become_one_read() {
         assert_eq!(coalesce(&[10..20, 0..5, 21..30, 100..100], 1), [0..5, 10..30]);
         assert_eq!(coalesce(&[0..10, 2..4], 0), vec![0..10]);
+    }
+
+    #[test]
+    fn large_gaps_are_read_only_to_save_many_requests() {
+        const KIB: u64 = 1 << 10;
+        let with_gaps = |gaps: &[u64]| {
+            let mut wanted = vec![0..KIB];
+            for gap in gaps {
+                let start = wanted[wanted.len() - 1].end + gap * KIB;
+                wanted.push(start..start + KIB);
+            }
+            let reads = plan_reads(&wanted, 512 * KIB);
+            (reads.len(), reads.iter().map(|read| (read.end - read.start) / KIB).sum::<u64>())
+        };
+        assert_eq!(with_gaps(&[64, 400, 400]), (3, 4 + 64));
+        assert_eq!(with_gaps(&[400, 100, 400, 400, 200, 400, 400, 400, 400]), (8, 10 + 100 + 200));
+        assert_eq!(with_gaps(&[600; 20]), (21, 21));
     }
 
     proptest! {

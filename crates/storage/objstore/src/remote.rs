@@ -11,7 +11,7 @@ use crate::outage::Outage;
 use crate::s3::Checksums;
 
 /// Maximum number of concurrent requests to one bucket. Other requests wait.
-pub const MAX_REQUESTS: usize = 64;
+pub const MAX_REQUESTS: usize = 256;
 /// Number of idle connections to keep open.
 pub const MAX_IDLE_CONNECTIONS: usize = MAX_REQUESTS;
 /// Maximum idle time of a connection. It must be shorter than the keep-alive timeout of the store, so that the store

@@ -20,7 +20,7 @@ impl ReadConfig {
     pub fn in_dir(data_dir: &Path) -> Self {
         ReadConfig {
             scratch_dir: data_dir.join("scratch"),
-            max_parallel_blocks: 8,
+            max_parallel_blocks: 16,
             max_query_memory_bytes: usize::MAX,
             max_merge_bytes: flamestore_flamegraph::budget::MAX_MERGE_BYTES,
             result_cache_bytes: 32 << 20,

@@ -116,9 +116,12 @@ impl ReadContext {
     async fn tree_sum(
         &self,
         tenant: &TenantId,
-        snapshot: ReadSnapshot,
+        mut snapshot: ReadSnapshot,
         mut placed: PlacedTree,
     ) -> Result<Answer<TreeSum>, Fault> {
+        if placed.query.only_loads_names {
+            snapshot.heads.clear();
+        }
         let wants_origins = placed.query.origins;
         if wants_origins {
             match Box::pin(self.gather(tenant, snapshot.clone(), &placed)).await {

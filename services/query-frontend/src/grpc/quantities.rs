@@ -25,7 +25,7 @@ pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesReq
     };
     let options = QuantityOptions {
         plans_by: None,
-        step_ms: if r.step == 0.0 { None } else { step_ms(r.step)? },
+        step_ms: optional_step_ms(r.step)?,
         group_by: r.group_by.clone(),
         limit: r.limit as usize,
         points_limit: r.points_limit as usize,
@@ -33,6 +33,24 @@ pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesReq
         ends_now: false,
     };
     Ok(QuantitiesRequest { wanted: fields.read()?, start_ms: millis(r.start), end_ms: millis(r.end), options })
+}
+
+/// Returns the groups that a merge asks for.
+pub(super) fn groups(r: &wire::SelectMergeStacktracesRequest) -> Result<Option<QuantityOptions>, Fault> {
+    let Some(groups) = &r.groups else { return Ok(None) };
+    if !r.weighted {
+        return Err(Fault::invalid("groups come with the weights of a merge: also set weighted"));
+    }
+    Ok(Some(QuantityOptions {
+        step_ms: optional_step_ms(groups.step)?,
+        group_by: groups.group_by.clone(),
+        limit: groups.limit as usize,
+        ..QuantityOptions::default()
+    }))
+}
+
+fn optional_step_ms(seconds: f64) -> Result<Option<i64>, Fault> {
+    if seconds == 0.0 { Ok(None) } else { step_ms(seconds) }
 }
 
 pub(super) fn response(found: Quantities) -> wire::SelectQuantitiesResponse {
@@ -53,6 +71,7 @@ pub(super) fn of_tree(quantity: TreeQuantity) -> wire::TreeQuantity {
         scale: quantity.scale,
         scale_per_instance: quantity.scale_per_instance,
         weight_error: quantity.weight_error,
+        groups: quantity.groups.into_iter().map(series).collect(),
     }
 }
 

@@ -130,7 +130,7 @@ function readPoint(value: unknown): Point {
   };
 }
 
-function readSeries(value: unknown): Series {
+export function readSeries(value: unknown): Series {
   const s = fields(value);
   return { labels: labels(s.labels), summary: readSummary(s.summary), points: list(s.points, readPoint) };
 }

@@ -9,7 +9,7 @@ import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
 import { type MissingNames, readMissingNames } from './missing-names';
-import { type Quantities, readQuantities, readSummary, type SeriesSummary } from './quantities';
+import { type Quantities, readQuantities, readSeries, readSummary, type SeriesSummary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
@@ -219,6 +219,8 @@ interface GraphOptions {
   maxNodes: number;
   maxFunctions: number;
   origins: boolean;
+  /** Series that come with a weighted graph. The step is in seconds. */
+  groups?: { groupBy: readonly string[]; step: number; limit: number } | undefined;
 }
 
 function readOrigin(value: unknown): FunctionOrigin {
@@ -263,13 +265,14 @@ export class Querier {
     return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit }, signal));
   }
 
-  /** Both are made of one merge. `origins` is empty unless they are asked for, and during an upgrade from version 0.5. */
+  /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for, and during an upgrade from 0.5. */
   async graphAndTable(selection: Selection, options: GraphOptions, signal?: AbortSignal) {
     const { maxFunctions } = options;
     const merged = await this.merge(selection, options, signal);
     // During an upgrade, a query-frontend or a querier of version 0.4 sends only the graph.
     const table = merged.answer.functions ? tableOf(merged) : await this.functions(selection, maxFunctions, signal);
-    return { graph: graphOf(merged), table, origins: list(merged.answer.origins, readOrigin) };
+    const groups = list(fields(merged.answer.quantity).groups, readSeries);
+    return { graph: graphOf(merged), table, origins: list(merged.answer.origins, readOrigin), groups };
   }
 
   async sandwich(

@@ -1,10 +1,11 @@
+import type { Series } from '../api/quantities';
 import { type Selection, typeFields } from '../api/querier';
 import { type Deploy, ownFunction, type Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { lastDeploy, type Version } from '../query/glance';
 import type { ProfileType } from '../query/profile-type';
 import { formatChange } from '../query/units';
-import { instanceLabel, useOutliers, useVersionNames } from '../state/glance';
+import { instanceLabel, outliersAmong, useVersionNames } from '../state/glance';
 import { href } from '../state/location';
 import { regressionAddress } from '../state/regressions';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
@@ -45,18 +46,19 @@ interface Props {
   labels: readonly string[];
   deploys: readonly Deploy[];
   open: readonly Regression[];
+  instances: readonly Series[];
 }
 
 /** The version of one service, its open regressions, and an instance that stands out. */
-export function Glance({ labels, selection, choice, type, deploys, open }: Props) {
+export function Glance({ labels, selection, choice, type, deploys, open, instances }: Props) {
   const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const running = useVersionNames(whole, labels);
   // The deploys are those of the whole service, also if the selection has a filter on the version.
   const isFiltered = ({ versionLabel }: Deploy) => choice.matchers.some(({ name }) => name === versionLabel);
   const deploy = lastDeploy(deploys.filter((one) => !isFiltered(one) || running.includes(one.version)));
   const version = (deploy || running.length > 0) && { running, deploy };
-  const [outlier] = useOutliers(whole, labels);
-  const label = instanceLabel(labels) ?? '';
+  const label = instanceLabel(instances.flatMap((one) => Object.keys(one.labels))) ?? '';
+  const [outlier] = outliersAmong(instances, label, selection);
   const [first, ...more] = open;
   const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
   return (

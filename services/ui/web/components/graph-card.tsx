@@ -1,12 +1,13 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { markedTitle } from '../api/marks';
-import { isIncomplete } from '../api/quantities';
+import { isIncomplete, type Series } from '../api/quantities';
 import type { MergedGraph, Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
 import { includesWaiting, type ProfileType, shortTypeOf } from '../query/profile-type';
 import { formatRate, formatShare, formatValue } from '../query/units';
+import { instancesWithGraph } from '../state/glance';
 import { comesWithGraph, kindsOf, useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
@@ -39,8 +40,8 @@ interface Props {
   title?: string;
   /** False where the page already has the sum. */
   headline?: boolean;
-  /** Follows the headline. */
-  children?: ComponentChildren;
+  /** Follows the headline. It gets the series of the instances, which come with the graph. */
+  glance?: ((instances: readonly Series[]) => ComponentChildren) | undefined;
   /** Stands above the own code and the table. */
   findings?: ComponentChildren;
   /** Replaces the own code in the line above the graph. */
@@ -111,7 +112,7 @@ export function GraphCard({
   name,
   title: cardTitle = 'Flame graph',
   headline = true,
-  children,
+  glance,
   findings,
   lead,
   details: detailsOf,
@@ -121,9 +122,14 @@ export function GraphCard({
   const { params } = location.value;
   const nodes = defaultNodes();
   const answer = useLoad(`${question} ${nodes}`, async (signal) => {
-    const options = { maxNodes: nodes, maxFunctions: MOST_FUNCTIONS, origins: comesWithGraph(selection) };
-    const { graph, table, origins } = await querier.graphAndTable(selection, options, signal);
-    return { graph, table, kinds: origins.length > 0 ? kindsOf(origins) : undefined, shown: selection };
+    const options = {
+      maxNodes: nodes,
+      maxFunctions: MOST_FUNCTIONS,
+      origins: comesWithGraph(selection),
+      groups: glance && instancesWithGraph(selection),
+    };
+    const { graph, table, origins, groups } = await querier.graphAndTable(selection, options, signal);
+    return { graph, table, groups, kinds: origins.length > 0 ? kindsOf(origins) : undefined, shown: selection };
   });
   const withoutKinds = answer.stale || answer.data?.kinds ? undefined : answer.data?.graph;
   const laterKinds = useKinds([answer.data?.shown ?? selection], withoutKinds);
@@ -141,7 +147,7 @@ export function GraphCard({
   return (
     <section class="card" aria-label={cardTitle}>
       <Answer of={answer}>
-        {({ graph, table, shown }) =>
+        {({ graph, table, groups, shown }) =>
           empty && isEmpty(graph) ? (
             empty
           ) : (
@@ -149,7 +155,7 @@ export function GraphCard({
               <header class="card-head">
                 {headline && <Headline graph={graph} type={type} selection={shown} />}
                 <Marks of={[graph.summary]} />
-                {children}
+                {glance?.(groups)}
                 {graph.weightError > NOTABLE_ERROR && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
                 )}

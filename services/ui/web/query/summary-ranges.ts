@@ -9,7 +9,7 @@ const FIVE_MINUTES = 5 * MINUTE;
 /** With more services, the server has summaries of five minutes. */
 const FEW_SERVICES = 100;
 /** From this length, a part of an hour at each end matters little. */
-export const MANY_HOURS = 12 * HOUR;
+const MANY_HOURS = 12 * HOUR;
 
 const floor = (time: number, unit: number) => Math.floor(time / unit) * unit;
 const ceil = (time: number, unit: number) => Math.ceil(time / unit) * unit;

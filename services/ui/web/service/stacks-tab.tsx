@@ -1,3 +1,4 @@
+import type { Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
 import type { Deploy, Regression } from '../api/regressions';
 import { ServiceAdvice, useAdvice } from '../components/advice';
@@ -42,6 +43,9 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
   const growth = isWhole && choice.service !== '' && !type.cumulative && (
     <GrowthByFunction selection={selection} unit={type.unit} />
   );
+  const glance = (instances: readonly Series[]) => (
+    <Glance {...known} selection={selection} choice={choice} type={type} instances={instances} />
+  );
   return (
     <>
       {callSite && (
@@ -84,9 +88,8 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
               <NoProfiles choice={{ ...choice, type: type.storedId }} services={services} />
             )
           }
-        >
-          {choice.service && !isSingle && <Glance {...known} selection={selection} choice={choice} type={type} />}
-        </GraphCard>
+          glance={choice.service && !isSingle ? glance : undefined}
+        />
       )}
     </>
   );

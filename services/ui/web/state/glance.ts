@@ -2,7 +2,7 @@
 
 import { fields, string } from '../api/decode';
 import type { Series } from '../api/quantities';
-import type { Selection } from '../api/querier';
+import { narrowsStacks, type Selection } from '../api/querier';
 import type { Deploy } from '../api/regressions';
 import { escaped } from '../flame/search';
 import {
@@ -85,10 +85,22 @@ export function useVersionNames({ selector, range }: Selection, labels: readonly
   return data;
 }
 
+const outlierStep = ({ range }: Selection) => 2 * range.step;
+
+/** Asks a graph for the series of its instances. It reads them anyway if it has weights. */
+export function instancesWithGraph(selection: Selection) {
+  if (!selection.values || narrowsStacks(selection)) return undefined;
+  return { groupBy: INSTANCE_LABELS, step: outlierStep(selection) / 1000, limit: MOST_INSTANCES };
+}
+
+export function outliersAmong(instances: readonly Series[], label: string, selection: Selection): Outlier[] {
+  return outliersOf(instances, label, outlierStep(selection));
+}
+
 /** The outliers of a selection, if one of `labels` names its instances. */
 export function useOutliers(selection: Selection, labels: readonly string[]): Outlier[] {
   const group = instanceLabel(labels);
-  const step = 2 * selection.range.step;
+  const step = outlierStep(selection);
   const { data = [] } = useLoad(
     group && JSON.stringify(selection),
     async (signal) => {

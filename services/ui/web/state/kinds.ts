@@ -6,13 +6,14 @@ import { type FlameGraph, TRUNCATED } from '../flame/graph';
 import { type CodeOf, codeByName, type FunctionOrigin } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { parseQuery } from '../query/selector';
-import { MANY_HOURS, rangeOfKinds } from '../query/summary-ranges';
-import type { Period } from '../query/time';
+import { rangeOfKinds } from '../query/summary-ranges';
+import { DAY, type Period } from '../query/time';
 import { useLoad } from './load';
 import { client, tenant } from './session';
 import { loadWidened } from './widened';
 
 const MOST_FUNCTIONS = 10_000;
+const MANY_DAYS = 10 * DAY;
 const NOT_YET: CodeOf = () => undefined;
 
 function loadFunctions(selection: Selection, signal: AbortSignal): Promise<Cost[]> {
@@ -44,12 +45,12 @@ export function kindsOf(functions: readonly FunctionOrigin[]): CodeOf {
 
 /**
  * Whether the graph of a selection should come with its kinds. A whole service has them in its summaries, which are quicker to
- * read for a long range. The main package is found for each service, so several services need their costs too.
+ * read for many days. The main package is found for each service, so several services need their costs too.
  */
 export function comesWithGraph({ selector, range }: Selection): boolean {
   const matchers = parseQuery(selector)?.matchers ?? [];
   const namesService = matchers.some(({ name, op }) => name === 'service_name' && op === '=');
-  return namesService && (range.end - range.start < MANY_HOURS || matchers.length > 1);
+  return namesService && (range.end - range.start < MANY_DAYS || matchers.length > 1);
 }
 
 /**

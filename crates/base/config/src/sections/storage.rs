@@ -18,7 +18,7 @@ section! {
         filesystem_dir: PathBuf = "./data-shared", active("storage.filesystem.dir", "storage.filesystem.dir");
         /// Maximum concurrent requests to s3, gcs or azure. A quarter is reserved for writes; one query uses at most
         /// half of the rest.
-        max_requests: usize = "64", ours("storage.max_requests", "storage.max-requests"), at_least_one;
+        max_requests: usize = "256", ours("storage.max_requests", "storage.max-requests"), at_least_one;
     } with {
         s3: S3Section,
         gcs: GcsSection,

@@ -4,7 +4,7 @@ use flamestore_model::StackFilter;
 use flamestore_model::frame::{Frame, ProfiledProgram};
 use flamestore_stacks::tables::ROOT;
 use flamestore_stacks::wanted::wanted;
-use flamestore_stacks::{ChildIndex, FnTree, Function, Line, Strings, Symbols};
+use flamestore_stacks::{FnTree, Function, Line, Strings, Symbols};
 use hashbrown::HashMap;
 
 use super::{FrameOrigin, without_origin};
@@ -28,21 +28,13 @@ impl NamesWithOrigins {
     /// The wanted stacks must include their parents. The others get no node.
     fn of_stacks(symbols: &Symbols, service: &str, is_wanted: &[bool]) -> Self {
         let mut finder = OriginFinder::new(symbols, service);
-        let mut tree = FnTree::default();
-        let mut children = ChildIndex::default();
+        let mut builder = TreeBuilder::new(&symbols.fn_tree);
         let mut stack_nodes = vec![ROOT; is_wanted.len()];
         for stack in (1..is_wanted.len()).filter(|stack| is_wanted[*stack]) {
-            let mut node = stack_nodes[symbols.stacks.parent[stack] as usize];
-            for &name in finder.leaf_names(stack).iter().rev() {
-                node = children.find(&tree.parent, &tree.name, node, name).unwrap_or_else(|| {
-                    let child = tree.push(node, name);
-                    children.insert(&tree.parent, &tree.name, child);
-                    child
-                });
-            }
-            stack_nodes[stack] = node;
+            let caller = stack_nodes[symbols.stacks.parent[stack] as usize];
+            stack_nodes[stack] = builder.add_calls(caller, finder.leaf_names(stack), symbols.stacks.fn_node[stack]);
         }
-        NamesWithOrigins { strings: finder.strings, tree, stack_nodes }
+        NamesWithOrigins { strings: finder.strings, tree: builder.tree, stack_nodes }
     }
 
     /// Numbers the stacks anew. `old_ids` has the present id of each new one.
@@ -89,6 +81,48 @@ impl TreeMerger {
     ) {
         let names = NamesWithOrigins::of_stacks(symbols, service, &with_value(&symbols.stacks.parent, stack_values));
         self.add_with_origins(&names, stack_values, filter);
+    }
+}
+
+/// Builds the tree with origins beside the plain one. Nearly every plain node becomes one node, which is found without hashing.
+struct TreeBuilder<'a> {
+    plain: &'a FnTree,
+    tree: FnTree,
+    /// The first node that each plain one has become. The root means none.
+    first_of_plain: Vec<u32>,
+    /// The further ones, by parent and name.
+    others: HashMap<(u32, u32), u32>,
+    /// The plain nodes of the location that is being added.
+    path: Vec<u32>,
+}
+
+impl<'a> TreeBuilder<'a> {
+    fn new(plain: &'a FnTree) -> Self {
+        let first_of_plain = vec![ROOT; plain.parent.len()];
+        TreeBuilder { plain, tree: FnTree::default(), first_of_plain, others: HashMap::new(), path: Vec::new() }
+    }
+
+    /// Adds the calls of a location, whose `names` start with the innermost one. Returns the node of that one.
+    fn add_calls(&mut self, caller: u32, names: &[u32], plain_leaf: u32) -> u32 {
+        let callers = std::iter::successors(Some(plain_leaf), |node| Some(self.plain.parent[*node as usize]));
+        self.path.clear();
+        self.path.extend(callers.take(names.len()));
+        let mut node = caller;
+        for (at, name) in names.iter().enumerate().rev() {
+            node = self.child(node, *name, self.path[at]);
+        }
+        node
+    }
+
+    fn child(&mut self, parent: u32, name: u32, plain: u32) -> u32 {
+        let first = &mut self.first_of_plain[plain as usize];
+        if *first == ROOT {
+            *first = self.tree.push(parent, name);
+        }
+        if self.tree.parent[*first as usize] == parent && self.tree.name[*first as usize] == name {
+            return *first;
+        }
+        *self.others.entry((parent, name)).or_insert_with(|| self.tree.push(parent, name))
     }
 }
 

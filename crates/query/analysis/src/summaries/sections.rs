@@ -11,7 +11,7 @@ use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, val
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 
-use super::plan::{Choice, ChosenSection, Content, Needs};
+use super::plan::{Choice, ChosenSection, Content, Needs, is_day};
 
 /// The criteria by which a plan selects the sections of each summary.
 pub(super) struct Question {
@@ -81,7 +81,13 @@ impl Question {
             return Ok(Selecting::new(self, choice, Arc::from([])).finish());
         };
         let sections = if self.known.is_empty() || self.needs.select.profile_type.is_some() {
-            self.read(&*files, SectionScope::Service).await?
+            let groups_ahead = async {
+                // A label such as the version seldom has one value for a whole day. An error occurs again below.
+                if is_day(&choice.summary) && self.may_need_groups() {
+                    drop(self.read(&*files, SectionScope::Group).await);
+                }
+            };
+            futures::join!(self.read(&*files, SectionScope::Service), groups_ahead).0?
         } else {
             files.sections_with_some_labels(&|section| !self.knows(section) && self.admits(&section.service)).await?
         };
@@ -112,6 +118,11 @@ impl Question {
             }
         };
         futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
+    }
+
+    fn may_need_groups(&self) -> bool {
+        let mut names = self.selector.matchers.iter().map(|matcher| &matcher.name).chain(&self.needs.labels);
+        names.any(|name| name != SERVICE_NAME && may_divide(name))
     }
 
     /// Returns whether the answer already has all that a section could add.

@@ -4,18 +4,18 @@ use std::ops::Range;
 
 use flamestore_model::{Fault, Filter, Links};
 use flamestore_tasks::try_blocking;
-use futures::FutureExt;
+use futures::{FutureExt, StreamExt, TryStreamExt};
 use parquet::bloom_filter::Sbbf;
 
 use crate::layout::{SPAN_FILTER_SAMPLES, Table};
 use crate::read::Block;
-use crate::read::batches::read_all;
 use crate::read::pieces::{Matching, joined, overlaps};
 use crate::read::samples::{SampleBatch, Wanted};
 use crate::refusal::corrupt;
 
-/// The filters of one request take about this much. Several requests run at the same time.
-const FETCH_BYTES: u64 = 4 << 20;
+/// The filters of one request take about this much.
+const FETCH_BYTES: u64 = 2 << 20;
+const PARALLEL_FETCHES: usize = 12;
 /// With more ids than this, most filters match by chance.
 const MAX_IDS: usize = 256;
 /// The size of a filter is a multiple of this.
@@ -49,8 +49,9 @@ impl Block {
         }
         let per_fetch = self.rows_in(FETCH_BYTES, Table::SpanFilters).await? as usize;
         let reads = filters.chunks(per_fetch).map(|filters| self.matching_filters(filters, links).boxed());
+        let reads = futures::stream::iter(Vec::from_iter(reads)).buffered(PARALLEL_FETCHES);
         let mut parts = Vec::new();
-        for filter in read_all(reads.collect()).await? {
+        for filter in reads.try_concat().await? {
             let first = filter * SPAN_FILTER_SAMPLES;
             parts.extend(overlaps(sorted, first..first + SPAN_FILTER_SAMPLES).map(|rows| (0, rows)));
         }

@@ -84,7 +84,7 @@ impl Bucket {
     ) -> BoxFuture<'a, Result<Vec<Bytes>, Fault>> {
         Box::pin(async move {
             let path = self.path(key)?;
-            let reads = ranges::coalesce(wanted, self.gap_bytes);
+            let reads = ranges::plan_reads(wanted, self.gap_bytes);
             let fetched = if self.local.is_some() {
                 // One blocking call reads all ranges.
                 let watch = self.watch(BucketOperation::GetRange, bytes_of(&reads));
