@@ -23,6 +23,7 @@ use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, RowCost};
 use flamestore_tasks::blocking;
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
@@ -162,9 +163,16 @@ impl Session {
         requests: &[CostsRequest],
         ranges: &[Option<TimeRange>],
     ) -> Result<(Vec<CostReport>, NameSources), Fault> {
-        let (mut report, mut parts) = self.cost_parts(&requests[0], Side::First, ranges[0], None).await?;
-        if let Some(range) = ranges.get(1) {
-            let (earlier, more) = self.cost_parts(&requests[0], Side::Earlier, *range, Some(&report.unit)).await?;
+        let request = &requests[0];
+        let stored = try_join_all(ranges.iter().map(|range| self.stored_types(&request.selector, *range))).await?;
+        let unit = request.unit_among(&stored[0])?;
+        let mut reads = Vec::new();
+        for ((range, stored), side) in ranges.iter().zip(&stored).zip([Side::First, Side::Earlier]) {
+            reads.push(Box::pin(self.cost_parts(request, side, *range, stored, unit)));
+        }
+        let mut sides = try_join_all(reads).await?.into_iter();
+        let (mut report, mut parts) = sides.next().unwrap_or_default();
+        if let Some((earlier, more)) = sides.next() {
             report.earlier_total = Some(earlier.total);
             report.marks |= earlier.marks;
             let shorter = earlier.seconds.min(report.seconds);

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::short_types::ChosenType;
 use flamestore_model::{Fault, Matcher, QueryText, Select, TimeRange};
 use flamestore_report::costs::CostReport;
 use flamestore_report::endpoints::{EndpointReport, EndpointRow};
@@ -57,28 +58,28 @@ impl Session {
         let asked = self.limits.checked(from_ms, until_ms)?;
         let moved_back = |ms: i64| asked.and_then(|range| self.limits.moved_back(range, offset_ms.saturating_add(ms)));
         let range = moved_back(0);
-        let (chosen, (services, mut report)) = futures::try_join!(
-            self.types(TypesRequest { wanted, selector: named.clone(), range, shown: None }).boxed(),
-            self.services_with_endpoints(&request).boxed(),
-        )?;
-        report.profile_type = chosen.profile_type.to_string();
-        let all = CheckedSelect::new(chosen.profile_type.clone(), selector);
-        let all = CheckedSelect { type_parts: chosen.parts.clone(), ..all };
-        let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
-        let profile_type = Some(chosen.profile_type);
-        let select = Select { selector: named, profile_type, type_parts: chosen.parts, ..everything };
+        let (services, mut report) = self.services_with_endpoints(&request).await?;
         let mut reads = Vec::new();
         for service in &services {
             // One row has the samples without a span.
             let of_service = request.costs_by(SPAN_NAME, Matcher::equal(SERVICE_NAME, service), limit + 1);
             reads.push(self.costs(CostsRequest { compare_ms: Some(compare_ms), ..of_service }).boxed());
         }
-        let (running, running_earlier, costs, spans) = futures::try_join!(
-            self.running_seconds(&all, range, &services).boxed(),
-            self.running_seconds(&all, moved_back(compare_ms), &services).boxed(),
-            futures::stream::iter(reads).buffered(MAX_MERGES).try_collect::<Vec<_>>(),
-            self.spans_by_name(select, SLOWEST).boxed(),
-        )?;
+        let of_chosen_type = async {
+            let ChosenType { profile_type, parts, .. } =
+                self.types(TypesRequest { wanted, selector: named.clone(), range, shown: None }).await?;
+            let all = CheckedSelect { type_parts: parts.clone(), ..CheckedSelect::new(profile_type.clone(), selector) };
+            let everything = Select::everything(range.unwrap_or(TimeRange::EMPTY));
+            report.profile_type = profile_type.to_string();
+            let select = Select { selector: named, profile_type: Some(profile_type), type_parts: parts, ..everything };
+            futures::try_join!(
+                self.running_seconds(&all, range, &services).boxed(),
+                self.running_seconds(&all, moved_back(compare_ms), &services).boxed(),
+                self.spans_by_name(select, SLOWEST).boxed(),
+            )
+        };
+        let costs = futures::stream::iter(reads).buffered(MAX_MERGES).try_collect::<Vec<_>>();
+        let ((running, running_earlier, spans), costs) = futures::try_join!(of_chosen_type.boxed(), costs)?;
         if let ([only], true) = (&costs[..], report.unit.is_empty()) {
             report.unit.clone_from(&only.unit);
             report.seconds = only.seconds;

@@ -9,6 +9,7 @@ use flamestore_flamegraph::quantity::{QuantityKind, QuantityOptions, QuantitySer
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::measure::{Gauge, is_estimate};
+use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{Fault, ProfileType, TimeRange};
 use flamestore_report::costs::CostReport;
 use flamestore_report::regressions::CORES;
@@ -88,22 +89,21 @@ fn running_seconds(parts: &mut [&Part]) -> Option<f64> {
 }
 
 impl Session {
-    /// Returns a report without rows, and the parts that count. `unit` is given for a second range.
+    /// Returns a report without rows, and the parts that count. `stored` has the types of the range.
     pub(super) async fn cost_parts(
         &self,
         request: &CostsRequest,
         side: Side,
         range: Option<TimeRange>,
-        unit: Option<&str>,
+        stored: &StoredTypes,
+        unit: &str,
     ) -> Result<(CostReport, Vec<Parts>), Fault> {
         let CostsRequest { profile_type: wanted, selector, .. } = request;
-        let stored = self.stored_types(selector, range).await?;
         let best = wanted.among(&stored.all())?;
-        let unit = unit.unwrap_or(if wanted.is_cpu() { CORES } else { unit_of(&best) });
         let mut report = CostReport { unit: unit.to_owned(), ..CostReport::default() };
         let Some(asked) = range else { return Ok((report, Vec::new())) };
         let Counted { parts, left_out } =
-            self.count(wanted, &stored, selector, asked, &|other| unit_of(other) == unit).await?;
+            self.count(wanted, stored, selector, asked, &|other| unit_of(other) == unit).await?;
         report.left_out = left_out;
 
         let range = without_end(asked);
@@ -165,6 +165,12 @@ impl Session {
 }
 
 impl CostsRequest {
+    /// Returns the unit of the report, given the types of its first range.
+    pub(super) fn unit_among(&self, stored: &StoredTypes) -> Result<&'static str, Fault> {
+        let best = self.profile_type.among(&stored.all())?;
+        Ok(if self.profile_type.is_cpu() { CORES } else { unit_of(&best) })
+    }
+
     /// Returns whether data of this length is shown as an amount, and not as a rate.
     pub(super) fn reads_as_amount(&self, kind: QuantityKind, first_ms: i64, last_ms: i64) -> bool {
         let range_seconds = self.until_ms.saturating_sub(self.from_ms) as f64 / 1e3;

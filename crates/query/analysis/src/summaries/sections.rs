@@ -3,9 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_contract::{DeletedPart, DeletedProfiles, SharedLabels, SummaryFiles};
+use flamestore_contract::{DeletedPart, DeletedProfiles, FoundSummary, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
-use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME};
+use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
 use flamestore_model::senders::{MARK_LABELS, MarkFinder};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, value_of};
 use flamestore_tasks::blocking;
@@ -82,8 +82,8 @@ impl Question {
         };
         let sections = if self.known.is_empty() || self.needs.select.profile_type.is_some() {
             let groups_ahead = async {
-                // A label such as the version seldom has one value for a whole day. An error occurs again below.
-                if is_day(&choice.summary) && self.may_need_groups() {
+                // An error occurs again below.
+                if self.likely_needs_groups(&choice.summary) {
                     drop(self.read(&*files, SectionScope::Group).await);
                 }
             };
@@ -120,9 +120,10 @@ impl Question {
         futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
     }
 
-    fn may_need_groups(&self) -> bool {
+    /// A service has several endpoints at any time. A label such as the version has one value in most hours, but not for a day.
+    fn likely_needs_groups(&self, summary: &FoundSummary) -> bool {
         let mut names = self.selector.matchers.iter().map(|matcher| &matcher.name).chain(&self.needs.labels);
-        names.any(|name| name != SERVICE_NAME && may_divide(name))
+        names.any(|name| name == SPAN_NAME || (is_day(summary) && name != SERVICE_NAME && may_divide(name)))
     }
 
     /// Returns whether the answer already has all that a section could add.

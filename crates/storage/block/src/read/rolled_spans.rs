@@ -9,7 +9,7 @@ use foldhash::HashSet;
 
 use crate::layout::{ROLLED_SPANS, Table};
 use crate::read::columns::Checked;
-use crate::read::pieces::{Matching, joined};
+use crate::read::pieces::{Matching, Piece, joined};
 use crate::read::{Block, hidden};
 use crate::refusal::corrupt;
 
@@ -31,14 +31,16 @@ impl Block {
             && self.meta.file(Table::RollUpSpans).is_ok()
     }
 
+    pub(super) fn may_be_rolled(&self, of: &Matching, piece: &Piece, filter: &Filter<'_>) -> bool {
+        piece.is_hour && filter.takes_all(piece.range) && hidden::times(&self.hidden, &of.rows, piece.row).is_empty()
+    }
+
     /// Reads the pieces that match completely and are in the roll-up.
     pub(super) async fn rolled_spans(&self, datasets: &[Matching], filter: &Filter<'_>) -> Result<RolledSpans, Fault> {
         let mut whole = Vec::new();
-        for Matching { rows, pieces, .. } in datasets {
-            for piece in pieces.iter().filter(|piece| piece.is_hour && filter.takes_all(piece.range)) {
-                if hidden::times(&self.hidden, rows, piece.row).is_empty() {
-                    whole.push((piece.profiles.start, rows.labels(piece.row).to_labels()));
-                }
+        for of in datasets {
+            for piece in of.pieces.iter().filter(|piece| self.may_be_rolled(of, piece, filter)) {
+                whole.push((piece.profiles.start, of.rows.labels(piece.row).to_labels()));
             }
         }
         if whole.is_empty() {

@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use flamestore_flamegraph::heatmap::ObservedSeries;
 use flamestore_model::labels::names::SPAN_NAME;
-use flamestore_model::{Fault, Filter, Point, SpanQuery};
+use flamestore_model::{Fault, Filter, Point, Select, SpanQuery};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::FutureExt;
@@ -13,10 +13,13 @@ use crate::layout::Table;
 use crate::read::Block;
 use crate::read::batches::{Keeps, Needed};
 use crate::read::pick::Detail;
-use crate::read::pieces::{Matching, joined};
+use crate::read::pieces::{Matching, Piece, joined};
 use crate::read::rolled_spans::RolledSpans;
 use crate::read::samples::{SampleBatch, Wanted};
 use crate::span_list::{SpanList, SpanSample};
+
+/// An hour of a series has about 240 profiles, and 15 to 30 rows in the roll-up.
+const PROFILES_PER_ROLLED_ROW: u64 = 8;
 
 /// Series by their dataset and their index in it.
 type SeriesSet = HashSet<(usize, usize)>;
@@ -50,6 +53,23 @@ impl Block {
         let mut found = self.read_profiles(filter, Needed::ProfilesWithIds, read).await?;
         found.extend(rolled.series);
         Ok(found)
+    }
+
+    /// Like [`Block::estimated_profiles`], for a list of the `largest` spans. The hours in the roll-up count by its rows.
+    pub async fn estimated_span_rows(&self, select: &Select, largest: usize) -> Result<u64, Fault> {
+        let profiles = self.estimated_profiles(select).await?;
+        let filter = &Filter::new(select);
+        if !self.uses_span_roll_up(filter, largest) {
+            return Ok(profiles);
+        }
+        let mut rolled = 0;
+        for of in self.matching_of(&self.candidate_batches(filter, Keeps::Series), filter).await? {
+            let thinned = SeriesSet::from_iter(with_own_spans(&of));
+            let pieces = of.pieces.iter().filter(|piece| thinned.contains(&(of.dataset, piece.row)));
+            rolled +=
+                pieces.filter(|piece| self.may_be_rolled(&of, piece, filter)).map(Piece::profile_count).sum::<u64>();
+        }
+        Ok(profiles.saturating_sub(rolled) + rolled / PROFILES_PER_ROLLED_ROW)
     }
 
     async fn spans_of(

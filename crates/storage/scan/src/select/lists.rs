@@ -323,7 +323,7 @@ impl Gather for SpanTable {
     type Part = Self;
 
     fn costs(query: &SpanQuery) -> Costs {
-        Costs::of_list(query.select.filters_samples())
+        Costs { largest_spans: query.largest, ..Costs::of_list(query.select.filters_samples()) }
     }
 
     fn select(query: &SpanQuery) -> &Select {

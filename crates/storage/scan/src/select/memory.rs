@@ -16,6 +16,8 @@ use flamestore_model::{Fault, FaultId, Select, TimeRange};
 use flamestore_stacks::native::AddedNames;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
+use crate::select::groups::HOUR_NANOS;
+
 /// Maximum number of parts into which the time range of one service of one block is divided.
 const MAX_PERIODS: usize = 256;
 /// Maximum time that a query waits for memory.
@@ -41,10 +43,13 @@ pub(crate) struct Costs {
     /// Bytes for each function, including its name.
     pub(super) per_function: usize,
     pub(super) per_profile: usize,
+    /// Set for a list of only so many spans of each name, which reads few profiles of a block with a roll-up.
+    pub(super) largest_spans: Option<usize>,
 }
 
 impl Costs {
-    pub(crate) const NONE: Costs = Costs { per_stack: 0, per_function_node: 0, per_function: 0, per_profile: 0 };
+    pub(crate) const NONE: Costs =
+        Costs { per_stack: 0, per_function_node: 0, per_function: 0, per_profile: 0, largest_spans: None };
     /// Each stack needs its sum and its node, and each function node its entry in the merged tree.
     pub(super) const OF_FLAME_GRAPHS: Costs =
         Costs { per_stack: 12, per_function_node: 52, per_function: 256, ..Costs::NONE };
@@ -70,7 +75,7 @@ impl Costs {
     }
 
     fn of(self, stacks: u64, function_nodes: u64, functions: u64, profiles: u64) -> usize {
-        let Costs { per_stack, per_function_node, per_function, per_profile } = self;
+        let Costs { per_stack, per_function_node, per_function, per_profile, .. } = self;
         let parts = [
             (stacks, per_stack),
             (function_nodes, per_function_node),
@@ -161,10 +166,13 @@ pub(super) async fn steps(block: &Block, select: &Select, costs: Costs, max_byte
 
 /// Divides the step of one large service by time. Only its selected profiles count, which costs a read of its series.
 async fn by_time(block: &Block, select: &Select, costs: Costs, whole: Step, max_bytes: usize) -> Vec<Step> {
-    // The read of the step reports a failure.
-    let Ok(profiles) = block.with_datasets(whole.datasets.clone()).estimated_profiles(select).await else {
-        return vec![Step { bytes: max_bytes, ..whole }];
+    let part = block.with_datasets(whole.datasets.clone());
+    let estimate = match costs.largest_spans {
+        Some(largest) => part.estimated_span_rows(select, largest).await,
+        None => part.estimated_profiles(select).await,
     };
+    // The read of the step reports a failure.
+    let Ok(profiles) = estimate else { return vec![Step { bytes: max_bytes, ..whole }] };
     let is_read = |at: &usize| {
         block.has_dataset(*at) && select.selector.admits(names::SERVICE_NAME, &block.meta().datasets[*at].service_name)
     };
@@ -178,13 +186,22 @@ async fn by_time(block: &Block, select: &Select, costs: Costs, whole: Step, max_
     if count == 1 || range.is_empty() {
         return vec![Step { bytes, ..whole }];
     }
-    let nanos = (range.to_nanos.abs_diff(range.from_nanos) / count as u64 + 1) as i64;
-    let step = |at: i64| {
-        let from_nanos = range.from_nanos.saturating_add(at * nanos);
-        let during = range.cut(TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(nanos - 1) });
-        (!during.is_empty()).then(|| Step { datasets: whole.datasets.clone(), during: Some(during), bytes })
-    };
-    (0..count as i64).filter_map(step).collect()
+    let step = |during| Step { datasets: whole.datasets.clone(), during: Some(during), bytes };
+    periods(range, count).map(step).collect()
+}
+
+/// Divides a range into at least `count` parts. Long ones end at whole hours, because a block has roll-ups of these.
+fn periods(range: TimeRange, count: usize) -> impl Iterator<Item = TimeRange> {
+    let mut nanos = (range.to_nanos.abs_diff(range.from_nanos) / count as u64 + 1) as i64;
+    let mut first_nanos = range.from_nanos;
+    if nanos >= HOUR_NANOS {
+        nanos -= nanos % HOUR_NANOS;
+        first_nanos = first_nanos.saturating_sub(first_nanos.rem_euclid(HOUR_NANOS));
+    }
+    let starts = std::iter::successors(Some(first_nanos), move |start| start.checked_add(nanos));
+    let period =
+        move |from_nanos: i64| range.cut(TimeRange { from_nanos, to_nanos: from_nanos.saturating_add(nanos - 1) });
+    starts.take_while(move |start| *start <= range.to_nanos).map(period)
 }
 
 fn divide(bytes: impl Iterator<Item = usize>, max_bytes: usize) -> Vec<Step> {
@@ -281,6 +298,20 @@ mod tests {
         let step = |datasets, bytes| Step { datasets, during: None, bytes };
         assert_eq!(found, [step(0..3, 40), step(3..4, 70), step(4..5, 500), step(5..7, 20), step(7..8, 90)]);
         assert_eq!(divide(std::iter::empty(), 100), [step(0..0, 0)]);
+    }
+
+    #[test]
+    fn long_periods_end_at_whole_hours() {
+        const MINUTE_NANOS: i64 = HOUR_NANOS / 60;
+        let ends = |from: i64, until: i64, count| {
+            let range = TimeRange { from_nanos: from * MINUTE_NANOS, to_nanos: until * MINUTE_NANOS - 1 };
+            let found = Vec::from_iter(periods(range, count));
+            assert_eq!(found[0].from_nanos, range.from_nanos);
+            assert!(found.windows(2).all(|pair| pair[0].to_nanos + 1 == pair[1].from_nanos));
+            Vec::from_iter(found.iter().map(|period| (period.to_nanos + 1) / MINUTE_NANOS))
+        };
+        assert_eq!(ends(70, 370, 2), [180, 300, 370]);
+        assert_eq!(ends(70, 130, 3), [90, 110, 130]);
     }
 
     #[tokio::test(start_paused = true)]
