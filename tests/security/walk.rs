@@ -296,7 +296,7 @@ fn the_manual_lists_every_route_with_its_role() {
         let rpc = rpc.into_iter().map(|(service, names)| format!("`{service}`: {}", Vec::from_iter(names).join(", ")));
         table += &format!("| `{role}` | {} |\n", http.chain(rpc).collect::<Vec<_>>().join("<br>"));
     }
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations/security.md");
+    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/security.md");
     let page = std::fs::read_to_string(path).unwrap();
     let (before, rest) = page.split_once("<!-- routes -->\n").unwrap();
     let (found, after) = rest.split_once("<!-- /routes -->").unwrap();
