@@ -1,4 +1,4 @@
-//! Runs the commands of `docs/operations/backup.md`.
+//! Runs the commands of `docs/operations/upgrade.md`.
 
 use std::process::Command;
 use std::time::Duration;
@@ -15,7 +15,7 @@ fn a_repeated_backup_restores_all_profiles_and_reports_no_loss() {
         return;
     }
     let (mut server, backup, now) = (Server::start(&[]), tempfile::tempdir().unwrap(), now_seconds());
-    let manual = read("docs/operations/backup.md")
+    let manual = read("docs/operations/upgrade.md")
         .replace(" /data/", &format!(" {}/", server.local().parent().unwrap().display()))
         .replace(" /backup/", &format!(" {}/", backup.path().display()));
     let script = manual.lines().filter(|line| line.starts_with("rsync ")).collect::<Vec<_>>().join("\n");

@@ -45,7 +45,7 @@ fn render(dir: &Path, gitea: &Gitea, client_id: &str) -> Vec<Value> {
         ("client_id: flamestore", &format!("client_id: {client_id}")),
         ("/etc/flamestore-auth", dir.to_str().unwrap()),
     ];
-    fs::write(dir.join("teams.yaml"), replaced(&snippet("docs/operations/teams.md", "Install"), &own_names)).unwrap();
+    fs::write(dir.join("teams.yaml"), replaced(&snippet("docs/operations/teams.md", "Teams"), &own_names)).unwrap();
     fs::write(dir.join("more.yaml"), MORE_VALUES).unwrap();
     let mut helm = Command::new("helm");
     helm.args(["template", "flamestore", concat!(env!("CARGO_MANIFEST_DIR"), "/../helm/flamestore")]);
