@@ -12,7 +12,7 @@ info:
 
     `RecordingRulesService` exists only with `tenant_settings.recording_rules.enabled`.
 
-    With `auth.file`, requests need a credential. ../operations/security.md has the role of each route.
+    With `auth.file`, requests need a credential. security.md has the role of each route.
 
     `x-aliases` lists other paths with the same operations.
 
@@ -1023,7 +1023,7 @@ paths:
       operationId: startLogin
       tags: [ui]
       summary: Send a browser to an identity provider; needs no credential
-      description: "[login.md](../operations/login.md) describes the login."
+      description: "[teams.md](../operations/teams.md) describes the login."
       parameters:
         - { name: provider, in: query, schema: { type: string }, description: "As in `providers` of the session. Default: the first one." }
         - { name: account, in: query, schema: { enum: [another] }, description: "Asks the provider to offer another account." }
@@ -1572,7 +1572,7 @@ paths:
         `profileTypes` lists the profile types of the file. An unreadable file gets 400 with an explanation and is not stored. So does a comparison
         (`format: double`): upload both sides and compare them with `Diff`.
 
-        The number and total size of a tenant's files are [limited](../operations/limits.md#stored-files-settings-and-requests).
+        The number and total size of a tenant's files are [limited](limits.md#stored-files-settings-and-requests).
       requestBody:
         required: true
         content:
@@ -1899,7 +1899,7 @@ components:
     maxNodes: { name: max-nodes, in: query, schema: { type: integer }, example: 1024, description: "Smaller nodes are merged into other." }
     format: { name: format, in: query, schema: { enum: [json, dot, pprof, collapsed, html, arrow], default: json }, example: json, description: "Format of the response. A comparison has only `json`." }
     id: { name: id, in: path, required: true, schema: { type: string }, example: 01KAJ939G0V1D0K20BV89T4VFT, description: "An id from the corresponding list." }
-    idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see durability.md." }
+    idempotencyKey: { name: Idempotency-Key, in: header, schema: { type: string }, description: "Any text. A retry with the same key and content is stored once; see failures.md." }
   headers:
     ErrorId: { description: An id of errors.md., schema: { type: string } }
     RetryAfter: { description: Seconds; present if a retry can succeed., schema: { type: integer } }
@@ -2159,7 +2159,7 @@ components:
         state: { enum: [hidden, rewritten, done], description: "[`hidden`, `rewritten` or `done`](../operations/retention.md#delete-profiles-on-request)." }
         blocksToRewrite: { type: integer, format: int64 }
         blocksToDelete: { type: integer, format: int64 }
-        bucketKeepsDeleted: { type: boolean, description: "Whether the bucket keeps [old versions or deleted objects](../operations/storage.md#versioning-and-soft-delete); absent if unknown." }
+        bucketKeepsDeleted: { type: boolean, description: "Whether the bucket keeps [old versions or deleted objects](../operations/retention.md#versioning-and-soft-delete); absent if unknown." }
         promise: { type: string, description: "A sentence that says what happens to the bytes of the profiles." }
         remains: { type: array, items: { type: object, properties: { place: { type: string }, until: { type: string } } }, description: "The [places](../operations/retention.md#delete-profiles-on-request) that may have a part of the profiles after `done`: `place` and `until`, both as text." }
     DeletionPlan:
