@@ -2486,6 +2486,12 @@ components:
         rightTotal: { type: [string, integer], format: int64 }
         functions: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionDiffRow" } }
         totalFunctions: { type: [string, integer], format: int64 }
+    querier.v1.GroupsRequest:
+      type: object
+      properties:
+        groupBy: { type: array, items: { type: string } }
+        step: { type: number }
+        limit: { type: integer }
     querier.v1.Level:
       type: object
       properties:
@@ -2645,6 +2651,7 @@ components:
         weighted: { type: boolean }
         maxFunctions: { type: [string, integer], format: int64 }
         origins: { type: boolean }
+        groups: { $ref: "#/components/schemas/querier.v1.GroupsRequest" }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:
@@ -2718,6 +2725,7 @@ components:
         scale: { type: number }
         scalePerInstance: { type: number }
         weightError: { type: number }
+        groups: { type: array, items: { $ref: "#/components/schemas/querier.v1.QuantitySeries" } }
     settings.v1.DeleteRecordingRuleRequest:
       type: object
       properties:

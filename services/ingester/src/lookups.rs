@@ -129,13 +129,13 @@ impl Lookups {
     async fn ask_until_decided(&self, member: &Member, lookup: &Lookup) -> Option<Vec<Presence>> {
         let clock = &self.context.clock;
         let started = clock.monotonic_nanos();
-        loop {
-            let found = self.ask(member, lookup).await?;
-            if !found.contains(&Presence::Pending) || clock.since(started) > MAX_PENDING_WAIT {
-                return Some(found);
-            }
+        let mut found = self.ask(member, lookup).await?;
+        while found.contains(&Presence::Pending) && clock.since(started) <= MAX_PENDING_WAIT {
             tokio::time::sleep(ASK_AGAIN_AFTER).await;
+            let Some(newer) = self.ask(member, lookup).await else { break };
+            found = newer;
         }
+        Some(found)
     }
 
     /// Loads the ids of the ingesters that cannot be asked. Returns whether they are complete.

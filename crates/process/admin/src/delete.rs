@@ -9,8 +9,7 @@ use std::collections::BTreeSet;
 use flamestore_block::ulid::block_id;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, DeletedHistory, Deletion, Index, Request, Snapshot, View, hidden};
-use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::labels::names::{IDS, TYPE_IN_QUERY};
+use flamestore_model::labels::names::{IDS, SERVICE_NAME, TYPE_IN_QUERY};
 use flamestore_model::{Fault, FaultId, Kind, MatchOp, Matcher, QueryText, Select, Selector, TenantId, TimeRange};
 
 use crate::admin::Admin;

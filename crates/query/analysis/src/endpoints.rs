@@ -80,7 +80,9 @@ impl Session {
         };
         let costs = futures::stream::iter(reads).buffered(MAX_MERGES).try_collect::<Vec<_>>();
         let ((running, running_earlier, spans), costs) = futures::try_join!(of_chosen_type.boxed(), costs)?;
-        if let ([only], true) = (&costs[..], report.unit.is_empty()) {
+        if request.costs.selector.service().is_some()
+            && let [only] = &costs[..]
+        {
             report.unit.clone_from(&only.unit);
             report.seconds = only.seconds;
         }

@@ -161,8 +161,7 @@ impl Session {
         // Origins take about as long as the weights, and do not depend on them.
         let names = async {
             if origins {
-                let query = TreeQuery { origins, only_loads_names: true, ..wanted.over(without_end(range)) };
-                self.read(Query::Tree(query)).await?;
+                self.load_names(TreeQuery { origins, ..wanted.over(without_end(range)) }).await;
             }
             Ok(())
         };

@@ -10,7 +10,9 @@ use flamestore_contract::{
 };
 use flamestore_model::selector::visible_series;
 use flamestore_model::short_types::TypePart;
-use flamestore_model::{Fault, FaultId, Missing, QueryReport, Reads, Select, TenantId, TimeRange};
+use flamestore_model::{
+    Completeness, Fault, FaultId, Missing, QueryReport, Reads, Select, TenantId, TimeRange, TreeQuery,
+};
 use flamestore_tasks::{Priority, blocking};
 use futures::{StreamExt, TryStreamExt};
 
@@ -100,6 +102,14 @@ impl Session {
 
     pub(crate) async fn read(&self, query: Query) -> Result<Answer<QueryResult>, Fault> {
         self.read_all(&[query]).next().await
+    }
+
+    /// Loads the names that the trees of a query will need. These trees report what fails or is missing, and count their blocks.
+    pub(crate) async fn load_names(&self, query: TreeQuery) {
+        let apart = Session { report: QueryReport::default(), ..self.fork() };
+        if let Ok(Answer { reads, .. }) = apart.read(Query::Tree(TreeQuery { only_loads_names: true, ..query })).await {
+            self.report.add(Reads { blocks: 0, cached_blocks: 0, ..reads }, &Completeness::default());
+        }
     }
 
     /// Runs several queries with one read. Only one of their results is in memory at a time.

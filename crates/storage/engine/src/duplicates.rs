@@ -234,9 +234,13 @@ impl Store {
     /// Saves the ids of a flushed epoch in the bucket. A failure does not stop the flush, which may have to free a full
     /// disk: the ids are then saved with those of the next epoch.
     pub(crate) async fn save_ids(&self, epoch: &Epoch) {
+        self.ids.lock().unsaved.append(&mut epoch.ids.lock());
+        self.save_unsaved_ids().await;
+    }
+
+    pub(crate) async fn save_unsaved_ids(&self) {
         let ids = {
             let unsaved = &mut self.ids.lock().unsaved;
-            unsaved.append(&mut epoch.ids.lock());
             unsaved.drain(..unsaved.len().saturating_sub(self.config.max_recent_ids));
             unsaved.clone()
         };

@@ -97,6 +97,8 @@ impl Store {
             }
             self.ids.lock().insert_committed(replay.committed_ids);
             self.flush_now().await?;
+            // If blocks had all profiles, there was no flush.
+            self.save_unsaved_ids().await;
             tracing::info!(profiles = stored, "stored the profiles of a log that was taken over");
             small_file::remove(folder, FILE)?;
         }

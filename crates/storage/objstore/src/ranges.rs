@@ -9,7 +9,8 @@ const SMALL_GAP_BYTES: u64 = 64 << 10;
 /// So many requests run at the same time without a noticeable cost. To join them would save no round trip.
 const FEW_READS: usize = 8;
 
-/// Returns the reads that cover all of `wanted`. They have gaps of up to `max_gap` bytes, the smallest first, until they are few.
+/// Returns the reads that cover all of `wanted`. Joins ranges across the smallest gaps, of up to `max_gap` bytes, until at
+/// most [`FEW_READS`] remain.
 pub(crate) fn plan_reads(wanted: &[Range<u64>], max_gap: u64) -> Vec<Range<u64>> {
     let reads = coalesce(wanted, max_gap.min(SMALL_GAP_BYTES));
     if reads.len() <= FEW_READS {
@@ -61,7 +62,7 @@ mod tests {
     fn large_gaps_are_read_only_to_save_many_requests() {
         const KIB: u64 = 1 << 10;
         let with_gaps = |gaps: &[u64]| {
-            let mut wanted = vec![0..KIB];
+            let mut wanted = vec![Range { start: 0, end: KIB }];
             for gap in gaps {
                 let start = wanted[wanted.len() - 1].end + gap * KIB;
                 wanted.push(start..start + KIB);

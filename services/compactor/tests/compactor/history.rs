@@ -116,6 +116,7 @@ fn late_profiles_are_seen_after_a_longer_retention() {
             form: MergeForm::Flamegraph,
             max_functions: None,
             origins: false,
+            groups: None,
             go_pgo: None,
         };
         assert!(!run(&tenant.world, graph, true).await.is_partial(), "all profiles of these services exist");

@@ -371,6 +371,7 @@ impl Scenario {
             clock.ahead_secs.store(0, Ordering::Relaxed);
             self.skip(RETRY_WINDOW).await?;
         }
+        self.model.lock().has_withdrawn_front = target == FRONT;
         self.fault().await?;
         self.note("the clock is corrected".into());
         clock.ahead_secs.store(0, Ordering::Relaxed);

@@ -18,7 +18,7 @@ impl Scenario {
         (0..3).for_each(|_| self.push_new());
         sleep(Duration::from_millis(self.random(200))).await;
         let fault = self.random(16);
-        let hits_several = matches!(fault, 2 | 4 | 8..=10);
+        let hits_several = matches!(fault, 2 | 4 | 8..=10) || self.model.lock().has_withdrawn_front;
         self.model.lock().must_be_complete = self.mode == Mode::Sync && !hits_several;
         match fault {
             0 | 1 => self.kill_and_restart().await,

@@ -57,6 +57,16 @@ fn a_retry_during_the_takeover_of_a_forgotten_ingester_counts_once() {
 }
 
 #[test]
+fn a_retry_counts_once_if_its_first_ingester_restarts_while_the_second_stores_it() {
+    run(831..832);
+}
+
+#[test]
+fn an_ingester_that_is_forgotten_during_a_flush_recognises_retries() {
+    run(785..786);
+}
+
+#[test]
 fn a_retry_beside_a_paused_ingester_counts_once() {
     run_plan(0..1, Plan::Only(Action::RetryBesidePause));
 }

@@ -49,6 +49,8 @@ pub(crate) struct Model {
     pub(crate) loses_messages: bool,
     /// The mode is `sync`, and only one process has a fault. Queries of the other ones must then get complete answers.
     pub(crate) must_be_complete: bool,
+    /// A front has a wrong clock and withdraws, so another fault is a second one.
+    pub(crate) has_withdrawn_front: bool,
     /// A process is slow, or loses only some of its calls. A query may then exceed the patience of its client.
     pub(crate) may_time_out: bool,
     /// By tenant, whether it has a setting, a recording rule and debug information. `None` if that is not checked.

@@ -1,6 +1,6 @@
 /** What the series of a service tell at a glance: its version, and instances that stand out. */
 
-import type { Series } from '../api/quantities';
+import type { Point, Series } from '../api/quantities';
 import type { Deploy } from '../api/regressions';
 import { MINUTE } from './time';
 
@@ -117,8 +117,32 @@ function median(values: number[]): number {
   return mean(values.slice((values.length - 1) >> 1, (values.length >> 1) + 1));
 }
 
+/** The points of some series, and their labels. */
+export interface InstanceLoad {
+  labels: Series['labels'];
+  points: readonly Pick<Point, 'time' | 'value' | 'instances'>[];
+}
+
+/** Adds up the series with one value of a label, such as the processes of a pod. */
+export function joinedBy(series: readonly InstanceLoad[], label: string): InstanceLoad[] {
+  const byName = new Map<string, Map<number, InstanceLoad['points'][number]>>();
+  for (const { labels, points } of series) {
+    const name = labels[label] ?? '';
+    const sums = byName.get(name) ?? new Map();
+    byName.set(name, sums);
+    for (const { time, value, instances } of points) {
+      const known = sums.get(time) ?? { value: 0, instances: 0 };
+      sums.set(time, { time, value: known.value + value, instances: known.instances + instances });
+    }
+  }
+  return [...byName].map(([name, sums]) => ({
+    labels: { [label]: name },
+    points: [...sums.values()].sort((a, b) => a.time - b.time),
+  }));
+}
+
 /** The instances that steadily cost more than at least two others of the same steps. The most recent is first. */
-export function outliersOf(series: readonly Series[], label: string, step: number): Outlier[] {
+export function outliersOf(series: readonly InstanceLoad[], label: string, step: number): Outlier[] {
   const costs = series.map(({ points }) => new Map(points.map((one) => [one.time, one.value / (one.instances || 1)])));
   const outliers = series.flatMap(({ labels }, i): Outlier[] => {
     const steps = [...(costs[i] ?? [])].flatMap(([time, own]) => {

@@ -7,6 +7,7 @@ import type { Deploy } from '../api/regressions';
 import { escaped } from '../flame/search';
 import {
   changedServices,
+  joinedBy,
   type Outlier,
   outliersOf,
   POD_LABELS,
@@ -94,7 +95,7 @@ export function instancesWithGraph(selection: Selection) {
 }
 
 export function outliersAmong(instances: readonly Series[], label: string, selection: Selection): Outlier[] {
-  return outliersOf(instances, label, outlierStep(selection));
+  return outliersOf(joinedBy(instances, label), label, outlierStep(selection));
 }
 
 /** The outliers of a selection, if one of `labels` names its instances. */
