@@ -18,6 +18,8 @@ use crate::select::memory::Costs;
 /// The pages of a row take up to this much, and a row whose samples are summed this much.
 const ENCODED_ROW_BYTES: usize = 8;
 const SUMMED_ROW_BYTES: usize = 64;
+/// With little memory, only this many fetches run at a time. More and smaller ones would decode many pages twice.
+const MIN_PARALLEL: u64 = 8;
 /// A read of fewer rows of a run saves no memory that matters.
 const MIN_ROWS: u64 = 64;
 
@@ -56,10 +58,12 @@ impl RowScan<'_> {
         until_nanos: i64,
         mut sink: S,
     ) -> Result<(S, Vec<Unread<S::Target>>), Fault> {
-        let parallel = self.context.max_parallel_blocks.max(1);
         let row_bytes = if self.query.reads_samples() { SUMMED_ROW_BYTES } else { ENCODED_ROW_BYTES };
-        let max_rows = (self.context.bounds.max_bytes / parallel / row_bytes) as u64;
-        let fetches = divide(runs, until_nanos, max_rows.clamp(MAX_FETCHED_ROWS / 16, MAX_FETCHED_ROWS));
+        let rows_in_memory = (self.context.bounds.max_bytes / row_bytes) as u64;
+        let max_rows = (rows_in_memory / MIN_PARALLEL).clamp(MAX_FETCHED_ROWS / 16, MAX_FETCHED_ROWS);
+        let fitting = (rows_in_memory / max_rows).max(MIN_PARALLEL) as usize;
+        let parallel = self.context.max_parallel_blocks.clamp(1, fitting);
+        let fetches = divide(runs, until_nanos, max_rows);
         let _memory = self
             .context
             .bounds
