@@ -98,17 +98,17 @@ async fn cached_pages_are_read_from_disk_also_after_a_restart() {
             assert_eq!(got, bytes.slice(range.start as usize..range.end as usize), "{range:?}");
         }
         settled(&cache).await;
-        assert_eq!(f.gets(), 1, "adjacent pages are fetched once, in one request: {restart}");
+        assert_eq!(f.gets(), 2, "each page is fetched once, and adjacent ones in one request: {restart}");
     }
     let reads = account.reads();
-    assert_eq!((reads.pages, reads.cached_pages, reads.requests), (6, 3, 1));
+    assert_eq!((reads.pages, reads.cached_pages, reads.requests), (6, 3, 2));
     assert_eq!(reads.cached_page_bytes, 2 * PAGE_BYTES + 1000);
     drop(cache);
     let cache = f.open().await;
     assert_eq!(cache.get_ranges(&bucket, &object, &wanted[..1]).await.unwrap()[0].len(), 5);
-    assert_eq!(f.gets(), 1);
+    assert_eq!(f.gets(), 2);
     assert_eq!(all(&cache, &bucket, &object).await, bytes);
-    assert_eq!(f.gets(), 2, "only the missing page is fetched");
+    assert_eq!(f.gets(), 3, "only the missing page is fetched");
 }
 
 #[tokio::test]
