@@ -1,10 +1,10 @@
-//! Tests a log that fills its volume while the bucket is unavailable.
+//! Tests a log on a volume of its own, which is lost, or becomes full while the bucket is unavailable.
 
 use std::fs;
 
 use flamestore_clock::{Clock, Rng, SeededRng, SystemClock};
 use flamestore_tests::server::Server;
-use flamestore_tests::until;
+use flamestore_tests::{files, until};
 
 use super::full_disk::SmallDisk;
 
@@ -14,6 +14,26 @@ const STACKS: usize = 800;
 const MAX_PUSHES: usize = 2000;
 /// Nanoseconds of a sample in a folded profile at 100 Hz.
 const NANOS: i64 = 10_000_000;
+
+#[test]
+#[ignore = "needs root, to mount a file system"]
+fn a_single_process_survives_the_loss_of_a_disk_that_its_bucket_is_not_on() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let Some(disk) = SmallDisk::new(dir.path(), 16) else { return };
+    let local = disk.path().join("local");
+    let data = format!("-pyroscopedb.data-path={}", local.display());
+    let mut server = Server::start(&[&data, "-self-profiling.disable-push=true"]);
+    let at = SystemClock::default().now_millis() / 1000;
+    assert_eq!(server.client().push_folded("shop", at, "main;work 3\n").expect("an answer").0, 200);
+    until("the copy of the log", || match files::below(&server.bucket().join("recovery@flamestore/logs")).len() {
+        0 => Err("no object".to_owned()),
+        _ => Ok(()),
+    });
+    server.kill();
+    fs::remove_dir_all(&local).expect("the data folder is removed");
+    server.start_again();
+    assert_eq!(server.client().cpu("{}", at - 60, at + 60).total, 3 * NANOS);
+}
 
 #[test]
 #[ignore = "needs root, to mount a file system"]

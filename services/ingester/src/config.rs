@@ -41,8 +41,7 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
         max_memory_bytes: all_head_bytes.saturating_add(config.distributor.max_inflight_bytes),
         max_replay_head_bytes: all_head_bytes,
         max_replay_bytes: (ingester.max_head_bytes as u64).clamp(defaults.max_replay_bytes, MAX_REPLAY_BYTES),
-        shares_disk_with_bucket: !bucket.is_remote()
-            && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path),
+        shares_disk_with_bucket: shares_disk_with_bucket(context, bucket),
         max_push_wait: config.distributor.push_timeout.max(Duration::from_secs(1)),
         max_memory_wait: max_wait.max(Duration::from_secs(1)),
         shutdown_flush_timeout: config.server.graceful_shutdown_timeout,
@@ -51,6 +50,11 @@ pub(crate) fn engine(context: &Context, bucket: &Bucket) -> EngineConfig {
         pacing: context.pacing(),
         ..defaults
     }
+}
+
+fn shares_disk_with_bucket(context: &Context, bucket: &Bucket) -> bool {
+    let config = &context.config;
+    !bucket.is_remote() && device_of(&config.storage.filesystem_dir) == device_of(&config.pyroscopedb.data_path)
 }
 
 /// The file system of a folder, which may not exist yet.
@@ -70,6 +74,8 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
         "sync" => CopyMode::Sync,
         _ if ingester.replication_factor > 1 => CopyMode::Sync,
         _ if bucket.is_remote() => CopyMode::Async,
+        // Without a copy, nothing would tell its replacement of the lost profiles.
+        _ if context.is_standalone && !shares_disk_with_bucket(context, bucket) => CopyMode::Async,
         _ => CopyMode::None,
     };
     let copy_interval = match ingester.log_copy_interval {

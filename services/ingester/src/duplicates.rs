@@ -2,7 +2,8 @@
 //!
 //! A push is accepted if another ingester cannot be asked about it. So every ingester sends its new ids to all others
 //! afterwards, and repeats that until they respond or are gone. The ids of those that are gone come from the bucket, and
-//! a successor treats those of a takeover as its own. So whoever stores the second copy finds the first.
+//! a successor treats those of a takeover as its own. So whoever stores the second copy finds the first. Its answers
+//! are marked from then until the merge.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -53,16 +54,18 @@ struct Batch {
 impl<'a> Duplicates<'a> {
     pub(crate) fn new(context: &'a Context, engine: &'a Engine, lookups: &'a Lookups) -> Self {
         let (batches, found, unflushed) = Default::default();
+        engine.set_has_duplicates(false);
         Duplicates { context, engine, lookups, batches, found, unflushed, found_nanos: 0, requested_nanos: 0 }
     }
 
     /// Works until the future is dropped.
     pub(crate) async fn run(mut self) {
         loop {
-            tokio::time::sleep(INTERVAL).await;
             self.compare_with_members().await;
             self.compare_with_own(&self.lookups.take_absent_ids().await).await;
             self.merge_if_due().await;
+            // Copies begin to count twice when an ingester returns or is taken over.
+            let _ = tokio::time::timeout(INTERVAL, self.lookups.ingester_changed()).await;
         }
     }
 
@@ -125,6 +128,7 @@ impl<'a> Duplicates<'a> {
             tracing::info!(profiles = new.len(), ingester = other, "another ingester has stored retried profiles too");
             let known = self.found.len();
             self.found.extend(new);
+            self.engine.set_has_duplicates(true);
             self.context.metrics.get::<WalMetrics>().stored_twice_total.inc_by((self.found.len() - known) as u64);
             self.found_nanos = self.context.clock.monotonic_nanos();
             self.unflushed.extend(other.cloned().into_iter().chain([self.context.me().id]));
@@ -149,6 +153,7 @@ impl<'a> Duplicates<'a> {
             Ok(()) => {}
         }
         (self.found, self.unflushed) = Default::default();
+        self.engine.set_has_duplicates(false);
     }
 
     /// An ingester that cannot flush delays only the merges of its own copies.

@@ -23,7 +23,7 @@ use flamestore_server::Context;
 use flamestore_tasks::Periodic;
 use futures::future::join_all;
 use parking_lot::{Mutex, MutexGuard};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use crate::config;
 use absent::AbsentIds;
@@ -40,6 +40,7 @@ pub(crate) struct Lookups {
     table_version: watch::Receiver<u64>,
     state: Mutex<LookupState>,
     absent: Arc<AbsentIds>,
+    ingester_changed: Notify,
 }
 
 impl Lookups {
@@ -55,6 +56,7 @@ impl Lookups {
             me,
             table_version,
             absent,
+            ingester_changed: Notify::new(),
         })
     }
 
@@ -71,6 +73,12 @@ impl Lookups {
     /// Reads the ids of ingesters that are gone again, because one has been taken over.
     pub(crate) fn reload_absent(&self) {
         self.absent.invalidate();
+        self.ingester_changed.notify_one();
+    }
+
+    /// Waits until a silent ingester has responded again, or this one has taken one over.
+    pub(crate) async fn ingester_changed(&self) {
+        self.ingester_changed.notified().await;
     }
 
     /// The other ingesters that serve lookups.
@@ -92,6 +100,7 @@ impl Lookups {
             let probe = async |member: Arc<Member>| {
                 if self.context.peers.of(&member).probe(true).await.is_ok_and(|health| health != Health::Starting) {
                     self.state.lock().responded(&member);
+                    self.ingester_changed.notify_one();
                 }
             };
             join_all(unreachable.into_iter().map(probe)).await;

@@ -23,12 +23,14 @@ pub enum Missing {
     History,
     /// The totals are exact, but the stacks did not fit into the memory of a query.
     Stacks,
+    /// Two ingesters have stored retried profiles, and no merge has removed the second copies yet.
+    Deduplication,
     /// A process did not respond.
     Process(String),
 }
 
 impl Missing {
-    const FIXED: [Missing; 8] = [
+    const FIXED: [Missing; 9] = [
         Missing::Bucket,
         Missing::Block,
         Missing::LostBlock,
@@ -37,6 +39,7 @@ impl Missing {
         Missing::ExpiredProfiles,
         Missing::History,
         Missing::Stacks,
+        Missing::Deduplication,
     ];
 
     pub fn ingester(id: &str) -> Self {
@@ -58,6 +61,7 @@ impl Missing {
             Missing::ExpiredProfiles => "expired-profiles",
             Missing::History => "history",
             Missing::Stacks => "stacks",
+            Missing::Deduplication => "deduplication",
             Missing::Process(_) => "process",
         }
     }
@@ -73,6 +77,7 @@ impl Missing {
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
             Missing::Stacks => "stacks over querier.max_query_bytes",
+            Missing::Deduplication => "the removal of retried profiles that count twice",
             Missing::Process(name) => name,
         }
     }
@@ -115,7 +120,7 @@ impl Completeness {
         self.0.is_empty()
     }
 
-    /// Whether totals may be too low.
+    /// Whether totals may be wrong.
     pub fn lacks_data(&self) -> bool {
         self.iter().any(|missing| *missing != Missing::Stacks)
     }

@@ -72,7 +72,7 @@ pub struct TreeQuery {
     /// Only the sum of the points of each series is needed. They may be joined into fewer, with any time in the range.
     #[serde(default)]
     pub joins_points: bool,
-    /// A tree may be empty. The query loads the names of its blocks into the cache, for the queries that follow.
+    /// The query only loads the names of its blocks into the cache, for the queries that follow. Its answer is not used.
     #[serde(default)]
     pub only_loads_names: bool,
 }

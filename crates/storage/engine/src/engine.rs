@@ -1,6 +1,7 @@
 //! The store of one process: start, push, query, flush and shutdown.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -57,13 +58,14 @@ pub struct Engine {
     /// `None` before the start and after an eviction.
     pub(crate) store: RwLock<Option<Arc<Store>>>,
     missing: RwLock<Vec<String>>,
+    pub(crate) has_duplicates: AtomicBool,
 }
 
 impl Engine {
     /// Does no I/O.
     pub fn new(parts: EngineParts) -> Self {
-        let (recovery, store, missing) = Default::default();
-        Engine { parts, max_series: Arc::new(|_| None), recovery, store, missing }
+        let (recovery, store, missing, has_duplicates) = Default::default();
+        Engine { parts, max_series: Arc::new(|_| None), recovery, store, missing, has_duplicates }
     }
 
     /// Refuses profiles that would exceed this number of series per tenant between two cuts.
@@ -230,6 +232,11 @@ impl Engine {
     /// whether that is a change.
     pub fn set_missing_ingesters(&self, ingesters: &[String]) -> bool {
         std::mem::replace(&mut *self.missing.write(), ingesters.to_vec()) != ingesters
+    }
+
+    /// Marks the answers of an ingester of a cluster while another ingester has copies of some of its profiles.
+    pub fn set_has_duplicates(&self, has_duplicates: bool) {
+        self.has_duplicates.store(has_duplicates, Ordering::Relaxed);
     }
 
     /// Returns whether the index of a tenant listed this store as a writer at its start.

@@ -4,11 +4,12 @@
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use flamestore_block::{Block, Meta};
 use flamestore_contract::{AnswerSender, Query, Unlisted};
 use flamestore_index::{Snapshot as Listed, part_of};
-use flamestore_model::{Fault, FaultId, TenantId};
+use flamestore_model::{Completeness, Fault, FaultId, Missing, TenantId};
 use flamestore_scan::{Heads, ReadSnapshot};
 use flamestore_tasks::blocking;
 
@@ -42,7 +43,9 @@ impl Engine {
     ) -> Result<(), Fault> {
         let store = self.started()?;
         let snapshot = store.unlisted(tenant, unlisted)?;
-        store.reads.read(tenant, snapshot, queries, out).await
+        let mut missing = Completeness::default();
+        missing.add_if(self.has_duplicates.load(Ordering::Relaxed), Missing::Deduplication);
+        store.read_lacking(tenant, snapshot, &missing, queries, out).await
     }
 
     /// Removes blocks from the list that this store has not flushed itself. Must be called after [`Engine::start`] and

@@ -51,6 +51,7 @@ pub(crate) struct Reply {
     pub(crate) status: u16,
     pub(crate) missing: Option<String>,
     pub(crate) reports_loss: bool,
+    pub(crate) reports_duplicates: bool,
     pub(crate) body: Bytes,
 }
 
@@ -82,13 +83,15 @@ impl Client {
             let (parts, body) = self.http.answer(request.body(Body::from(body)).unwrap()).await.into_parts();
             let text = |name: &str| parts.headers.get(name).map(|value| value.to_str().unwrap().to_owned());
             // Some profiles are expired when they arrive. That excuses no others from the answer.
-            let has_failure =
-                |kinds: &String| kinds.split(", ").any(|it| !["expired-profiles", "history", "lost"].contains(&it));
+            let no_failures = ["expired-profiles", "history", "lost", "deduplication"];
+            let has_failure = |kinds: &String| kinds.split(", ").any(|it| !no_failures.contains(&it));
             let missing = text("x-flamestore-missing-kinds").filter(has_failure).and(text("x-flamestore-missing"));
-            let reports_loss = text("x-flamestore-missing-kinds").is_some_and(|kinds| kinds.contains("lost"));
+            let reports = |kind: &str| text("x-flamestore-missing-kinds").is_some_and(|kinds| kinds.contains(kind));
+            let reports_loss = reports("lost");
+            let reports_duplicates = reports("deduplication");
             let body = axum::body::to_bytes(Body::new(body), usize::MAX).await.unwrap();
             self.machine.running().await;
-            Reply { status: parts.status.as_u16(), missing, reports_loss, body }
+            Reply { status: parts.status.as_u16(), missing, reports_loss, reports_duplicates, body }
         };
         tokio::select! {
             biased;

@@ -23,6 +23,8 @@ pub(crate) const SERVICES: u64 = 6;
 const HEALING: Duration = Duration::from_secs(60);
 /// A lost request to merge the copies of a retry is repeated after a minute.
 const MERGING: Duration = Duration::from_secs(150);
+/// Time in which the ingesters find a duplicate and mark their answers: one interval of their comparison.
+const FINDING: Duration = Duration::from_secs(5);
 const RETENTION_HOURS: i64 = 120;
 const HOUR_NANOS: i64 = 3_600_000_000_000;
 
@@ -406,8 +408,14 @@ impl Scenario {
             sleep(Duration::from_secs(if is_after_retries { 1 } else { 8 })).await;
             self.model.lock().stranded_after = None;
             let started = if is_after_retries { self.world.elapsed() } else { ended };
+            let mut unmarked_since = None;
             while let Some(problem) = self.problem().await? {
-                let limit = if matches!(problem, Problem::Duplicate(_)) { MERGING } else { HEALING };
+                let now = self.world.elapsed();
+                unmarked_since = matches!(problem, Problem::UnmarkedDuplicate(_)).then(|| unmarked_since.unwrap_or(now));
+                if unmarked_since.is_some_and(|since| now > since + FINDING) {
+                    return Err(format!("P2: no mark tells that {problem}"));
+                }
+                let limit = if matches!(problem, Problem::Incomplete(_)) { HEALING } else { MERGING };
                 if self.world.elapsed() > started + limit {
                     return Err(format!("P4: the cluster has not healed: {problem}"));
                 }
@@ -469,11 +477,12 @@ impl Scenario {
 pub(crate) enum Problem {
     Incomplete(String),
     Duplicate(String),
+    UnmarkedDuplicate(String),
 }
 
 impl std::fmt::Display for Problem {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let (Problem::Incomplete(text) | Problem::Duplicate(text)) = self;
+        let (Problem::Incomplete(text) | Problem::Duplicate(text) | Problem::UnmarkedDuplicate(text)) = self;
         f.write_str(text)
     }
 }
@@ -491,7 +500,7 @@ pub(crate) async fn check(
     let retired_after = model.lock().retired_after;
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
     // Costs come from summaries. They show which profiles count, but not how often.
-    let (Reply { status, missing, reports_loss, body }, counts) = if is_large(world.seed) && is_of_the_past {
+    let (Reply { status, missing, reports_loss, reports_duplicates, body }, counts) = if is_large(world.seed) && is_of_the_past {
         let (reply, numbers) = client.costs(tenant, until_ms).await;
         let sent = |number: usize| (number, model.lock().profiles.get(number).map_or(1, |profile| profile.sent));
         // Summaries outlast the profiles.
@@ -523,7 +532,11 @@ pub(crate) async fn check(
             let is_false_loss = reports_loss && !model.has_lost_disk;
             let partial =
                 partial.or_else(|| is_false_loss.then(|| Problem::Incomplete("an answer reports a loss".into())));
-            Ok(partial.or_else(|| model.duplicate(&answer).map(Problem::Duplicate)))
+            let duplicate = match model.duplicate(&answer) {
+                Some(text) if !reports_duplicates => Some(Problem::UnmarkedDuplicate(text)),
+                _ => reports_duplicates.then(|| Problem::Duplicate("an answer reports duplicates".into())),
+            };
+            Ok(partial.or(duplicate))
         }
         0 | 503 | 504 => Ok(Some(Problem::Incomplete(format!("status {status} {body:?}")))),
         _ => Err(format!("P8: a valid query got status {status} {body:?}")),

@@ -46,8 +46,8 @@ section! {
         /// Head age that triggers a flush; `pyroscopedb.max_block_duration` also applies.
         max_head_age: Duration = "15m", ours("ingester.max_head_age", "ingester.max-head-age"), positive;
         /// Copies the write-ahead log to the bucket after (`async`) or before (`sync`) a push is acknowledged, so that
-        /// it survives a lost disk. `auto` is `sync` with a replication factor above 1, else `none` with a local
-        /// bucket, else `async`.
+        /// it survives a lost disk. `auto` is `sync` with a replication factor above 1. Otherwise it is `async` with S3, GCS
+        /// or Azure, and for a single process whose bucket is on another disk than its data folder; else `none`.
         log_copy: String = "auto", ours("ingester.log_copy", "ingester.log-copy")
             .one_of(&["auto", "none", "async", "sync"]);
         /// Minimum time between two uploads of the write-ahead log; 0 = 1s with `async` and 500ms with `sync`.
