@@ -58,7 +58,12 @@ func (v visit) page(name string) (queries []query) {
 		abortf("pages.json has no page %q", name)
 	}
 	selector := query{service: v.service, matchers: v.matchers}.selector()
-	names := strings.NewReplacer(inJSON(`{service_name="SERVICE"}`), inJSON(selector), "SERVICE", inJSON(v.service), "FUNCTION", inJSON(v.function))
+	names := strings.NewReplacer(
+		inJSON(`{service_name="SERVICE"}`), inJSON(selector),
+		inJSON(`{service_name="SERVICE",zone="eu-central-1a"}`), inJSON(selector),
+		"SERVICE", inJSON(v.service),
+		"FUNCTION", inJSON(v.function),
+	)
 	for _, line := range recording.Pages[name] {
 		var request recordedRequest
 		moved := moveTimes(string(line), v.now.Sub(time.UnixMilli(recording.NowMS)))
@@ -120,7 +125,7 @@ func inStages(page []query) [][]query {
 	timeline := slices.IndexFunc(page, func(q query) bool { return q.method == quantities })
 	var atOnce, panels []query
 	for i, q := range page {
-		isPanel := q.method == advice || q.method == costs || q.method == deploys || q.method == podValues
+		isPanel := q.method == advice || q.method == costs || q.method == podValues
 		if q.method == quantities && hasGraph {
 			isPanel = i != timeline
 		} else if q.method == quantities {

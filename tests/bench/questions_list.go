@@ -87,8 +87,8 @@ func (f *askedFleet) uiQuestions() (all []question) {
 	add("last hour", 1, at(f.now(), "").page("service page, 1 h")...)
 	add("20 minutes of yesterday", 0, at(f.Yesterday.Add(incidentEnd), "").shortServicePage(incidentLength)...)
 	add("all of yesterday", 0, at(recorded, "").page("service page, full day")...)
-	add("one pod, yesterday", 0, at(recorded, onePodMatcher()).page("service page, full day")...)
-	add("one endpoint, yesterday", 0, at(recorded, f.oneEndpointMatcher()).page("service page, full day")...)
+	add("one pod, yesterday", 0, at(recorded, onePodMatcher()).page("service page of one zone, full day")...)
+	add("one endpoint, yesterday", 0, at(recorded, f.oneEndpointMatcher()).page("service page of one zone, full day")...)
 
 	ofYesterday := func(path, name, value string) query {
 		return getQuery(path, map[string]string{name: value, "from": millis(f.Yesterday), "until": millis(f.today())})

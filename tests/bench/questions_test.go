@@ -64,7 +64,7 @@ func TestEachSelectorOfANarrowedPageHasTheMatcher(t *testing.T) {
 func TestSidePanelsWaitForTheGraph(t *testing.T) {
 	stages := questionOf(t, testFleet(), "UI: last hour").stages
 	firstOf(t, stages[0], flameGraph)
-	firstOf(t, stages[1], deploys)
+	firstOf(t, stages[1], podValues)
 	timelines := slices.DeleteFunc(stages[0], func(q query) bool { return q.method != quantities })
 	if len(timelines) != 1 || timelines[0].groupBy != "" {
 		t.Errorf("the timelines beside the graph are %+v", timelines)

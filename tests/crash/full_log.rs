@@ -25,7 +25,7 @@ fn a_single_process_survives_the_loss_of_a_disk_that_its_bucket_is_not_on() {
     let mut server = Server::start(&[&data, "-self-profiling.disable-push=true"]);
     let at = SystemClock::default().now_millis() / 1000;
     assert_eq!(server.client().push_folded("shop", at, "main;work 3\n").expect("an answer").0, 200);
-    until("the copy of the log", || match files::below(&server.bucket().join("recovery@flamestore/logs")).len() {
+    until("the copy of the log", || match files(&server.bucket().join("recovery@flamestore/logs")).len() {
         0 => Err("no object".to_owned()),
         _ => Ok(()),
     });

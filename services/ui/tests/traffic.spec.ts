@@ -17,6 +17,7 @@ const NOW = T0 - (T0 % DAY) + (RECORDED_NOW % DAY);
 const SERVICE = 'SERVICE';
 const FUNCTION = 'FUNCTION';
 const EXPLORE = `explore?query=${query(SERVICE)}`;
+const ONE_ZONE = `process_cpu:cpu:nanoseconds:cpu:nanoseconds{service_name="${SERVICE}",zone="eu-central-1a"}`;
 
 const PAGES = {
   'first page, 1 h': '?from=now-1h',
@@ -29,6 +30,7 @@ const PAGES = {
   'Costs page, 30 full days': '?costs=function&from=today-30d&until=today',
   'service page, 1 h': `${EXPLORE}&from=now-1h`,
   'service page, full day': `${EXPLORE}&from=today-1d&until=today`,
+  'service page of one zone, full day': `explore?query=${encodeURIComponent(ONE_ZONE)}&from=today-1d&until=today`,
   'service page, 24 h': `${EXPLORE}&from=now-24h`,
   'service page, 7 d': `${EXPLORE}&from=now-7d`,
   'function page, 30 d': `${EXPLORE}&from=now-30d&fn=${FUNCTION}`,
@@ -117,7 +119,7 @@ test('the benchmark has the requests of the pages, and no page repeats one', asy
   }
 });
 
-test('side panels wait for the graph, and only the graph of a service needs single profiles', async ({ page }) => {
+test('side panels wait for the graph, and only the outliers of a day need single profiles', async ({ page }) => {
   const traffic = new Traffic(page);
   const graph = new Promise<() => Promise<void>>((held) => {
     page.route('**/SelectMergeStacktraces', (route) => held(() => route.continue()));
@@ -132,19 +134,19 @@ test('side panels wait for the graph, and only the graph of a service needs sing
   await expect(page.locator('.timeline canvas')).toBeVisible();
   await traffic.settled(1);
   const matching = (pattern: RegExp) => traffic.sent.filter((line) => pattern.test(line));
-  expect(matching(/advice|deploys|costs/)).toEqual([]);
+  expect(matching(/advice|costs/)).toEqual([]);
   expect(matching(/SelectQuantities/)).toHaveLength(1);
 
   await release();
   await expect(page.getByRole('application')).toBeVisible();
   await traffic.settled();
   expect(matching(/advice/)).toEqual([]);
-  expect(matching(/SelectQuantities/)).toHaveLength(1);
+  expect(matching(/SelectQuantities/)).toHaveLength(2);
   await page.getByRole('link', { name: 'Functions' }).click();
   await expect(page.locator('tbody tr', { hasText: FUNCTION })).toBeVisible();
   await traffic.settled();
   expect(matching(/advice/)).toHaveLength(1);
-  expect(matching(/weighted|exemplars|"pod"/)).toHaveLength(1);
+  expect(matching(/exemplars|"pod"/)).toHaveLength(1);
   expect(traffic.sent).toEqual([...new Set(traffic.sent)]);
 });
 

@@ -108,7 +108,7 @@ impl TreeQuery {
     }
 }
 
-/// A query for the spans of profiles.
+/// A query for the spans of profiles. Samples without a span are skipped, except those of a selected trace: they have the span 0.
 #[derive(Debug, Clone)]
 pub struct SpanQuery {
     pub select: Select,

@@ -3,6 +3,7 @@
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
 use flamestore_flamegraph::Tree;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, Summary, TreePlan};
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -11,6 +12,7 @@ use crate::known_time::DataTimes;
 use crate::limits::QueryLimits;
 use crate::select::CheckedSelect;
 use crate::session::Session;
+use crate::summaries::LONG_RANGE_NANOS;
 
 /// Maximum number of steps of a series.
 pub const MAX_STEPS: i64 = 10_000;
@@ -150,7 +152,12 @@ impl Session {
             return Ok(WeightedTree::new(Tree::default(), kind, Summary::default(), 0.0));
         };
         let weights = async {
-            let Some(options) = groups else { return self.weights(wanted, range, QuantityOptions::default()).await };
+            let Some(options) = groups else {
+                return match Box::pin(self.weights_from_summaries(wanted, range)).await? {
+                    Some(found) => Ok(found),
+                    None => self.weights(wanted, range, QuantityOptions::default()).await,
+                };
+            };
             match self.weights(wanted, range, options).await {
                 Err(fault) if fault.id == FaultId::MergeTooLarge => {
                     self.weights(wanted, range, QuantityOptions::default()).await
@@ -185,6 +192,27 @@ impl Session {
         let mut weighted = WeightedTree::new(merged.tree()?.value, kind, quantities.total.summary, plan.error);
         weighted.quantity.groups = quantities.groups;
         Ok(weighted)
+    }
+
+    /// Saves reading a row for each profile of a long range. Returns `None` if the profiles may need different weights.
+    async fn weights_from_summaries(
+        &self,
+        wanted: &CheckedSelect,
+        range: TimeRange,
+    ) -> Result<Option<(TreePlan, Quantities)>, Fault> {
+        let query = quantity_query(wanted, range, Some(range), QuantityOptions::default());
+        let select = &query.points.select;
+        let is_of_services = select.selector.matchers.iter().all(|matcher| matcher.name == SERVICE_NAME);
+        let is_summarised = is_of_services && !query.points.reads_samples() && range.nanos() >= LONG_RANGE_NANOS;
+        let has_all_profiles = range.from_nanos / 1_000_000 >= self.limits.profiles_from_ms();
+        if !is_summarised || !has_all_profiles || QuantityKind::of(&wanted.profile_type) != QuantityKind::Rate {
+            return Ok(None);
+        }
+        let quantities = finished(self.read(Query::Quantities(query)).await?).await?;
+        let Some(plan) = TreePlan::without_weights(without_end(range), &quantities.total.summary) else {
+            return Ok(None);
+        };
+        Ok(Some((plan, self.as_far_as_known(quantities, without_end(range), 0, range.to_nanos / 1_000_000).await?)))
     }
 
     async fn weights(

@@ -8,7 +8,7 @@ use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::{Observation, OmittedSpans};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::measure::Measure;
-use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, SpanQuery, TimeRange, TreeQuery};
+use flamestore_model::{AnyId, Fault, Labels, ProfileType, Select, SpanQuery, TreeQuery};
 use flamestore_report::spans::{SPAN_NAME, SpanName, SpanReport, SpanRow};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
@@ -80,17 +80,11 @@ impl Session {
 
     /// `select` is narrowed to the id.
     async fn table_of_id(&self, select: Select, id: AnyId, limit: usize) -> Result<Table, Fault> {
-        let totals = |select| self.span_table(Query::Points(TreeQuery::whole(select)), Some(id), limit);
-        let spans = |select| self.span_table(Query::Spans(SpanQuery::all(select)), Some(id), limit);
-        match id {
-            AnyId::Span(_) => spans(select).await,
-            AnyId::Profile(_) => totals(select).await,
-            AnyId::Trace(_) => {
-                let totals = totals(select.clone()).await?;
-                let Some(range) = totals.range else { return Ok(totals) };
-                Ok(spans(Select { range, ..select }).await?.with_rest_of(totals))
-            }
-        }
+        let query = match id {
+            AnyId::Span(_) | AnyId::Trace(_) => Query::Spans(SpanQuery::all(select)),
+            AnyId::Profile(_) => Query::Points(TreeQuery::whole(select)),
+        };
+        self.span_table(query, Some(id), limit).await
     }
 }
 
@@ -130,8 +124,6 @@ struct Table {
     max_spans: usize,
     spans: HashMap<Key, Span>,
     matched: usize,
-    /// The times of all observations.
-    range: Option<TimeRange>,
     names: HashMap<NameKey, SpanName>,
 }
 
@@ -155,8 +147,6 @@ impl Table {
         self.matched += omitted.count as usize;
         let mut total = omitted.total;
         for one in observed {
-            let instant = TimeRange { from_nanos: one.time_nanos, to_nanos: one.time_nanos };
-            self.range = Some(self.range.map_or(instant, |range| range.span(instant)));
             let key = Key { profile_type: profile_type.clone(), service: service.clone(), span_id: one.span_id };
             let span = self.spans.entry(key).or_insert_with(|| {
                 self.matched += 1;
@@ -174,19 +164,6 @@ impl Table {
             usual.spans = usual.spans + self.matched - matched_before;
             usual.total = usual.total.saturating_add(total);
         }
-    }
-
-    /// Adds the samples that are in no span. `totals` has all samples, without their spans.
-    fn with_rest_of(mut self, mut totals: Table) -> Table {
-        for (key, span) in &self.spans {
-            if let Some(rest) = totals.spans.get_mut(&Key { span_id: 0, ..key.clone() }) {
-                rest.first.value = rest.first.value.saturating_sub(span.first.value);
-            }
-        }
-        totals.spans.retain(|_, rest| rest.first.value > 0);
-        self.matched += totals.spans.len();
-        self.spans.extend(totals.spans);
-        self
     }
 
     /// Empties the table, and returns its most expensive spans. Times come before other profile types.
@@ -238,11 +215,10 @@ impl Table {
     /// `is_listed` gets the spans in the order of the rows.
     fn finish(mut self, mut is_listed: impl FnMut(&Span) -> bool) -> SpanReport {
         self.mark_short_names();
-        let trace = self.id.filter(|id| matches!(id, AnyId::Trace(_)));
         let row = |(key, Span { first, last_nanos, labels }): (Key, Span)| SpanRow {
             profile_type: key.profile_type.to_string(),
             span_id: (key.span_id != 0).then(|| AnyId::Span(key.span_id).to_string()),
-            trace_id: (first.trace_id != 0).then_some(AnyId::Trace(first.trace_id)).or(trace).map(|id| id.to_string()),
+            trace_id: (first.trace_id != 0).then(|| AnyId::Trace(first.trace_id).to_string()),
             profile_id: first.profile_id.to_string(),
             labels: (labels.iter().filter(|label| !label.name.starts_with("__")))
                 .map(|label| (label.name.to_string(), label.value.to_string()))

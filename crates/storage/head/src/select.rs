@@ -113,7 +113,7 @@ impl DatasetHead {
             .collect()
     }
 
-    /// The total of each span in each matching profile, in order of arrival. Samples without a span are skipped.
+    /// The total of each span in each matching profile, in order of arrival.
     pub fn spans(&self, select: &Select) -> Vec<ObservedSeries> {
         let filter = Filter::new(select);
         let of_row = |row: &Row| {
@@ -121,7 +121,7 @@ impl DatasetHead {
             let mut sums: BTreeMap<(u64, u128), i64> = BTreeMap::new();
             for i in samples.with(filter.links()) {
                 let span_id = samples.span_ids.get(i).copied().unwrap_or(0);
-                if span_id != 0 {
+                if span_id != 0 || filter.links().looks_at_traces() {
                     let trace_id = samples.trace_ids.get(i).copied().unwrap_or(0);
                     let sum = sums.entry((span_id, trace_id)).or_default();
                     *sum = sum.saturating_add(samples.values.at(i));

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_analysis::quantities::QuantitiesRequest;
+use flamestore_analysis::quantities::{QuantitiesRequest, WeightedTree, WeightedTreeRequest};
 use flamestore_contract::PushedProfile;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions};
 use flamestore_flamegraph::series::SeriesOptions;
@@ -63,6 +63,25 @@ fn the_size_of_a_service_chooses_between_summaries_and_blocks() {
             blocks_read(&world, LabelQuery { select, wanted: LabelsWanted::Of(vec!["service_name".into()]) }).await,
             0
         );
+    });
+}
+
+#[test]
+fn a_graph_has_the_same_weights_from_summaries_as_from_profiles() {
+    runtime().block_on(async {
+        let world = filled(15).await;
+        let range = Some(TimeRange::from_millis(START_MS + HOUR_MS, START_MS + 24 * HOUR_MS));
+        let graph = async |selector: String| {
+            let mut answer = run(&world, WeightedTreeRequest { wanted: cpu_of(&selector), range }, true).await;
+            serde_json::from_value::<WeightedTree>(answer.value["WeightedTree"].take()).unwrap()
+        };
+        // One pod of `svc-0` has gaps.
+        for service in ["svc-0", "svc-2"] {
+            let whole = graph(format!("{{service_name={service:?}}}")).await;
+            let of_pods = graph(format!("{{service_name={service:?},pod=~\"p.+\"}}")).await;
+            assert_eq!(whole.tree.total(), of_pods.tree.total(), "{service}");
+            assert!((whole.quantity.scale / of_pods.quantity.scale - 1.0).abs() < 1e-6, "{service}");
+        }
     });
 }
 

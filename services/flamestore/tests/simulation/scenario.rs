@@ -411,7 +411,8 @@ impl Scenario {
             let mut unmarked_since = None;
             while let Some(problem) = self.problem().await? {
                 let now = self.world.elapsed();
-                unmarked_since = matches!(problem, Problem::UnmarkedDuplicate(_)).then(|| unmarked_since.unwrap_or(now));
+                unmarked_since =
+                    matches!(problem, Problem::UnmarkedDuplicate(_)).then(|| unmarked_since.unwrap_or(now));
                 if unmarked_since.is_some_and(|since| now > since + FINDING) {
                     return Err(format!("P2: no mark tells that {problem}"));
                 }
@@ -500,7 +501,9 @@ pub(crate) async fn check(
     let retired_after = model.lock().retired_after;
     let until_ms = world.clock.now_millis() + if is_of_the_past { -3_600_000 } else { 600_000 };
     // Costs come from summaries. They show which profiles count, but not how often.
-    let (Reply { status, missing, reports_loss, reports_duplicates, body }, counts) = if is_large(world.seed) && is_of_the_past {
+    let (Reply { status, missing, reports_loss, reports_duplicates, body }, counts) = if is_large(world.seed)
+        && is_of_the_past
+    {
         let (reply, numbers) = client.costs(tenant, until_ms).await;
         let sent = |number: usize| (number, model.lock().profiles.get(number).map_or(1, |profile| profile.sent));
         // Summaries outlast the profiles.

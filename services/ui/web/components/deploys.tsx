@@ -15,7 +15,6 @@ export function useDeploys(selection: Selection | undefined, period: Period): De
     service ? `deploys ${period.start} ${period.end}` : undefined,
     (signal) => regressions.deploys(query, period, signal),
     `${tenant.value} ${query}`,
-    { priority: 'side' },
   );
   return data.filter(({ time }) => time >= period.start && time < period.end);
 }

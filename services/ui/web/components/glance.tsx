@@ -5,7 +5,7 @@ import { shortName } from '../flame/names';
 import { lastDeploy, type Version } from '../query/glance';
 import type { ProfileType } from '../query/profile-type';
 import { formatChange } from '../query/units';
-import { instanceLabel, outliersAmong, useVersionNames } from '../state/glance';
+import { useGraphOutliers, useVersionNames } from '../state/glance';
 import { href } from '../state/location';
 import { regressionAddress } from '../state/regressions';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
@@ -57,8 +57,8 @@ export function Glance({ labels, selection, choice, type, deploys, open, instanc
   const isFiltered = ({ versionLabel }: Deploy) => choice.matchers.some(({ name }) => name === versionLabel);
   const deploy = lastDeploy(deploys.filter((one) => !isFiltered(one) || running.includes(one.version)));
   const version = (deploy || running.length > 0) && { running, deploy };
-  const label = instanceLabel(instances.flatMap((one) => Object.keys(one.labels))) ?? '';
-  const [outlier] = outliersAmong(instances, label, selection);
+  const { label, outliers } = useGraphOutliers(selection, labels, instances);
+  const [outlier] = outliers;
   const [first, ...more] = open;
   const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
   return (

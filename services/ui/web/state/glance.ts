@@ -15,6 +15,7 @@ import {
   versionLabel,
   versionOf,
 } from '../query/glance';
+import { DAY, HOUR } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { readQuery, withLabel, writeQuery } from './selection';
 import { client, querier, regressions, tenant } from './session';
@@ -32,6 +33,10 @@ export const INSTANCE_LABELS = [
 ];
 /** Outliers are looked for among so many instances with the largest shares. */
 const MOST_INSTANCES = 40;
+/** From this length of a range, the server takes the weights of a whole service from its summaries. */
+const SUMMARISED = 6 * HOUR;
+/** The search for outliers reads a row of each profile. For longer ranges, only the tab Labels does that. */
+const LONGEST_WITH_OUTLIERS = 2 * DAY;
 /** The deploys of each service cost the server a query, so only so many services show theirs. */
 const MOST_DEPLOYED = 20;
 
@@ -88,14 +93,26 @@ export function useVersionNames({ selector, range }: Selection, labels: readonly
 
 const outlierStep = ({ range }: Selection) => 2 * range.step;
 
-/** Asks a graph for the series of its instances. It reads them anyway if it has weights. */
+const hasInstances = (selection: Selection) => Boolean(selection.values) && !narrowsStacks(selection);
+
+/** Whether summaries can give the weights of the graph, so that it reads no row of a single profile. */
+function isSummarised({ selector, range }: Selection): boolean {
+  return range.end - range.start >= SUMMARISED && readQuery(selector).matchers.length === 0;
+}
+
+/** Asks a graph for the series of its instances, if it reads them anyway for its weights. */
 export function instancesWithGraph(selection: Selection) {
-  if (!selection.values || narrowsStacks(selection)) return undefined;
+  if (!hasInstances(selection) || isSummarised(selection)) return undefined;
   return { groupBy: INSTANCE_LABELS, step: outlierStep(selection) / 1000, limit: MOST_INSTANCES };
 }
 
-export function outliersAmong(instances: readonly Series[], label: string, selection: Selection): Outlier[] {
-  return outliersOf(joinedBy(instances, label), label, outlierStep(selection));
+/** The outliers of a selection. They are among the instances of its graph, unless that has come without them. */
+export function useGraphOutliers(selection: Selection, labels: readonly string[], instances: readonly Series[]) {
+  const { start, end } = selection.range;
+  const asks = hasInstances(selection) && isSummarised(selection) && end - start <= LONGEST_WITH_OUTLIERS;
+  const asked = useOutliers(selection, asks ? labels : []);
+  const label = instanceLabel(asks ? labels : instances.flatMap((one) => Object.keys(one.labels))) ?? '';
+  return { label, outliers: asks ? asked : outliersOf(joinedBy(instances, label), label, outlierStep(selection)) };
 }
 
 /** The outliers of a selection, if one of `labels` names its instances. */

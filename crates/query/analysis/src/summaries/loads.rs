@@ -8,7 +8,7 @@ use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::{Fault, Select, TimeRange};
 use futures::StreamExt;
 
-use super::plan::{Content, Needs, PartOf, Piece, Plan, Skipped};
+use super::plan::{Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
 use super::{Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -91,8 +91,9 @@ impl Session {
         add: AddService<S>,
     ) -> Result<Option<(Plan, S)>, Fault> {
         let mut skipped = Skipped::default();
+        let parallel = if needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_LOADS };
         while let Some(plan) = self.plan(tenant, needs, &mut skipped, part_of).await? {
-            if let Some(sum) = add_pieces(&plan, empty.clone(), add, &mut skipped).await? {
+            if let Some(sum) = add_pieces(&plan, parallel, empty.clone(), add, &mut skipped).await? {
                 return Ok(Some((plan, sum)));
             }
         }
@@ -120,6 +121,7 @@ fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
 /// Returns `None` if a summary cannot be read. It is then in `skipped`.
 async fn add_pieces<S: Send + 'static>(
     plan: &Plan,
+    parallel: usize,
     mut sum: S,
     add: AddService<S>,
     skipped: &mut Skipped,
@@ -128,7 +130,7 @@ async fn add_pieces<S: Send + 'static>(
         let sections = piece.sections.iter().map(|chosen| chosen.section.clone()).collect();
         (piece.files.loads(sections).await, piece)
     };
-    let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(PARALLEL_LOADS);
+    let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(parallel);
     while let Some((decode, piece)) = reads.next().await {
         let window = piece.window;
         let add = move |decode| add_piece(&mut sum, &piece, decode, add).map(|()| sum);

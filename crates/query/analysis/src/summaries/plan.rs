@@ -20,6 +20,8 @@ use crate::session::Session;
 
 /// Number of summaries that are opened concurrently.
 const PARALLEL_SUMMARIES: usize = 64;
+/// The same for one service, which takes little of each. It covers the hours of a week.
+pub(super) const PARALLEL_OF_ONE_SERVICE: usize = 200;
 /// Maximum number of services whose samples of a day are read before its hours are tried.
 const MAX_MISSED_IN_DAY: usize = 8;
 /// The usual memory of one set of labels in an answer.
@@ -56,6 +58,10 @@ impl Needs {
     /// Returns whether the answer has only services and profile types, which sections have beside their labels.
     fn lists_sections(&self) -> bool {
         self.content == Content::LabelValues && self.labels.iter().all(|it| it == SERVICE_NAME || it == PROFILE_TYPE)
+    }
+
+    pub(super) fn names_service(&self) -> bool {
+        self.select.selector.service().is_some()
     }
 
     pub(crate) fn is_code_of_cpu_time(&self) -> bool {
@@ -250,7 +256,8 @@ impl Session {
     ) -> Result<bool, Fault> {
         let question = Arc::new(Question::new(needs.clone(), skipped.services.clone(), &plan.label_sets));
         let select = |choice| question.clone().select(choice);
-        let mut selected = futures::stream::iter(choices).map(select).buffered(PARALLEL_SUMMARIES);
+        let parallel = if needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_SUMMARIES };
+        let mut selected = futures::stream::iter(choices).map(select).buffered(parallel);
         let mut is_complete = true;
         while let Some((window, selection)) = selected.next().await {
             match skipped.unless_read(window, selection) {

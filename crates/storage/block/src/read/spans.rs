@@ -25,7 +25,7 @@ const PROFILES_PER_ROLLED_ROW: u64 = 8;
 type SeriesSet = HashSet<(usize, usize)>;
 
 impl Block {
-    /// The total of each span in each matching profile. Samples without a span are skipped. A series can occur several times.
+    /// The total of each span in each matching profile. A series can occur several times.
     pub async fn spans(&self, query: &SpanQuery) -> Result<Vec<ObservedSeries>, Fault> {
         let filter = &Filter::new(&query.select);
         let mut thinned = SeriesSet::default();
@@ -82,7 +82,7 @@ impl Block {
         if matching.iter().all(|of| of.pieces.is_empty()) {
             return Ok(Vec::new());
         }
-        let mut collector = Collector::default();
+        let mut collector = Collector { keeps_rest: filter.links().looks_at_traces(), ..Collector::default() };
         for (of, picked) in matching.iter().zip(self.pick(&matching, filter, Detail::Profiles).await?) {
             for series in picked.series {
                 let first = collector.pieces.last().map_or(0, |piece| piece.profiles.end);
@@ -128,6 +128,8 @@ struct PieceSpans {
 /// Gets the samples in the order of their rows.
 #[derive(Default)]
 struct Collector {
+    /// Whether the samples without a span count as the span 0.
+    keeps_rest: bool,
     pieces: Vec<PieceSpans>,
     profiles: Vec<Point>,
     /// Those of each profile.
@@ -139,7 +141,8 @@ struct Collector {
 
 impl Collector {
     fn add(&mut self, batch: &SampleBatch<'_>) {
-        for linked in batch.linked.unwrap_or_default().iter().filter(|linked| linked.span != 0) {
+        let keeps_rest = self.keeps_rest;
+        for linked in batch.linked.unwrap_or_default().iter().filter(|linked| linked.span != 0 || keeps_rest) {
             while self.sample_rows[self.profile].end <= batch.first_row + linked.at as u64 {
                 self.profile += 1;
             }

@@ -134,7 +134,7 @@ pub(crate) fn spans(datasets: &[Dataset], select: &Select) -> BTreeMap<Labels, V
             let mut sums: BTreeMap<(u64, u128), i64> = BTreeMap::new();
             for (i, _, value) in chosen(select, p) {
                 let span = p.span_ids.get(i).copied().unwrap_or(0);
-                if span != 0 {
+                if span != 0 || !select.trace_ids.is_empty() {
                     *sums.entry((span, p.trace_ids.get(i).copied().unwrap_or(0))).or_default() += value;
                 }
             }

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::{Labels, Matcher, TimeRange};
 
 use super::{Entry, SAME_WEIGHT, SeriesWeights, Weights};
+use crate::quantity::Summary;
 use crate::quantity::totals::ratio;
 use crate::tree::Tree;
 
@@ -40,6 +41,15 @@ pub struct TreePart {
 }
 
 impl TreePlan {
+    /// Plans one plain merge if the summary of a rate shows that its profiles need no weights.
+    pub fn without_weights(range: TimeRange, summary: &Summary) -> Option<Self> {
+        let amount = summary.amount;
+        // Estimates raise weights above 1. Without any, an amount that equals the plain sum leaves none below 1 either.
+        let error = ratio((amount - summary.measured_amount).abs() + (amount - summary.sum).abs(), amount);
+        let parts = vec![TreePart { range, matcher: None, weight: 1.0 }];
+        (amount > 0.0 && error <= TOLERATED_ERROR).then_some(TreePlan { parts, error, amount })
+    }
+
     /// Applies the weight of a part to its merge. The only part keeps its values.
     pub fn weigh(&self, part: &TreePart, tree: &mut Tree) {
         if self.parts.len() > 1 {
@@ -233,4 +243,22 @@ fn clusters(sorted: &[(f64, usize)], spread: f64) -> Vec<Vec<usize>> {
         rest = larger;
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_measured_amount_that_equals_the_sum_needs_no_weights() {
+        let needs_none = |amount, measured_amount, sum| {
+            let summary = Summary { amount, measured_amount, sum, ..Summary::default() };
+            TreePlan::without_weights(TimeRange::EMPTY, &summary).is_some()
+        };
+        assert!(needs_none(1000.0, 1000.0, 1001.0));
+        assert!(!needs_none(1000.0, 900.0, 900.0), "gaps between scrapes");
+        assert!(!needs_none(1000.0, 1000.0, 1100.0), "overlapping profiles");
+        assert!(!needs_none(1000.0, 900.0, 1000.0), "both");
+        assert!(!needs_none(0.0, 0.0, 0.0));
+    }
 }
