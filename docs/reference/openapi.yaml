@@ -635,6 +635,7 @@ paths:
                       notJudged: { type: integer }
                       notJudgedNames: { type: array, items: { type: string } }
                   advice: { type: object, description: "A response of `/api/v1/advice`." }
+                  notices: { type: array, items: { $ref: "#/components/schemas/Regression" } }
                   regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/regressions/accept:
@@ -1973,7 +1974,9 @@ components:
         deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }
-        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` does not count." }
+        notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
+        noticeServices: { type: array, items: { type: object }, description: "The entries of `services` for the further measures." }
+        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
     Regression:
       type: object
       properties:
@@ -1999,7 +2002,8 @@ components:
         after: { $ref: "#/components/schemas/Share" }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
-        waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For a lock: the mean number of threads that wait in the function, in all affected instances." }
+        isNotice: { type: boolean, description: "Set in the list `notices`." }
+        waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For waiting: the mean number of threads that wait in the function, in all affected instances." }
         call: { type: string, description: "The library function that the own code calls, if it has most of the change." }
         endpoint: { type: string, description: "The span name to which the change is confined." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if it is confined to a few." }

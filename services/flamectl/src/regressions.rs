@@ -35,15 +35,15 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 
 /// List the functions that got slower, or fail a rollout because of them.
 ///
-/// A Flamestore server compares new versions with old ones, finds changes without a deploy, and finds memory that keeps
-/// growing and longer waiting for locks. It reads the time before the range as the baseline.
+/// A Flamestore server compares new versions with old ones, finds changes without a deploy, and finds leaks and
+/// longer waiting. It reads the time before the range as the baseline.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
 pub(crate) struct Regressions {
     #[command(subcommand)]
     action: Option<Action>,
 
-    /// Labels such as {namespace="shop"}, with or without a profile type. Default: CPU, memory in use and locks of all services.
+    /// Labels such as {namespace="shop"}, with or without a profile type. Default: all measures of all services.
     selector: Option<String>,
 
     /// Only this service.
@@ -54,7 +54,7 @@ pub(crate) struct Regressions {
     #[arg(long, value_name = "VERSION")]
     version: Option<String>,
 
-    /// Only functions whose share grew by at least this many percentage points, such as `2%`. Growing memory and locks are always listed.
+    /// Only functions whose share grew by at least this many percentage points, such as `2%`. Leaks and waiting are always listed.
     #[arg(long, value_name = "PERCENT", default_value = "0", value_parser = parse_share)]
     min_share: f64,
 
@@ -68,6 +68,10 @@ pub(crate) struct Regressions {
     /// Longer waiting for a lock fails too. Otherwise it is only listed, unless the selector names its type.
     #[arg(long, requires = "fail")]
     fail_on_locks: bool,
+
+    /// Notices fail too: longer waiting, more allocations, leaks of goroutines, and young episodes.
+    #[arg(long, requires = "fail")]
+    fail_on_notices: bool,
 
     /// A version that has run for less time cannot pass.
     #[arg(long, value_name = "DURATION", default_value = "15m", value_parser = times::parse_duration)]
@@ -119,6 +123,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
         version: args.version.as_deref(),
         min_duration: args.min_duration,
         counts_locks: args.fail_on_locks,
+        counts_notices: args.fail_on_notices,
     });
     let selector = selector(args)?;
     let from_ms = args.range.read(times::now_nanos())?.from_ms;
@@ -182,7 +187,7 @@ fn fetch(
     let text = client.get(&format!("{PATH}?{query}"))?;
     let mut report: RegressionReport = serde_json::from_str(&text).map_err(Failure::bad_answer)?;
     let versions = args.version.as_deref().map(|version| gate::versions_meant(version, &report.deploys));
-    for list in [&mut report.regressions, &mut report.lock_regressions] {
+    for list in [&mut report.regressions, &mut report.lock_regressions, &mut report.notices] {
         list.retain(|one| {
             versions.as_ref().is_none_or(|meant| one.version.as_ref().is_some_and(|version| meant.contains(version)))
                 && is_large_enough(one, args.min_share)
@@ -191,7 +196,7 @@ fn fetch(
     Ok(report)
 }
 
-/// Leaks and locks are amounts, so their shares do not count.
+/// Leaks and waiting are amounts, so their shares do not count.
 fn is_large_enough(one: &Regression, min_share: f64) -> bool {
     one.kind == RegressionKind::Growth || one.waiting.is_some() || one.after.share - one.before.share >= min_share
 }
@@ -200,7 +205,7 @@ fn write(client: &Client, report: &RegressionReport, form: Form, color: ColorCho
     let mut out = Output::open_painted(None)?;
     match form {
         Form::Table => {
-            let report = report.clone().with_locks();
+            let report = report.clone().in_one_list();
             let commits = commits::urls(client, &report.regressions);
             table::write(&mut out, &report, client.url(), &commits, Paint::for_stdout(color))?;
         }

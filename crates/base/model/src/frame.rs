@@ -89,6 +89,14 @@ pub fn is_closure(frame: &str) -> bool {
     marks.iter().any(|mark| frame.contains(mark))
 }
 
+/// Returns whether the name of a function tells neither what it does nor where it is defined.
+pub fn is_anonymous(frame: &str) -> bool {
+    let of_python = ["<lambda>", "<listcomp>", "<dictcomp>", "<setcomp>", "<genexpr>"];
+    frame.contains("(anonymous)")
+        || frame.contains("(anonymous:")
+        || of_python.iter().any(|name| frame.starts_with(name))
+}
+
 /// Returns whether the compiler of Go has made a function for a deferred call, such as that which releases a lock.
 pub fn is_defer_wrapper(frame: &str) -> bool {
     frame.contains(".deferwrap")

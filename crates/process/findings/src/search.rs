@@ -32,10 +32,10 @@ pub async fn regressions(
 ) -> Result<RegressionReport, Fault> {
     let deadline = deadline(context);
     let subjects = caller.subjects(request).await?;
-    // Locks come last. Beside other types, only their own entries say that they are incomplete.
-    let has_only_locks = subjects.iter().all(|subject| is_lock_time(&subject.profile_type));
+    // Locks and further measures come last. Beside other types, only their own entries say that they are incomplete.
+    let has_only_locks = subjects.iter().all(|it| it.is_further_measure || is_lock_time(&it.profile_type));
     let mut ordered: Vec<_> = subjects.iter().enumerate().collect();
-    ordered.sort_by_key(|(_, subject)| is_lock_time(&subject.profile_type));
+    ordered.sort_by_key(|(_, subject)| (subject.is_further_measure, is_lock_time(&subject.profile_type)));
     let mut calls = Vec::new();
     for (index, subject) in ordered {
         // One profile type of a service is enough to find its deploys.
@@ -49,25 +49,29 @@ pub async fn regressions(
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
     let mut report = RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, ..Default::default() };
     while let Some((subject, examined)) = results.next().await {
-        let is_required = has_only_locks || !is_lock_time(&subject.profile_type);
-        let reason = match examined {
-            Some(Ok(mut one)) => {
-                one.partial &= is_required;
-                report.extend(one);
-                continue;
-            }
+        let is_required = !subject.is_further_measure && (has_only_locks || !is_lock_time(&subject.profile_type));
+        let skipped = |reason: String| RegressionReport {
+            services: vec![subject.check(CheckStatus::Skipped, Some(reason))],
+            partial: true,
+            ..RegressionReport::default()
+        };
+        let mut one = match examined {
+            Some(Ok(one)) => one,
             // The tenant has asked for errors in place of partial answers.
             Some(Err(fault)) if is_required && fault.id == FaultId::PartialResult => return Err(fault),
-            Some(Err(fault)) => fault.message.to_string(),
-            None => OUT_OF_TIME.to_owned(),
+            Some(Err(fault)) => skipped(fault.message.to_string()),
+            None => skipped(OUT_OF_TIME.to_owned()),
         };
-        report.services.push(subject.check(CheckStatus::Skipped, Some(reason)));
-        report.partial |= is_required;
+        one.partial &= is_required;
+        report.extend(if subject.is_further_measure { one.into_notices() } else { one });
     }
     report.partial |= caller.report.lacks_data();
+    report.remove_echoes();
     report.sort();
-    add_links(context, caller, request, &mut report.regressions);
-    mark_accepted(context, caller, &mut report.regressions).await;
+    for list in [&mut report.regressions, &mut report.notices] {
+        add_links(context, caller, request, list);
+        mark_accepted(context, caller, list).await;
+    }
     Ok(report)
 }
 

@@ -78,8 +78,13 @@ impl Watch {
         document(&self.bucket, &self.locks, tenant)
     }
 
+    fn alerting(&self, findings: &Findings) -> Arc<[Tracked]> {
+        let config = &self.context.config.regressions;
+        findings.alerting(state::AlsoAlerting { locks: config.alert_on_locks, notices: config.alert_on_notices })
+    }
+
     fn remember(&self, tenant: &TenantId, findings: &Findings) {
-        self.known.lock().insert(tenant.clone(), findings.alerting(self.context.config.regressions.alert_on_locks));
+        self.known.lock().insert(tenant.clone(), self.alerting(findings));
     }
 
     /// Reports independently of the evaluation, so that a slow or failing one lets no alert expire.
@@ -106,7 +111,7 @@ impl Watch {
             // The evaluation logs failures of the bucket.
             let Ok(findings) = self.document(tenant).read::<Findings>().await else { continue };
             if let Some(now) = self.known.lock().get_mut(tenant).filter(|now| Arc::ptr_eq(now, before)) {
-                *now = findings.alerting(self.context.config.regressions.alert_on_locks);
+                *now = self.alerting(&findings);
             }
         }
     }

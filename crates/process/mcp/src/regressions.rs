@@ -17,7 +17,7 @@ use crate::scope::{self, HOUR_MS};
 use crate::tools::Tool;
 use crate::{Toolbox, names};
 
-const MAX_LISTED_SERVICES: usize = 3;
+const MAX_LISTED_SERVICES: usize = 6;
 
 impl Toolbox {
     pub(crate) async fn regressions(&self, arguments: &Arguments) -> Result<Page, Fault> {
@@ -26,7 +26,8 @@ impl Toolbox {
         // A mistyped service must not look like one without regressions.
         self.stored(&selector, period, Vec::new()).await?;
         let request = RegressionRequest { selector, from_ms: period.from_ms, until_ms: period.until_ms };
-        let mut report = flamestore_findings::search::regressions(&self.context, &self.caller, &request).await?;
+        let report = flamestore_findings::search::regressions(&self.context, &self.caller, &request).await?;
+        let mut report = report.in_one_list();
         if report.partial && self.caller.report.completeness().is_complete() {
             self.caller.report.add(Default::default(), &Missing::Process("the search of some services".into()).into());
         }
@@ -81,7 +82,7 @@ impl Toolbox {
 /// Says for which services the absence of a regression means nothing.
 fn checks(report: &RegressionReport) -> Vec<String> {
     if report.services.is_empty() {
-        return vec!["Nothing was examined: there are no profiles of CPU, memory or locks.".to_owned()];
+        return vec!["Nothing was examined: there are no profiles of CPU, memory or waiting.".to_owned()];
     }
     let statuses = [
         (CheckStatus::Examined, "Examined"),

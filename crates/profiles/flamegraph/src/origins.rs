@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::sync::{Arc, OnceLock};
 
-use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, OwnCode, is_defer_wrapper};
+use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, OwnCode, is_anonymous, is_defer_wrapper};
 use hashbrown::HashMap;
 
 use crate::tree::Tree;
@@ -146,13 +146,23 @@ impl Tree {
     }
 
     /// Returns whether a node is own code, or `None` if that is unknown. The wrapper of a deferred call leaves its work
-    /// to the function that defers it.
+    /// to the function that defers it, and an anonymous function to the own code that calls it.
     pub fn is_own_code(&self, node: u32) -> Option<bool> {
         match self.origin(node)?.kind {
             CodeKind::Unknown => None,
-            CodeKind::Own => Some(!is_defer_wrapper(self.name_of(node))),
+            CodeKind::Own => Some(!is_defer_wrapper(self.name_of(node)) && !self.is_anonymous_callee(node)),
             CodeKind::Runtime | CodeKind::StandardLibrary | CodeKind::Dependency => Some(false),
         }
+    }
+
+    /// Returns whether a function has no name, and own code calls it: directly, or through a built-in function such as `map`.
+    fn is_anonymous_callee(&self, node: u32) -> bool {
+        if !is_anonymous(self.name_of(node)) {
+            return false;
+        }
+        let callers = std::iter::successors(Some(node), |node| Some(self.parent[*node as usize])).skip(1);
+        let mut kinds = callers.take(2).take_while(|node| *node != 0).filter_map(|node| Some(self.origin(node)?.kind));
+        kinds.find(|kind| !matches!(kind, CodeKind::Runtime | CodeKind::StandardLibrary)) == Some(CodeKind::Own)
     }
 
     /// Returns the origins for a tree of `count` nodes, to which `joined` maps those of this one. A joined node gets the

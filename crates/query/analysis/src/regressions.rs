@@ -14,7 +14,7 @@ mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, MAX_DEPLOYS, Sufficiency};
+use flamestore_detect::{BASELINE_MS, MAX_DEPLOYS, RateMethod, Sufficiency};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
@@ -68,7 +68,7 @@ fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool) -> Option<Strin
     if history.versions > MAX_DEPLOYS {
         limits.push("only the latest of many versions are compared: use a shorter range");
     }
-    if history.measure().is_lock_time {
+    if history.measure().method == RateMethod::Locks {
         limits
             .push("a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM");
     }
@@ -101,7 +101,8 @@ impl Session {
         let (mut found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
         found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
         let limits = limits_of(&history, found.iter().any(|(detected, _)| detected.assumes_restart));
-        let regressions: Vec<Regression> = found.into_iter().map(|(_, regression)| regression).collect();
+        let (notices, regressions): (Vec<Regression>, Vec<Regression>) =
+            found.into_iter().map(|(_, regression)| regression).partition(|one| one.is_notice);
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 
@@ -123,6 +124,7 @@ impl Session {
             from_ms,
             until_ms,
             regressions,
+            notices,
             services,
             deploys,
             partial,

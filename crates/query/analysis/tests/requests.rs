@@ -150,7 +150,7 @@ impl Store {
 }
 
 fn shop() -> Subject {
-    Subject { service: "shop".into(), container: None, workload: None, profile_type: everything().profile_type }
+    Subject::new("shop", everything().profile_type)
 }
 
 fn everything() -> CheckedSelect {

@@ -212,7 +212,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         rounds_left: (WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS),
         background: 0.0,
     };
-    if !search.remove_dominant() {
+    if !search.remove_dominant_places() && !search.remove_dominant() {
         while let Some(requests) = search.remove_causes() {
             search.remove_background(&requests);
         }

@@ -6,15 +6,18 @@ use flamestore_model::frame::RuntimeWork;
 use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
 
+use crate::amounts::episodes::Episodes;
+use crate::amounts::{self, creep, locks};
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
+use crate::course::MIN_DURATION;
 use crate::fleet::Fleet;
 use crate::grid::Grid;
-use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::reader::Reader;
 use crate::screen::Screen;
 use crate::statistics::median;
 use crate::window::Windows;
-use crate::{DAY, HOUR, deploys, growth, locks, steps};
+use crate::{DAY, HOUR, deploys, growth, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
 pub const BASELINE_MS: i64 = 26 * HOUR;
@@ -31,6 +34,8 @@ const MAX_TIME: i64 = 1_000_000 * DAY;
 pub struct Detection {
     /// The most expensive one is first.
     pub regressions: Vec<Detected>,
+    /// Large changes that are too young, too short or too gradual to be regressions.
+    pub notices: Vec<Detected>,
     pub sufficiency: Sufficiency,
     /// The end of the newest data.
     pub last_data_ms: Option<i64>,
@@ -91,7 +96,7 @@ pub struct Detected {
     /// A sudden fall of the level was taken for a restart. It is not stored.
     #[serde(skip)]
     pub assumes_restart: bool,
-    /// Set for a lock.
+    /// Set for waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
     /// The function of a library that the own code calls.
@@ -169,25 +174,69 @@ pub async fn detect<H: History>(
     }
     let last_data_ms = fleet.as_ref().map(|fleet| fleet.whole.until_ms);
     let Some(fleet) = fleet.filter(|fleet| fleet.whole.until_ms > from_ms) else {
-        return Ok(Detection { regressions: Vec::new(), sufficiency: Sufficiency::NoData, last_data_ms });
+        let sufficiency = Sufficiency::NoData;
+        return Ok(Detection { regressions: Vec::new(), notices: Vec::new(), sufficiency, last_data_ms });
     };
     let mut reader = Reader::new(history, measure, max_bytes);
-    let (found, sufficiency) = match measure.quantity {
-        QuantityKind::Rate if measure.is_lock_time => locks::regressions(&mut reader, &fleet).await?,
-        QuantityKind::Rate => of_rate(&mut reader, &fleet).await?,
-        QuantityKind::Level => growth::regressions(&mut reader, &fleet).await?,
+    let mut notices = Vec::new();
+    let (found, sufficiency) = match (measure.quantity, measure.method) {
+        (QuantityKind::Level, _) => growth::regressions(&mut reader, &fleet).await?,
+        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, &mut notices).await?,
+        (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => of_waiting(&mut reader, &fleet).await?,
     };
-    let mut regressions = distinct(found);
-    regressions.retain(|found| found.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));
-    regressions.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+    let [regressions, notices] = [distinct(found), notices].map(|mut all| {
+        all.retain(|one| measure.min_change == 0.0 || one.change >= measure.min_change);
+        all.retain(|one| one.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));
+        all.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+        all
+    });
     let regressions = with_effects(regressions);
     let sufficiency = if regressions.is_empty() { sufficiency } else { Sufficiency::Enough };
-    Ok(Detection { regressions, sufficiency, last_data_ms })
+    Ok(Detection { regressions, notices, sufficiency, last_data_ms })
 }
 
-async fn of_rate<H: History>(
+async fn of_waiting<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
+) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
+    let grid;
+    let rises = if reader.measure.method == RateMethod::Locks {
+        locks::rises(fleet, reader.measure)
+    } else {
+        grid = Grid::read(reader, fleet).await?;
+        Episodes::new(fleet, &grid, reader.measure).rises(reader, |_| false).await?
+    };
+    Ok((amounts::findings(reader, fleet, rises).await?, amounts::sufficiency(fleet)))
+}
+
+/// Returns the young and the short episodes, and a slow creep, unless they are among some regressions.
+async fn notices_of_shares<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    regressions: &[Detected],
+) -> Result<Vec<Detected>, H::Error> {
+    let starts_near = |cell: &HistoryScope| {
+        regressions.iter().any(|one| (cell.from_ms - HOUR / 2..cell.until_ms + HOUR / 2).contains(&one.since_ms))
+    };
+    let rises = Episodes::new(fleet, grid, reader.measure).rises(reader, starts_near).await?;
+    let mut found = amounts::findings(reader, fleet, rises).await?;
+    found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION);
+
+    let mut gradual = amounts::findings(reader, fleet, Vec::from_iter(creep::rise(fleet, grid))).await?;
+    let open = || regressions.iter().filter(|one| one.ended_ms.is_none());
+    gradual.retain(|one| {
+        let of_place = open().filter(|other| *other.caller.as_ref().unwrap_or(&other.function) == one.function);
+        of_place.map(|other| other.cost).sum::<f64>() < one.cost / 2.0
+    });
+    found.append(&mut gradual);
+    Ok(found)
+}
+
+async fn of_shares<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    notices: &mut Vec<Detected>,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
     if fleet.runs.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE {
@@ -198,6 +247,7 @@ async fn of_rate<H: History>(
     let deploys = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
+    *notices = notices_of_shares(reader, fleet, &grid, &found).await?;
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);

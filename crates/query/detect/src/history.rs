@@ -151,6 +151,19 @@ pub struct ValueMeaning {
     pub unit_seconds: Option<f64>,
     /// The size of the unit, if the values are bytes.
     pub unit_bytes: Option<f64>,
-    /// The values are times of waiting for locks, which are compared as amounts.
-    pub is_lock_time: bool,
+    pub method: RateMethod,
+    /// A share counts only if it adds this part to the cost of an instance.
+    pub min_change: f64,
+}
+
+/// What the search in a rate compares.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum RateMethod {
+    /// The shares of functions, which do not depend on the load.
+    #[default]
+    Shares,
+    /// The amounts of places, at the times at which the total rises.
+    Locks,
+    /// The amounts of places at all times, because idle threads can have most of the total.
+    Waits,
 }

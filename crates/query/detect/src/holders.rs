@@ -78,6 +78,10 @@ impl Holders {
         self.own_code.contains(function)
     }
 
+    pub(crate) fn has_own_code(&self) -> bool {
+        !self.own_code.is_empty()
+    }
+
     pub(crate) fn amount(&self, function: &str) -> f64 {
         self.amounts.get(function).map_or(0.0, |parts| parts.values().sum())
     }

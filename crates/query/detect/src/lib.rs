@@ -10,11 +10,12 @@
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
 //! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
 //!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
-//! - `locks` finds longer waiting for locks. `holders` names the functions of leaks and locks.
+//! - `amounts` finds places that wait much longer, short episodes and a slow creep. `holders` names its places and those of leaks.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
 mod affected;
 mod allocations;
+mod amounts;
 mod canary;
 mod cell;
 mod contrast;
@@ -31,7 +32,6 @@ mod holders;
 mod leaks;
 mod levels;
 mod lives;
-mod locks;
 mod onset;
 mod place;
 mod ramp;
@@ -51,7 +51,9 @@ pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
 pub use fleet::{Rollout, rollouts};
 pub use growth_report::growth_report;
-pub use history::{History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning, VersionSeries};
+pub use history::{
+    History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, RateMethod, ValueMeaning, VersionSeries,
+};
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
 

@@ -12,7 +12,7 @@ use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::lives::MIN_LIFE;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{HOUR, MINUTE, canary, locks};
+use crate::{HOUR, MINUTE, amounts, canary};
 
 /// The time that is read, and at least that of some profiles: two show that a version has ended, and the last can be missing.
 const RECENT: i64 = 15 * MINUTE;
@@ -56,7 +56,7 @@ pub async fn recheck<H: History>(
     if let Some(waiting) = known.waiting {
         // A finding without a version can be in another run than the newest.
         let found_in = running.iter().copied().find(|run| is_version(run, &known.regressed.version)).unwrap_or(*run);
-        let holds = locks::still_waits(history, &fleet, found_in, known, waiting).await?;
+        let holds = amounts::still_waits(history, measure.method, &fleet, found_in, known, waiting).await?;
         return Ok(if holds { Recheck::Holds } else { Recheck::Ended });
     }
     if known.function == ALL_FUNCTIONS {

@@ -4,14 +4,15 @@ use flamestore_model::QuantityKind;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::amounts::{episodes, locks};
 use crate::cell::{Cell, Key};
 use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
 use crate::fleet::{Fleet, floor_to};
-use crate::history::{History, HistoryScope, ValueMeaning, VersionSeries, highest};
+use crate::history::{History, HistoryScope, RateMethod, ValueMeaning, VersionSeries, highest};
 use crate::lives::fast_growth;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{DAY, HOUR, MINUTE, canary, deploys, locks, steps};
+use crate::{DAY, HOUR, MINUTE, canary, deploys, steps};
 
 /// A comparison of a new version with the old one.
 struct Look {
@@ -61,8 +62,10 @@ pub struct Screen {
     /// The lowest level of the mean instance since the last analysis, and that of the largest.
     level: u64,
     largest_level: u64,
-    /// The lowest lasting wait for locks since it last rose.
+    /// The lowest lasting wait for locks since it last rose. For other waiting, the total of the last window.
     waiting: u64,
+    /// Some function waited longer in the last window than in the one before.
+    has_waiting_risen: bool,
     /// The time and the level from which an instance has grown fast without a break. An analysis moves the time forward.
     fast_from: Option<(i64, u64)>,
 }
@@ -122,7 +125,10 @@ impl Screen {
         }
         let may_ask = until_ms - self.analysed_ms >= PAUSE;
         let is_due = match measure.quantity {
-            QuantityKind::Rate if measure.is_lock_time => next.waits_longer(&fleet, measure),
+            QuantityKind::Rate if measure.method == RateMethod::Locks => next.waits_longer(&fleet, measure),
+            QuantityKind::Rate if measure.method == RateMethod::Waits => {
+                next.look_at_amounts(history, measure, &fleet, until_ms).await?
+            }
             QuantityKind::Rate => {
                 next.note_versions(&fleet);
                 let is_slower = next.look_at_versions(history, measure, &fleet, until_ms).await?;
@@ -182,7 +188,8 @@ impl Screen {
             let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR, until_ms);
             let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
             let [before, after] = &cells_of(history, measure, &[before, after]).await?[..] else { continue };
-            let has_risen = |(key, _)| has_risen(before, after, key, LOOKS[looks - 1].min_change);
+            let min_change = LOOKS[looks - 1].min_change.max(measure.min_change);
+            let has_risen = |(key, _)| has_risen(before, after, key, min_change);
             // The full analysis also finds a baseline beyond a long gap.
             is_slower |=
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
@@ -224,24 +231,15 @@ impl Screen {
         // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
         let earlier = HistoryScope::all(until_ms - 2 * HOUR - WINDOW, until_ms - HOUR - WINDOW);
         let earlier = cell_of(history, measure, earlier).await?;
-        Ok(risen.into_iter().any(|key| has_risen(&earlier, &cell, key, MIN_CHANGE)))
+        Ok(risen.into_iter().any(|key| has_risen(&earlier, &cell, key, MIN_CHANGE.max(measure.min_change))))
     }
 
     /// Updates the usual shares. Returns the functions that have been above them for long enough.
     fn note_shares(&mut self, cell: &Cell) -> Vec<Key> {
-        let mut shares: Vec<(Key, f64)> = cell.shares().filter(|(key, _)| key.is_total()).collect();
-        shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
-        // Of a chain of functions with the same stacks, one is enough.
-        shares.dedup_by(|(_, a), (_, b)| a == b);
-        shares.truncate(MAX_FUNCTIONS);
-        // A function that is not remembered had at most the smallest remembered share.
-        let is_full = self.functions.len() == MAX_FUNCTIONS;
-        let floor =
-            self.functions.iter().map(|Usual(_, share, ..)| *share).min().map(|least| if is_full { least } else { 0 });
-        let stored = |share: f64| (share / UNIT).round() as u16;
+        let floor = self.share_of_unknown();
         let mut risen = Vec::new();
         let update = |(key, share): (Key, f64)| {
-            let hash = (key.0 >> 32) as u32;
+            let hash = hash_of(key);
             let unknown = Usual(hash, floor.unwrap_or(stored(share)), 0, 0);
             let known = self.functions.iter().find(|Usual(other, ..)| *other == hash).copied();
             let Usual(_, usual, deviation, above) = known.unwrap_or(unknown);
@@ -251,6 +249,8 @@ impl Screen {
             let is_above = share - usual >= (MIN_SCORE * deviation).max(MIN_CHANGE)
                 && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE;
             if is_above && above + 1 < LASTING {
+                // The first window can have too little of an episode for its analysis.
+                risen.extend((above < 2 && share - usual >= episodes::MIN_SHARE).then_some(key));
                 Usual(hash, stored(usual), stored(deviation), above + 1)
             } else if is_above || known.is_none() {
                 if is_above {
@@ -262,8 +262,52 @@ impl Screen {
                 Usual(hash, stored(usual + 2.0 * WEIGHT * (share - usual)), stored(deviation), 0)
             }
         };
-        self.functions = shares.into_iter().map(update).collect();
+        self.functions = largest_functions(cell).into_iter().map(update).collect();
         risen
+    }
+
+    /// Returns the most that a function had if it is not remembered.
+    fn share_of_unknown(&self) -> Option<u16> {
+        let least = self.functions.iter().map(|Usual(_, share, ..)| *share).min()?;
+        Some(if self.functions.len() == MAX_FUNCTIONS { least } else { 0 })
+    }
+
+    /// Returns whether a function waits much longer than in the window before. It says so once more for the next window,
+    /// because the rise may be too young for its analysis.
+    async fn look_at_amounts<H: History>(
+        &mut self,
+        history: &H,
+        measure: ValueMeaning,
+        fleet: &Fleet,
+        until_ms: i64,
+    ) -> Result<bool, H::Error> {
+        let until_ms = floor_to(until_ms, MINUTE);
+        if until_ms - self.read_ms < WINDOW - MINUTE {
+            return Ok(false);
+        }
+        let cell = cell_of(history, measure, HistoryScope::all(until_ms - WINDOW, until_ms)).await?;
+        let total = fleet.load(&fleet.whole, until_ms - WINDOW, until_ms).per_instance();
+        let old_total = self.waiting as f64;
+        let has_risen = |old_share: f64, share: f64| {
+            let [before, after] = [old_share * old_total, share * total];
+            after >= episodes::MIN_FACTOR_OF_PART * before && after - before >= episodes::min_waiting(measure) / 2.0
+        };
+        let functions = largest_functions(&cell);
+        let floor = self.share_of_unknown();
+        let may_have_risen = |(key, share): &(Key, f64)| {
+            let known = self.functions.iter().find(|Usual(hash, ..)| *hash == hash_of(*key));
+            known.map(|Usual(_, old, ..)| *old).or(floor).is_some_and(|old| has_risen(f64::from(old) * UNIT, *share))
+        };
+        let mut is_longer = functions.iter().any(may_have_risen);
+        if is_longer {
+            // The share of a function that was not remembered is a guess.
+            let earlier = cell_of(history, measure, HistoryScope::all(self.read_ms - WINDOW, self.read_ms)).await?;
+            is_longer = functions.iter().any(|(key, share)| has_risen(earlier.share(&[*key]).value, *share));
+        }
+        self.functions = functions.into_iter().map(|(key, share)| Usual(hash_of(key), stored(share), 0, 0)).collect();
+        self.waiting = total as u64;
+        self.read_ms = until_ms;
+        Ok(std::mem::replace(&mut self.has_waiting_risen, is_longer) || is_longer)
     }
 
     fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
@@ -286,6 +330,23 @@ impl Screen {
         self.waiting = if is_longer { total as u64 } else { self.waiting.min(total as u64) };
         is_longer
     }
+}
+
+fn largest_functions(cell: &Cell) -> Vec<(Key, f64)> {
+    let mut shares: Vec<(Key, f64)> = cell.shares().filter(|(key, _)| key.is_total()).collect();
+    shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+    // Of a chain of functions with the same stacks, one is enough.
+    shares.dedup_by(|(_, a), (_, b)| a == b);
+    shares.truncate(MAX_FUNCTIONS);
+    shares
+}
+
+fn hash_of(key: Key) -> u32 {
+    (key.0 >> 32) as u32
+}
+
+fn stored(share: f64) -> u16 {
+    (share / UNIT).round() as u16
 }
 
 /// Returns the level of the largest instance at each time. A leak in one of many hardly moves their mean.

@@ -20,6 +20,12 @@ pub struct RegressionReport {
     pub lock_regressions: Vec<Regression>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_services: Vec<ServiceCheck>,
+    /// See [`Regression::is_notice`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notices: Vec<Regression>,
+    /// The profile types that can only have notices.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub notice_services: Vec<ServiceCheck>,
     pub deploys: Vec<DeployMark>,
     /// Whether regressions may be missing because data could not be read, or because the time ran out.
     pub partial: bool,
@@ -30,8 +36,22 @@ impl RegressionReport {
     pub fn extend(&mut self, other: RegressionReport) {
         self.regressions.extend(other.regressions);
         self.services.extend(other.services);
+        self.notices.extend(other.notices);
+        self.notice_services.extend(other.notice_services);
         self.deploys.extend(other.deploys);
         self.partial |= other.partial;
+    }
+
+    /// Makes notices of all its entries.
+    pub fn into_notices(mut self) -> RegressionReport {
+        self.notices.extend(self.regressions.drain(..).map(|one| Regression { is_notice: true, ..one }));
+        self.notice_services.append(&mut self.services);
+        self
+    }
+
+    pub fn remove_echoes(&mut self) {
+        let all = [&self.regressions[..], &self.notices].concat();
+        self.notices.retain(|one| !all.iter().any(|other| one.is_echo_of(other)));
     }
 
     /// Gates fail on any entry of `regressions`, so locks stay there only if nothing else was examined.
@@ -47,24 +67,22 @@ impl RegressionReport {
         self.services.iter().chain(&self.lock_services).any(|check| is_id_of_lock_time(&check.profile_type))
     }
 
-    /// Lists the locks with the other entries again.
-    pub fn with_locks(mut self) -> RegressionReport {
+    /// Lists the locks and the notices with the other entries, for people.
+    pub fn in_one_list(mut self) -> RegressionReport {
         self.regressions.append(&mut self.lock_regressions);
+        self.regressions.append(&mut self.notices);
         self.services.append(&mut self.lock_services);
+        self.services.append(&mut self.notice_services);
         self
     }
 
     /// Sorts regressions by cost, services by name and deploys by time.
     pub fn sort(&mut self) {
         self.regressions.sort_by(Regression::cmp_by_cost);
-        self.services.sort_by(|a, b| {
-            (&a.service, &a.container, &a.workload, &a.profile_type).cmp(&(
-                &b.service,
-                &b.container,
-                &b.workload,
-                &b.profile_type,
-            ))
-        });
+        self.notices.sort_by(Regression::cmp_by_cost);
+        for checks in [&mut self.services, &mut self.notice_services] {
+            checks.sort_by(|a, b| a.subject().cmp(&b.subject()));
+        }
         self.deploys.sort_by(|a, b| (a.time_ms, &a.service, &a.workload).cmp(&(b.time_ms, &b.service, &b.workload)));
     }
 }
@@ -97,6 +115,8 @@ pub const ALL_FUNCTIONS: &str = "(all functions)";
 pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. It also misses one \
     that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost \
     while each instance got less load. A comparison shows those.";
+/// The estimated start of one regression can differ by this much between analyses.
+pub const SAME_START_MS: u64 = 30 * 60_000;
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.
@@ -111,6 +131,10 @@ pub struct Regression {
     #[serde(default)]
     pub group: String,
     pub kind: RegressionKind,
+    /// A notice is listed, but alerts or fails a gate only on request. It is about another measure than CPU time, memory in use
+    /// and locks, or it is too young, too short or too gradual for a regression.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_notice: bool,
     pub service: String,
     /// Set if the service has several containers, each of which is examined alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -151,7 +175,7 @@ pub struct Regression {
     /// The growth in one instance, in `cost_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth_per_hour: Option<f64>,
-    /// Set for a lock, whose shares say little. It is in `cost_unit`.
+    /// Set for waiting, whose shares say little. It is in `cost_unit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
     /// The function of a library that the own code calls, if it has most of the change.
@@ -177,7 +201,7 @@ pub struct RuntimeEffect {
     pub cost: f64,
 }
 
-/// The waiting of a function for locks in a second, in all affected instances together.
+/// The waiting of a function in a second, in all affected instances together.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub struct Waiting {
     pub before: f64,
@@ -188,6 +212,19 @@ impl Regression {
     /// Such a finding alerts, or fails a gate, only on request.
     pub fn is_about_lock(&self) -> bool {
         is_id_of_lock_time(&self.profile_type)
+    }
+
+    /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the
+    /// one that is listed first stays.
+    pub fn is_echo_of(&self, other: &Regression) -> bool {
+        let place = |one: &Regression| one.caller.clone().unwrap_or_else(|| one.function.clone());
+        let has_same_deploy = self.version.is_some() && self.version == other.version;
+        self.is_notice
+            && (!other.is_notice || other.cmp_by_cost(self).is_lt())
+            && (&self.service, &self.container, &self.workload) == (&other.service, &other.container, &other.workload)
+            && (self.state == RegressionState::Resolved) == (other.state == RegressionState::Resolved)
+            && (has_same_deploy || self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS)
+            && place(self) == place(other)
     }
 
     /// Returns the workload, unless the service is named after it.
@@ -270,6 +307,10 @@ pub struct ServiceCheck {
 }
 
 impl ServiceCheck {
+    fn subject(&self) -> (&str, Option<&str>, Option<&str>, &str) {
+        (&self.service, self.container.as_deref(), self.workload.as_deref(), &self.profile_type)
+    }
+
     /// See [`Regression::program_name`].
     pub fn program_name(&self) -> String {
         program_name(&self.service, self.workload.as_deref())

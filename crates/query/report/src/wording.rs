@@ -1,11 +1,16 @@
 //! The words for findings, so that the API, MCP and flamectl agree.
 
+use std::collections::BTreeSet;
+
 use chrono::DateTime;
-use flamestore_model::meaning::table::WALL_TIME;
+use flamestore_model::meaning::Meaning;
+use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
-use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionState, RuntimeEffect};
+use crate::regressions::{
+    ALL_FUNCTIONS, BYTES, CORES, CheckStatus, Regression, RegressionReport, RegressionState, RuntimeEffect,
+};
 
 impl RegressionState {
     pub fn word(self) -> &'static str {
@@ -23,7 +28,7 @@ impl Regression {
         format!("+{}", crate::costs::amount(value, &self.cost_unit))
     }
 
-    /// Returns the amounts before and after, which a table shows for a lock in place of its shares.
+    /// Returns the amounts before and after, which a table shows for waiting in place of its shares.
     pub fn waiting_cells(&self) -> Option<[String; 2]> {
         self.waiting.map(|it| [it.before, it.after].map(|value| crate::costs::amount(value, &self.cost_unit)))
     }
@@ -47,7 +52,9 @@ impl Regression {
         let effects = self.effects.iter().map(|it| format!("{} {}", it.work.words(), self.increase(it.cost)));
         let mut all: Vec<String> = caller.chain(work).chain(load).chain(effects).collect();
         if self.waiting.is_some() {
-            all.push("waits for a lock".to_owned());
+            all.push(if self.is_about_lock() { "waits for a lock" } else { "waits longer" }.to_owned());
+        } else if self.is_notice && self.cost_unit != CORES {
+            all.push(measure_name(&self.profile_type));
         }
         let instances = self.instance_names.join(", ");
         match (&self.endpoint, instances.is_empty()) {
@@ -58,6 +65,24 @@ impl Regression {
         }
         if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
+}
+
+impl RegressionReport {
+    /// Says which measures were examined, for a report [in one list](RegressionReport::in_one_list).
+    pub fn examined_measures(&self) -> String {
+        let examined = self.services.iter().filter(|check| check.status == CheckStatus::Examined);
+        let measures = BTreeSet::from_iter(examined.clone().map(|check| measure_name(&check.profile_type)));
+        let services = BTreeSet::from_iter(examined.map(|check| &check.service)).len();
+        let noun = if services == 1 { "service" } else { "services" };
+        format!("Examined in {services} {noun}: {}.", Vec::from_iter(measures).join(", "))
+    }
+}
+
+/// Returns the title of a profile type, or else its sample type.
+fn measure_name(id: &str) -> String {
+    let Ok(profile_type) = ProfileType::parse(id) else { return id.to_owned() };
+    let title = Meaning::of(&profile_type).map(|meaning| meaning.title).filter(|title| !title.is_empty());
+    title.map_or(profile_type.sample_type, str::to_owned)
 }
 
 /// Returns the id of a regression.
@@ -117,6 +142,8 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
         (Gauge::Cores(_), _) => "CPU",
         (Gauge::Level(Measure::Bytes(_)), _) => "memory in use",
         _ if WALL_TIME.includes(profile_type) => "wall time",
+        _ if ALLOCATED_BYTES.includes(profile_type) => "allocated memory",
+        _ if GOROUTINES.includes(profile_type) => "the number of goroutines",
         (_, other) => other,
     };
     let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
@@ -126,7 +153,8 @@ pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
             format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
         }
         _ if let Some(waiting) = regression.waiting => format!(
-            "waiting for a lock in {function}{called} grew from {} to {}",
+            "waiting{} in {function}{called} grew from {} to {}",
+            if regression.is_about_lock() { " for a lock" } else { "" },
             amount(waiting.before),
             amount(waiting.after)
         ),
@@ -240,6 +268,20 @@ mod tests {
         let [before, after] = [0.8, 1.0].map(|share| ShareEstimate { share, error: 0.0 });
         let text = sentence(Regression { function: ALL_FUNCTIONS.into(), before, after, ..slower() });
         assert!(text.contains("25 % more CPU than those beside it") && text.contains("more load"), "{text}");
+    }
+
+    #[test]
+    fn a_notice_that_repeats_a_finding_in_another_measure_is_removed() {
+        let of_cpu = Regression { caller: Some("main.save".into()), ..slower() };
+        let wall = |function: &str| Regression {
+            profile_type: "wall:wall:nanoseconds:wall:nanoseconds".into(),
+            function: function.into(),
+            ..slower()
+        };
+        let of_wall = RegressionReport { regressions: vec![wall("main.save"), wall("main.pay")], ..Default::default() };
+        let mut report = RegressionReport { regressions: vec![of_cpu], ..of_wall.into_notices() };
+        report.remove_echoes();
+        assert_eq!(report.notices, [Regression { is_notice: true, ..wall("main.pay") }]);
     }
 
     #[test]

@@ -19,17 +19,21 @@ pub(super) struct Gate<'a> {
     pub(super) version: Option<&'a str>,
     pub(super) min_duration: Duration,
     pub(super) counts_locks: bool,
+    pub(super) counts_notices: bool,
 }
 
 impl Gate<'_> {
     /// Passes only if there is enough data, and no regression in it. The report has only the selected regressions.
     pub(super) fn judge(&self, report: &RegressionReport) -> Result<(), Failure> {
         let locks: &[Regression] = if self.counts_locks { &report.lock_regressions } else { &[] };
-        if let Some(regression) = report.regressions.iter().chain(locks).find(|one| self.counts(one, report)) {
+        let notices: &[Regression] = if self.counts_notices { &report.notices } else { &[] };
+        let mut all = report.regressions.iter().chain(locks).chain(notices);
+        if let Some(regression) = all.find(|one| self.counts(one, report)) {
             return Err(Failure::new(Exit::Tripped, plain(&regression.summary)));
         }
         complete(report)?;
-        if self.counts_locks && report.lock_services.iter().any(is_incomplete) {
+        let lacks_locks = self.counts_locks && report.lock_services.iter().any(is_incomplete);
+        if lacks_locks || (self.counts_notices && report.notice_services.iter().any(is_incomplete)) {
             return Err(partial(report));
         }
         self.enough(report)
@@ -38,7 +42,7 @@ impl Gate<'_> {
 
     /// A version stays slow after its rollback. A regression in partial data may be none.
     fn counts(&self, regression: &Regression, report: &RegressionReport) -> bool {
-        let is_doubtful = report.services.iter().chain(&report.lock_services).any(|check| {
+        let is_doubtful = all_checks(report).any(|check| {
             (&check.service, &check.profile_type) == (&regression.service, &regression.profile_type)
                 && check.workload == regression.workload
                 && check.status == CheckStatus::Partial
@@ -120,12 +124,16 @@ pub(super) fn complete(report: &RegressionReport) -> Result<(), Failure> {
     if report.partial { Err(partial(report)) } else { Ok(()) }
 }
 
+fn all_checks(report: &RegressionReport) -> impl Iterator<Item = &ServiceCheck> {
+    report.services.iter().chain(&report.lock_services).chain(&report.notice_services)
+}
+
 fn is_incomplete(check: &ServiceCheck) -> bool {
     matches!(check.status, CheckStatus::Partial | CheckStatus::Skipped)
 }
 
 fn partial(report: &RegressionReport) -> Failure {
-    let missed = report.services.iter().chain(&report.lock_services).find(|check| is_incomplete(check));
+    let missed = all_checks(report).find(|check| is_incomplete(check));
     let why = missed.and_then(|check| Some(format!("{}: {}", check.program_name(), check.reason.as_ref()?)));
     let why = why.unwrap_or_else(|| "the server could not read all profiles".to_owned());
     Failure::new(Exit::Partial, format!("the answer is partial: {}", plain(&why)))
@@ -158,7 +166,7 @@ mod tests {
             partial: statuses.iter().any(|status| matches!(status, CheckStatus::Partial | CheckStatus::Skipped)),
             ..RegressionReport::default()
         };
-        Gate { version: None, min_duration: Duration::ZERO, counts_locks: false }
+        Gate { version: None, min_duration: Duration::ZERO, counts_locks: false, counts_notices: false }
             .judge(&report)
             .map_or_else(|f| f.exit, |()| Exit::Done)
     }
@@ -176,7 +184,8 @@ mod tests {
             ..RegressionReport::default()
         };
         report.set_locks_apart();
-        let gate = |counts_locks| Gate { version: None, min_duration: Duration::ZERO, counts_locks };
+        let gate =
+            |counts_locks| Gate { version: None, min_duration: Duration::ZERO, counts_locks, counts_notices: false };
         assert!(gate(false).judge(&report).is_ok());
         assert_eq!(gate(true).judge(&report).unwrap_err().exit, Exit::Tripped);
         report.lock_regressions.clear();

@@ -31,6 +31,7 @@ pub(super) fn write(
         let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
         writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
         if is_examined {
+            writeln!(out, "{}", paint.faint(&plain(&report.examined_measures())))?;
             writeln!(out, "{}", paint.faint(LIMITS_OF_SEARCH))?;
         }
     } else {

@@ -37,7 +37,9 @@ export interface Regression extends Place {
   function: string;
   /** The part of the service that was judged alone. */
   workload: string;
-  /** Of a lock: the threads that wait in the function, in all instances. */
+  /** It is listed, but raises no alert. */
+  isNotice: boolean;
+  /** The threads that wait in the function, in all instances. */
   waiting: { before: number; after: number } | undefined;
   /** The work of the runtime that takes more time, if nothing else does. */
   runtimeWork: string;
@@ -136,6 +138,7 @@ function readRegression(value: unknown): Regression {
     function: string(r.function),
     ...readPlace(value),
     workload: string(r.workload),
+    isNotice: r.isNotice === true,
     waiting: r.waiting
       ? { before: number(fields(r.waiting).before), after: number(fields(r.waiting).after) }
       : undefined,
@@ -196,14 +199,15 @@ export class Regressions {
       notJudged: number(services.notJudged),
       notJudgedNames: list(services.notJudgedNames, string),
       advice: answer.advice ? readAdvice(answer.advice) : undefined,
-      regressions: list(answer.regressions, readRegression),
+      regressions: [answer.regressions, answer.notices].flatMap((one) => list(one, readRegression)),
     };
   }
 
   /** Analyses the profiles of each service that `query` selects, which takes a while. */
   async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
     const answer = await this.ask('regressions', query, period, signal);
-    const regressions = [...list(answer.regressions, readRegression), ...list(answer.lockRegressions, readRegression)];
+    const lists = [answer.regressions, answer.lockRegressions, answer.notices];
+    const regressions = lists.flatMap((one) => list(one, readRegression));
     return { regressions, checks: list(answer.services, readCheck), lockChecks: list(answer.lockServices, readCheck) };
   }
 

@@ -1,6 +1,7 @@
 import { describePlace } from '../api/place';
 import { ALL_FUNCTIONS, ownFunction, type Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
+import { shortTypeOf } from '../query/profile-type';
 import { formatMoment, type Period } from '../query/time';
 import { columnUnit, formatChange, formatShare, formatSides, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
@@ -28,6 +29,12 @@ export function formatAffected({ instances: { affected, total } }: Regression): 
 export function describeCause({ kind, version, previousVersion, growthPerHour, unit }: Regression): string {
   if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
   return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)}/h per instance` : 'without a deploy';
+}
+
+/** A JVM reports the locks of `java.util.concurrent` in its block profile. */
+export function describeWaiting({ type }: Regression): string {
+  const isLock = shortTypeOf(type) === 'mutex' || type.storedId.endsWith(':block:count');
+  return isLock ? 'waits longer for a lock' : 'waits longer';
 }
 
 const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
@@ -69,7 +76,7 @@ export function RegressionRow({ regression, listed, above, period }: Props) {
   const { waiting, since, state } = regression;
   const cause = describeCause(regression);
   const notes = [
-    ...(waiting ? ['waits longer for a lock'] : []),
+    ...(waiting ? [describeWaiting(regression)] : []),
     ...describePlace(regression.function, regression, shortName),
     ...notesOf(regression),
   ];

@@ -6,7 +6,7 @@ import { FunctionTimeline } from '../components/function-timeline';
 import { LinesCard } from '../components/line-costs';
 import { Answer } from '../components/notices';
 import { AcceptButton, RegressionFacts } from '../components/regression-facts';
-import { subjectOf } from '../components/regression-row';
+import { describeWaiting, subjectOf } from '../components/regression-row';
 import { StackFilters } from '../components/stack-filters';
 import { shortName } from '../flame/names';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
@@ -29,9 +29,10 @@ function timelineRange({ since, ended }: Regression, { ranged, period }: Wanted)
   return readSegments(location.value.params.get('within'))[0] ?? grid(since - Math.max(HOUR, end - since), end);
 }
 
-function verbOf({ kind, waiting, type }: Regression): string {
+function verbOf(regression: Regression): string {
+  const { kind, waiting, type } = regression;
   if (kind === 'growth') return 'keeps growing';
-  if (waiting) return 'waits longer for a lock';
+  if (waiting) return describeWaiting(regression);
   return type.cumulative ? 'costs more' : 'grew';
 }
 

@@ -83,6 +83,7 @@ export function regressionAddress(one: Regression, period?: Period): string {
     since: String(one.since),
     version: one.version,
     workload: one.workload,
+    notice: one.isNotice ? '1' : '',
     ...(period && { from: String(period.start), until: String(period.end) }),
     tenant: params.get('tenant'),
     utc: params.get('utc'),
@@ -113,7 +114,12 @@ export function readWanted(): Wanted {
     version: text('version'),
     workload: text('workload'),
     since,
-    query: writeQuery({ type, service, matchers: readQuery(params.get('query')).matchers }),
+    // A query that names a type makes it the main measure, which has other rules.
+    query: writeQuery({
+      type: params.has('notice') ? '' : type,
+      service,
+      matchers: readQuery(params.get('query')).matchers,
+    }),
     period: { start: time('from') || Math.min(end - MINUTE, (since || end) - HOUR), end },
     ranged: time('until') > 0,
   };

@@ -45,6 +45,8 @@ section! {
             ours("regressions.evaluation_interval", "regressions.evaluation-interval"), second_to_hour;
         /// Findings about waiting for locks also become alerts and metrics. Otherwise they are only listed.
         alert_on_locks: bool = "false", ours("regressions.alert_on_locks", "regressions.alert-on-locks");
+        /// Notices also become alerts and metrics: findings about waiting, allocations and goroutines, and young episodes.
+        alert_on_notices: bool = "false", ours("regressions.alert_on_notices", "regressions.alert-on-notices");
         /// Alertmanagers that each get all findings, such as `http://alertmanager:9093`. A URL may have a user and a
         /// password.
         alertmanager_urls: Vec<Secret> = "", ours("regressions.alertmanager_urls", "regressions.alertmanager-urls");

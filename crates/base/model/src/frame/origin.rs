@@ -115,6 +115,10 @@ impl Frame<'_> {
         if library.split_once('/').is_some_and(|(host, _)| host.contains('.')) {
             kind = frame.kind_of_go_module(&library, kind, own.service);
         }
+        let is_installed = kind == Dependency && (file.contains("-packages") || file.contains("node_modules"));
+        if is_installed && self.program.is_some_and(|program| program.is_installed_application(&library, own.service)) {
+            kind = Own;
+        }
         CodeOrigin { kind: own.configured(&library, kind), library }
     }
 
@@ -502,6 +506,21 @@ mod tests {
             wrong.extend(((&*found.library, found.kind.words()) != (library, kind)).then_some((name, found)));
         }
         assert_eq!(wrong, []);
+    }
+
+    #[test]
+    fn an_installed_package_is_own_code_if_it_is_the_only_application() {
+        let kind = |package: &str, other_file: &str, service: &str| {
+            let file = format!("/venv/lib/python3.12/site-packages/{package}/auth.py");
+            let frames = [file.as_str(), other_file].map(|file| Frame { name: "f", file, ..Frame::default() });
+            let program = ProfiledProgram::of(frames.map(|frame| (frame, 0)));
+            Frame { program: Some(&program), ..frames[0] }.origin(OwnCode { prefixes: &[], service }).kind
+        };
+        assert_eq!(kind("web_shop", "", "prod/web-shop"), Own);
+        assert_eq!(kind("shop", "/venv/lib/python3.12/site-packages/shop/__main__.py", "api"), Own);
+        assert_eq!(kind("shop", "", "api"), Dependency);
+        assert_eq!(kind("shop", "/app/plugins/audit.py", "shop"), Dependency);
+        assert_eq!(kind("gunicorn", "", "gunicorn"), Dependency);
     }
 
     fn jvm_program() -> ProfiledProgram {

@@ -1,9 +1,9 @@
-//! Detects the runtime, the main module and the bundles of a program from all frames of its profile.
+//! Detects the runtime, the main module or package and the bundles of a program from all frames of its profile.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::known::{has, has_start_of};
-use super::languages::{CODE_HOSTS, go, is_installed_go, leading};
+use super::known::{PYTHON_COMMON, has, has_start_of};
+use super::languages::{CODE_HOSTS, go, is_installed_go, javascript, leading, python};
 use super::origin::{CodeKind, Frame};
 use super::position::NamedPosition;
 
@@ -28,6 +28,10 @@ pub struct ProfiledProgram {
     go_modules: BTreeSet<String>,
     /// Some path of a module has a version. Builds of Linux distributions have none.
     has_go_versions: bool,
+    /// Some file of Python or JavaScript is own code by its path.
+    has_own_script: bool,
+    /// The installed package that `python -m` has started.
+    started_package: String,
 }
 
 impl ProfiledProgram {
@@ -40,6 +44,7 @@ impl ProfiledProgram {
                 program.add_go(name, file);
                 continue;
             }
+            program.add_script(file);
             program.is_jvm |= reveals_jvm(name);
             program.is_node |= file.starts_with("node:") || name.contains("node:internal/");
             let Some((script, line)) = place_in_script(name, file, line) else { continue };
@@ -51,6 +56,30 @@ impl ProfiledProgram {
             }
         }
         program
+    }
+
+    fn add_script(&mut self, file: &str) {
+        if self.has_own_script {
+            return;
+        }
+        let found = match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
+            "py" => python(&file.replace('\\', "/")),
+            "js" | "mjs" | "cjs" | "ts" => javascript(&file.replace('\\', "/")),
+            _ => return,
+        };
+        self.has_own_script = found.kind == CodeKind::Own;
+        if found.kind == CodeKind::Dependency && file.ends_with("__main__.py") {
+            self.started_package = found.library;
+        }
+    }
+
+    /// Returns whether an installed package is the application: the program has no other own code, and the package was started
+    /// or has the name of the service. A well-known one is a server or a framework.
+    pub(super) fn is_installed_application(&self, package: &str, service: &str) -> bool {
+        let plain = |name: &str| name.rsplit('/').next().unwrap_or_default().to_lowercase().replace('_', "-");
+        !self.has_own_script
+            && (package == self.started_package || plain(package) == plain(service))
+            && !has(PYTHON_COMMON, package)
     }
 
     fn add_go(&mut self, name: &str, file: &str) {

@@ -199,8 +199,8 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. Levels and locks count
-    /// only for a service without other rates, because they need no samples.
+    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. Levels, locks and
+    /// further measures count only for a service without other rates.
     fn watched(
         &self,
         screens: &Screens,
@@ -208,7 +208,8 @@ impl<'a> Evaluation<'a> {
         known: &[Tracked],
     ) -> WatchedServices {
         let is_rate = |subject: &Subject| {
-            QuantityKind::of(&subject.profile_type) == QuantityKind::Rate && !is_lock_time(&subject.profile_type)
+            let is_main = !subject.is_further_measure && !is_lock_time(&subject.profile_type);
+            is_main && QuantityKind::of(&subject.profile_type) == QuantityKind::Rate
         };
         let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
         let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
@@ -316,7 +317,9 @@ impl<'a> Evaluation<'a> {
                 subjects.len()
             );
             self.failure.get_or_insert(Fault::unavailable(message));
-            new.sort_by_cached_key(|key| is_lock_time(&subjects[*key].profile_type));
+            new.sort_by_cached_key(|key| {
+                (subjects[*key].is_further_measure, is_lock_time(&subjects[*key].profile_type))
+            });
             new.truncate(room);
         }
         if new.is_empty() {
@@ -378,10 +381,11 @@ impl<'a> Evaluation<'a> {
     async fn analyse(&self, reason: Due, subject: &Subject) -> Result<Option<Vec<Candidate>>, Fault> {
         self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
         let caller = self.caller();
-        let subject = subject.clone();
         let until_ms = self.until_ms;
-        let mut candidates = caller.run(AnalyseRequest { subject, from_ms: until_ms - ANALYSED_MS, until_ms }).await?;
+        let request = AnalyseRequest { subject: subject.clone(), from_ms: until_ms - ANALYSED_MS, until_ms };
+        let mut candidates = caller.run(request).await?;
         for Candidate { regression, .. } in &mut candidates {
+            regression.is_notice |= subject.is_further_measure;
             regression.link = link(&self.context.config.external_url, regression, &[]);
         }
         if_complete(&caller.report.completeness(), candidates)

@@ -65,9 +65,14 @@ async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault>
 
 /// Returns the response of `/api/v1/regressions/current`.
 async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
-    let Findings { evaluated_at_ms, tracked, services, advice } = stored(context, tenant).await?;
+    let findings = stored(context, tenant).await?;
+    let (notices, tracked): (Vec<_>, Vec<_>) = findings.listed().cloned().partition(|one| one.regression.is_notice);
+    let Findings { evaluated_at_ms, services, advice, .. } = findings;
     let enabled = context.config.regressions.enabled;
     let mut response = json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)});
+    if !notices.is_empty() {
+        response["notices"] = json!(rows(&notices));
+    }
     if let Some(services) = services {
         response["services"] = json!(services);
     }

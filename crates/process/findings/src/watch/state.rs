@@ -1,13 +1,14 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
 //! `docs/reference/findings-format.md` describes the format.
 
+use std::cmp::Ordering;
 use std::sync::Arc;
 
 use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::advice::AdviceReport;
-use flamestore_report::regressions::{Regression, RegressionKind, RegressionState};
+use flamestore_report::regressions::{Regression, RegressionKind, RegressionState, SAME_START_MS};
 use flamestore_report::wording::group;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -17,8 +18,6 @@ const MAX_NAME_BYTES: usize = 256 << 10;
 const KEEP_RESOLVED_MS: i64 = 86_400_000;
 /// A finding expires if no data has confirmed it for this long. Its service was probably shut down.
 const KEEP_UNCONFIRMED_MS: i64 = 7 * 86_400_000;
-/// The estimated start of one regression can differ by this much between evaluations.
-const SAME_START_MS: u64 = 30 * 60_000;
 /// Times that only show progress have this resolution. It bounds the number of writes at short intervals.
 const PROGRESS_MS: u64 = 50_000;
 
@@ -40,6 +39,9 @@ struct StoredFindings {
     /// Versions up to 0.4 would send alerts for these if they were in `findings`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     lock_findings: Vec<Tracked>,
+    /// The same for versions up to 0.5.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    notices: Vec<Tracked>,
     /// Versions up to 0.3 store none.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     services: Option<WatchedServices>,
@@ -50,20 +52,29 @@ struct StoredFindings {
 
 impl From<Findings> for StoredFindings {
     fn from(Findings { evaluated_at_ms, tracked, services, advice }: Findings) -> Self {
-        let (lock_findings, findings) = tracked.into_iter().partition(|one| one.regression.is_about_lock());
-        StoredFindings { evaluated_at_ms, findings, lock_findings, services, advice }
+        let (notices, others): (Vec<_>, Vec<_>) = tracked.into_iter().partition(|one| one.regression.is_notice);
+        let (lock_findings, findings) = others.into_iter().partition(|one| one.regression.is_about_lock());
+        StoredFindings { evaluated_at_ms, findings, lock_findings, notices, services, advice }
     }
 }
 
 impl From<StoredFindings> for Findings {
-    fn from(StoredFindings { evaluated_at_ms, findings, lock_findings, services, advice }: StoredFindings) -> Self {
+    fn from(stored: StoredFindings) -> Self {
+        let StoredFindings { evaluated_at_ms, findings, lock_findings, notices, services, advice } = stored;
         let mut all = Findings { evaluated_at_ms, tracked: findings, services, advice };
-        if !lock_findings.is_empty() {
-            all.tracked.extend(lock_findings);
+        if !lock_findings.is_empty() || !notices.is_empty() {
+            all.tracked.extend(lock_findings.into_iter().chain(notices));
             all.sort();
         }
         all
     }
+}
+
+/// The findings that alert only on request.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct AlsoAlerting {
+    pub locks: bool,
+    pub notices: bool,
 }
 
 /// Tells "no regressions" from "not judged yet".
@@ -258,6 +269,10 @@ fn starts_together(a: &Regression, b: &Regression) -> bool {
     a.since_ms.abs_diff(b.since_ms) <= SAME_START_MS
 }
 
+fn cmp_by_importance(a: &Regression, b: &Regression) -> Ordering {
+    a.is_notice.cmp(&b.is_notice).then_with(|| a.cmp_by_cost(b))
+}
+
 fn progress(known_ms: i64, now_ms: i64) -> i64 {
     if known_ms.abs_diff(now_ms) < PROGRESS_MS { known_ms } else { now_ms }
 }
@@ -284,14 +299,22 @@ impl Findings {
         self.sort();
     }
 
+    /// Returns all but the notices that repeat another finding.
+    pub(super) fn listed(&self) -> impl Iterator<Item = &Tracked> {
+        self.tracked.iter().filter(|one| !self.tracked.iter().any(|other| one.regression.is_echo_of(&other.regression)))
+    }
+
     /// Returns those that become alerts and metrics.
-    pub(super) fn alerting(&self, alert_on_locks: bool) -> Arc<[Tracked]> {
-        self.tracked.iter().filter(|one| alert_on_locks || !one.regression.is_about_lock()).cloned().collect()
+    pub(super) fn alerting(&self, wanted: AlsoAlerting) -> Arc<[Tracked]> {
+        let alerts =
+            |one: &Regression| if one.is_notice { wanted.notices } else { wanted.locks || !one.is_about_lock() };
+        self.listed().filter(|one| alerts(&one.regression)).cloned().collect()
     }
 
     pub(super) fn sort(&mut self) {
         let rank = |known: &Tracked| (!known.is_open(), known.regression.state == RegressionState::Resolved);
-        self.tracked.sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| a.regression.cmp_by_cost(&b.regression)));
+        self.tracked
+            .sort_by(|a, b| rank(a).cmp(&rank(b)).then_with(|| cmp_by_importance(&a.regression, &b.regression)));
     }
 
     fn find(&mut self, id: &str) -> Option<&mut Tracked> {
@@ -300,6 +323,18 @@ impl Findings {
 
     fn note(&mut self, candidate: &Candidate, analysis: &[Candidate], now_ms: i64) {
         let seen = &candidate.regression;
+        let is_related = |known: &Tracked| known.regression.id == seen.id || known.resembles(seen);
+        if seen.is_notice {
+            // It must neither end nor rename a finding that alerts.
+            let is_regression = |known: &Regression| !known.is_notice && known.state != RegressionState::Resolved;
+            if self.tracked.iter().any(|known| is_regression(&known.regression) && is_related(known)) {
+                return;
+            }
+        } else if !has_ended(candidate) {
+            // A young episode has lasted, and now alerts.
+            let is_notice = |known: &Regression| known.is_notice && known.state != RegressionState::Accepted;
+            self.tracked.retain(|known| !(is_notice(&known.regression) && is_related(known)));
+        }
         // A finding that the analysis has under another name takes that name.
         let is_replaced = |known: &Tracked| analysis.iter().all(|other| other.regression.id != known.regression.id);
         let position = self.tracked.iter().position(|known| known.regression.id == seen.id);
@@ -316,12 +351,13 @@ impl Findings {
         }
     }
 
-    /// Drops resolved findings, then accepted ones, then open ones that cost less than `new`. Returns whether it fits.
+    /// Drops resolved findings, then accepted ones, then open ones that matter less than `new`. Returns whether it fits.
     fn make_room(&mut self, new: &Regression) -> bool {
         let name_bytes = |all: &[Tracked]| all.iter().map(|known| known.regression.function.len()).sum::<usize>();
         while self.tracked.len() >= MAX_FINDINGS || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
             self.sort();
-            if self.tracked.pop_if(|last| !last.is_open() || new.cmp_by_cost(&last.regression).is_lt()).is_none() {
+            if self.tracked.pop_if(|last| !last.is_open() || cmp_by_importance(new, &last.regression).is_lt()).is_none()
+            {
                 return false;
             }
         }

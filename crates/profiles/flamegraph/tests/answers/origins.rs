@@ -100,6 +100,19 @@ fn names_without_origins_decide_by_themselves() {
 }
 
 #[test]
+fn an_anonymous_function_is_own_code_only_if_no_own_code_calls_it() {
+    let is_own = |callers: &str| {
+        let tree = folded(&format!("{callers};./server.js:(anonymous:L#25:C#83):25 1")).tree();
+        let tree = tree.with_origins(OwnCode::default());
+        tree.is_own_code(tree.len() as u32) == Some(true)
+    };
+    assert!(!is_own("./server.js:keepReceipt:25"));
+    assert!(!is_own("./server.js:keepReceipt:25;:map:0"));
+    assert!(is_own("./server.js:timing:9;node_modules/koa-compose/index.js:dispatch:35"));
+    assert!(is_own("node:events:emit:471"));
+}
+
+#[test]
 fn functions_keep_the_origins_of_their_lines() {
     let stacks = "get (/app/shop/cart.py:7) 1\nget (/app/shop/cart.py:9) 1";
     let tree = with_origins(&[folded(stacks)], OwnCode::default(), &StackFilter::default()).by_function().unwrap();

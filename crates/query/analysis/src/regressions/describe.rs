@@ -91,7 +91,7 @@ impl StoredHistory<'_> {
                 .waiting
                 .map_or(odds(found.before.share) / odds(found.after.share), |it| it.before / it.after),
             has_endpoints: self.has_endpoints,
-            // The search for locks does not count the affected instances.
+            // The search for waiting does not count the affected instances.
             instance_label: (self.instance_label.as_deref())
                 .filter(|_| found.affected_instances < found.instances || found.waiting.is_some()),
             instances: Sides { before: None, after: None },

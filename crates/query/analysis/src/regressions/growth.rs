@@ -39,7 +39,7 @@ impl Session {
                 ));
             }
             let service = service.unwrap_or_default().to_owned();
-            let subject = Subject { service, container: None, workload: None, profile_type: profile_type.clone() };
+            let subject = Subject::new(&service, profile_type.clone());
             let history = self.history_of_series(&subject, selection.wanted.selector.clone(), &series);
             let from_ms = range.from_nanos / 1_000_000;
             let until_ms = range.to_nanos / 1_000_000;

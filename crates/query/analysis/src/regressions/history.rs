@@ -6,14 +6,15 @@ use std::sync::Arc;
 
 use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
-    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, ValueMeaning,
-    VersionSeries,
+    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, RateMethod,
+    ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
+use flamestore_model::meaning::table::BLOCK_TIME;
 use flamestore_model::measure::Measure;
 use flamestore_model::senders::MarkFinder;
 use flamestore_model::short_types::StoredTypes;
@@ -39,6 +40,8 @@ use crate::session::Session;
 const MAX_VERSIONS: usize = 200;
 /// Maximum number of instances that are read. The largest ones are kept.
 const MAX_INSTANCES: usize = 1_000;
+/// Beside CPU time, a function is listed for its allocations only if it adds this part to them.
+const MIN_FURTHER_CHANGE: f64 = 0.25;
 /// A longer range may start long before the first profile.
 const LONG_RANGE_MS: i64 = 3 * 86_400_000;
 
@@ -231,11 +234,20 @@ impl StoredHistory<'_> {
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
         let measure = Measure::of(&profile_type.sample_unit);
+        let quantity = QuantityKind::of(profile_type);
+        let is_further_rate = self.subject.is_further_measure && quantity == QuantityKind::Rate;
+        let is_further_time = is_further_rate && measure.unit_seconds().is_some();
+        let method = match is_lock_time(profile_type) {
+            true => RateMethod::Locks,
+            false if is_further_time || BLOCK_TIME.includes(profile_type) => RateMethod::Waits,
+            false => RateMethod::Shares,
+        };
         ValueMeaning {
-            quantity: QuantityKind::of(profile_type),
+            quantity,
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
-            is_lock_time: is_lock_time(profile_type),
+            method,
+            min_change: if is_further_rate && method == RateMethod::Shares { MIN_FURTHER_CHANGE } else { 0.0 },
         }
     }
 

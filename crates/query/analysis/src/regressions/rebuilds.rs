@@ -52,6 +52,9 @@ impl StoredHistory<'_> {
         for found in &detection.regressions {
             described.push((found.clone(), self.describe(found, &detection.regressions).await?));
         }
+        for found in &detection.notices {
+            described.push((found.clone(), Regression { is_notice: true, ..self.describe(found, &[]).await? }));
+        }
         Ok((described, detection.sufficiency))
     }
 }

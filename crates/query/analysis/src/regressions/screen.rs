@@ -174,7 +174,8 @@ impl Session {
             self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let (mut found, _) = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
-        found.sort_by_key(|(detected, _)| Reverse(detected.since_ms));
+        // A notice must not hide an open regression of its function.
+        found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
         let mut candidates: Vec<Candidate> = Vec::new();
         for (detected, regression) in found {
             let source =

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::meaning::most_useful;
+use flamestore_model::meaning::table::{ALLOCATED_BYTES, BLOCK_TIME, DELAY, GOROUTINES, OFF_CPU_TIME, WALL_TIME};
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::StoredTypes;
@@ -31,6 +32,9 @@ pub struct Subject {
     #[serde(default)]
     pub workload: Option<String>,
     pub profile_type: ProfileType,
+    /// Its findings are [notices](flamestore_report::regressions::Regression::is_notice).
+    #[serde(default)]
+    pub is_further_measure: bool,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -41,6 +45,16 @@ pub struct Container {
 }
 
 impl Subject {
+    pub fn new(service: &str, profile_type: ProfileType) -> Self {
+        Subject {
+            service: service.to_owned(),
+            container: None,
+            workload: None,
+            profile_type,
+            is_further_measure: false,
+        }
+    }
+
     pub fn check(&self, status: CheckStatus, reason: Option<String>) -> ServiceCheck {
         ServiceCheck {
             service: self.service.clone(),
@@ -86,12 +100,10 @@ impl Caller {
         let subjects = all.by_service().flat_map(|(service, stored)| {
             let usual = usual_types(stored);
             let chosen = if usual.is_empty() && names_type { stored.iter().cloned().collect() } else { usual };
-            chosen.into_iter().map(move |profile_type| Subject {
-                service: service.to_owned(),
-                container: None,
-                workload: None,
-                profile_type,
-            })
+            let mut further = further_types(stored);
+            further.retain(|one| !chosen.contains(one));
+            let as_further = move |one| Subject { is_further_measure: true, ..Subject::new(service, one) };
+            chosen.into_iter().map(move |one| Subject::new(service, one)).chain(further.into_iter().map(as_further))
         });
         self.divide(subjects.collect(), request, USUAL_DURATION_MS).await
     }
@@ -118,7 +130,7 @@ impl Caller {
         let changed = all.by_service().filter(|(service, _)| versions[service].len() > 1);
         let subject = |(service, stored): (&str, &BTreeSet<ProfileType>)| {
             let profile_type = usual_types(stored).into_iter().chain(stored.iter().cloned()).next()?;
-            Some(Subject { service: service.to_owned(), container: None, workload: None, profile_type })
+            Some(Subject::new(service, profile_type))
         };
         self.divide(changed.filter_map(subject).collect(), &request, deploys::LOOKBACK_MS).await
     }
@@ -218,7 +230,7 @@ pub(super) fn is_about_type(matcher: &Matcher) -> bool {
     [names::PROFILE_TYPE, names::PROFILE_NAME].contains(&matcher.name.as_str())
 }
 
-/// Returns at most one type for CPU and one for memory in use, and those of locks. Further ones would repeat their findings.
+/// Returns at most one type for CPU and one for memory in use, and those of locks.
 fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
     let cpu = TypeWanted::Unsaid.by_profiler(stored).into_iter().flatten().next();
     let memory =
@@ -227,9 +239,31 @@ fn usual_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
     cpu.into_iter().chain(memory.cloned()).chain(locks.cloned()).collect()
 }
 
+/// Returns one type for each other measure. Counts of events would repeat the findings of their times and sizes.
+fn further_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
+    let meanings = [&WALL_TIME, &OFF_CPU_TIME, &BLOCK_TIME, &DELAY, &ALLOCATED_BYTES, &GOROUTINES];
+    let of_meanings =
+        meanings.into_iter().filter_map(|meaning| most_useful(stored.iter().filter(|one| meaning.includes(one))));
+    let threads = stored.iter().find(|one| ["thread", "threads"].contains(&one.sample_type.as_str()));
+    of_meanings.chain(threads).cloned().collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn each_further_measure_has_one_type() {
+        let further = [
+            "wall:wall:nanoseconds:wall:nanoseconds",
+            "block:delay:nanoseconds:contentions:count",
+            "memory:alloc_space:bytes:space:bytes",
+            "goroutines:goroutine:count:goroutine:count",
+        ];
+        let counts = ["block:contentions:count:contentions:count", "memory:alloc_objects:count:space:bytes"];
+        let stored = further.iter().chain(&counts).map(|id| ProfileType::parse(id).unwrap()).collect();
+        assert_eq!(Vec::from_iter(further_types(&stored).iter().map(ToString::to_string)), further);
+    }
 
     #[test]
     fn one_type_is_chosen_for_cpu_and_one_for_memory_in_use() {

@@ -2,6 +2,7 @@
 //!
 //! Their share can hardly change, and the few other stacks cannot show whether the load has.
 
+use flamestore_model::QuantityKind;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
 use super::{Candidate, STEADY_COST, Search};
@@ -16,10 +17,34 @@ const MIN_PART_OF_CHANGE: f64 = 0.9;
 const MIN_FOLLOWED: f64 = 0.25;
 /// Fewer samples that have not followed cannot tell a function from its callers.
 const MIN_STEADY_SAMPLES: f64 = 100.0;
+/// The waiting of own code explains a change if it has at least this part of the change of the other threads.
+const MIN_PART_OF_PLACES: f64 = 0.25;
 /// The size of the constant reference, in baselines. The real stacks then hardly move its ratio.
 const REFERENCE: f64 = 100.0;
 
 impl Search<'_> {
+    /// Like [`Search::remove_dominant`], among the waiting of own code. The threads of libraries follow it, such as one for each
+    /// open connection, and would hide it.
+    pub(super) fn remove_dominant_places(&mut self) -> bool {
+        if !self.noise.compares_amounts || self.noise.quantity != QuantityKind::Rate {
+            return false;
+        }
+        let all = self.own.clone();
+        let mut background = Sums::ZERO;
+        for node in (0..all.len()).filter(|node| self.locator.owner(*node).is_none()) {
+            background += std::mem::take(&mut self.own[node]);
+        }
+        let sums = std::mem::replace(&mut self.sums, self.layout.sums(self.keys, self.stacks, &self.own));
+        let is_large = self.change_of(self.whole()).abs() >= MIN_PART_OF_PLACES * self.change_of(background).abs();
+        if self.whole().before > 0.0 && is_large && self.remove_dominant() {
+            self.background += background.before;
+            return true;
+        }
+        self.own = all;
+        self.sums = sums;
+        false
+    }
+
     /// Records the dominant functions of a level that has changed, and returns whether it has some. They are compared
     /// with a constant level, which is added to the root.
     pub(super) fn remove_dominant(&mut self) -> bool {

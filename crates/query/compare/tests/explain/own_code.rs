@@ -109,6 +109,17 @@ fn a_lock_that_has_all_of_the_waiting_is_no_load() {
 }
 
 #[test]
+fn two_handlers_that_wait_come_before_the_threads_of_their_connections() {
+    let waits = |report: u32, quote: u32, connections: u32| {
+        format!("serve;my.report;get {report}, serve;my.quote;get {quote}, dial;write {connections}, upload;wait 6500")
+    };
+    let comparison =
+        compare(Setting { is_waiting: true, ..SETTING }, &waits(2900, 100, 5400), &waits(6300, 1700, 11400));
+    let names = Vec::from_iter(findings(&comparison).iter().map(|row| row.split(' ').next().unwrap().to_owned()));
+    assert_eq!(names, ["my.report", "my.quote"]);
+}
+
+#[test]
 fn a_run_that_takes_longer_is_slower() {
     for runs in [Runs::Likely, Runs::Perhaps] {
         let setting = Setting { profiled: [10.0, 25.0], runs, ..SETTING };

@@ -208,7 +208,8 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
             quantity: QuantityKind::Rate,
             unit_seconds: Some(1e-9),
             unit_bytes: None,
-            is_lock_time: false,
+            method: Default::default(),
+            min_change: 0.0,
         };
         let found = now(detect(&history, measure, ms(history.changed - 10), ms(history.end), 32 << 20)).regressions;
         let version = ["rolling", "canary"].contains(&scenario).then_some("2");

@@ -77,7 +77,7 @@ pub(crate) type Wave = [f64; 3];
 pub(crate) struct Service {
     pub(crate) seed: u64,
     pub(crate) is_level: bool,
-    pub(crate) is_lock_time: bool,
+    pub(crate) method: flamestore_detect::RateMethod,
     /// Own code, whatever its name says.
     pub(crate) own_function: Option<String>,
     pub(crate) has_versions: bool,
@@ -112,7 +112,8 @@ impl Service {
             quantity,
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),
-            is_lock_time: self.is_lock_time,
+            method: self.method,
+            min_change: 0.0,
         }
     }
 

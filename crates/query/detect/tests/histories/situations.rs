@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use flamestore_detect::{Detected, DetectedKind, Recheck, Screen, Sufficiency, recheck};
+use flamestore_detect::{Detected, DetectedKind, RateMethod, Recheck, Screen, Sufficiency, recheck};
 
 use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
 use crate::service::{Extra, MINUTE_MS, Pod, Service, ms, now};
@@ -525,7 +525,7 @@ fn contended(edit: impl FnOnce(&mut Plan)) -> (Service, String) {
     plan.daily_load = 0.0;
     let (name, _) = plan.add_work(function, 3, 2.0);
     edit(&mut plan);
-    (Service { is_lock_time: true, ..plan.finish() }, name)
+    (Service { method: RateMethod::Locks, ..plan.finish() }, name)
 }
 
 #[test]
@@ -555,4 +555,66 @@ fn a_brief_stall_and_twice_the_load_are_no_findings_about_locks() {
     let (mut service, _) = contended(|plan| plan.extras[0].times[0] = HOUR..HOUR + 4);
     service.load[3 * HOUR..].fill(2.0);
     assert_eq!(service.detect(0..4 * HOUR).regressions, []);
+}
+
+/// Returns a service in which own code adds `cost` to the total of 1 at some times.
+fn with_episodes(minutes: usize, cost: f64, method: RateMethod, times: Vec<Range<usize>>) -> (Service, String) {
+    let (mut plan, function) = plan(minutes);
+    plan.pods = 3;
+    let (name, work) = plan.add_work(function, 3, cost);
+    work.times = times;
+    (Service { method, own_function: Some(name.clone()), ..plan.finish() }, name)
+}
+
+#[test]
+fn a_wait_that_hardly_moves_the_total_is_screened_and_ends() {
+    let start = 25 * HOUR + 40;
+    let (service, name) = with_episodes(28 * HOUR, 0.25, RateMethod::Waits, Vec::from([start..start + 50; 1]));
+    let asked = screened(&service, 24 * HOUR..start + 40);
+    assert!(asked.iter().any(|minute| (start + 10..start + 35).contains(minute)), "{asked:?}");
+    let open = only(&service, start - HOUR..start + 15);
+    assert_eq!((&open.function, open.ended_ms), (&name, None));
+    assert_near(open.since_ms, start, 5);
+    let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
+    assert_eq!([start + 30, start + 70].map(state), [Recheck::Holds, Recheck::Ended]);
+    assert_near(only(&service, 24 * HOUR..28 * HOUR).ended_ms.unwrap(), start + 50, 5);
+}
+
+#[test]
+fn a_young_and_an_ended_episode_are_notices() {
+    let start = 25 * HOUR + 10;
+    let (service, name) = with_episodes(30 * HOUR, 0.5, RateMethod::Shares, Vec::from([start..start + 70; 1]));
+    assert!(screened(&service, 23 * HOUR..start + 40).iter().any(|minute| *minute >= start + 15));
+    for (until, ended) in [(start + 20, None), (30 * HOUR, Some(ms(start + 70)))] {
+        let detection = service.detect(24 * HOUR..until);
+        assert_eq!(detection.regressions, []);
+        let [notice] = &detection.notices[..] else { panic!("{:#?}", detection.notices) };
+        assert_eq!((&notice.function, notice.since_ms, notice.ended_ms), (&name, ms(start), ended));
+        assert!((notice.change / 0.5 - 1.0).abs() < 0.2, "{notice:?}");
+    }
+    assert_eq!(service.detect(24 * HOUR..start + HOUR).notices, [], "it is a regression by then");
+}
+
+#[test]
+fn daily_and_hourly_jobs_are_no_episodes() {
+    let daily = Vec::from_iter((0..7).map(|day| day * DAY + 3 * HOUR..day * DAY + 4 * HOUR));
+    let hourly = Vec::from_iter((0..7 * 24).map(|hour| hour * HOUR + 5..hour * HOUR + 25));
+    for method in [RateMethod::Shares, RateMethod::Waits] {
+        for times in [&daily, &hourly] {
+            let (service, _) = with_episodes(7 * DAY, 0.5, method, times.clone());
+            for minutes in [0..7 * DAY, 6 * DAY..6 * DAY + 3 * HOUR + 25] {
+                let detection = service.detect(minutes);
+                assert_eq!(detection.notices, []);
+                assert!(method == RateMethod::Shares || detection.regressions.is_empty(), "{detection:#?}");
+            }
+        }
+    }
+}
+
+#[test]
+fn a_creep_over_days_is_a_notice() {
+    let (mut service, name) = with_episodes(5 * DAY, 0.2, RateMethod::Shares, Vec::from([0..5 * DAY; 1]));
+    service.extras[0].by_age = Some(|hours| 0.05 + hours / 120.0);
+    let detection = service.detect(0..5 * DAY);
+    assert_eq!(Vec::from_iter(detection.notices.iter().map(|notice| &notice.function)), [&name]);
 }

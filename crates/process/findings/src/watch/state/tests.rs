@@ -206,12 +206,43 @@ fn a_regression_of_the_next_version_is_another_one() {
 #[test]
 fn a_lock_alerts_only_on_request_and_is_hidden_from_older_versions() {
     let mut findings = opened();
-    assert_eq!(findings.alerting(false).len(), 1);
+    assert_eq!(findings.alerting(AlsoAlerting::default()).len(), 1);
     findings.tracked[0].regression.profile_type = "mutex:delay:nanoseconds:contentions:count".to_owned();
-    assert_eq!([false, true].map(|alert_on_locks| findings.alerting(alert_on_locks).len()), [0, 1]);
+    assert_eq!([false, true].map(|locks| findings.alerting(AlsoAlerting { locks, notices: false }).len()), [0, 1]);
     let stored = serde_json::to_value(&findings).unwrap();
     assert_eq!(stored["findings"], serde_json::json!([]));
     assert!(serde_json::from_value::<Findings>(stored).unwrap().tracked[0].regression.is_about_lock());
+}
+
+fn notice(function: &str) -> Candidate {
+    let mut found = candidate(function, None);
+    found.regression.is_notice = true;
+    found
+}
+
+#[test]
+fn a_notice_alerts_only_on_request_and_is_hidden_from_older_versions() {
+    let mut findings = Findings::default();
+    analyse(&mut findings, vec![notice("render")], 70);
+    assert_eq!([false, true].map(|notices| findings.alerting(AlsoAlerting { locks: true, notices }).len()), [0, 1]);
+    let stored = serde_json::to_value(&findings).unwrap();
+    assert_eq!(stored["findings"], json!([]));
+    assert_eq!(serde_json::from_value::<Findings>(stored).unwrap(), findings);
+}
+
+#[test]
+fn a_notice_that_lasts_alerts_and_a_later_one_does_not_end_that() {
+    for function in ["render", "encode"] {
+        let mut findings = Findings::default();
+        analyse(&mut findings, vec![notice("render")], 75);
+        analyse(&mut findings, vec![candidate(function, None)], 120);
+        let mut spike = notice(function);
+        spike.regression.since_ms = 2000 * MINUTE;
+        spike.regression.ended_ms = Some(2030 * MINUTE);
+        analyse(&mut findings, vec![spike], 2040);
+        assert_eq!(shown(&findings), [format!("{function}@ Open 120")]);
+        assert_eq!(findings.alerting(AlsoAlerting::default()).len(), 1);
+    }
 }
 
 #[test]

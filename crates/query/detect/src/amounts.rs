@@ -1,0 +1,169 @@
+//! Finds the places in a program whose amount has multiplied.
+//!
+//! The place of a stack is its [holder](crate::holders). Idle threads keep their amounts, so they drop out. [`locks`], [`episodes`]
+//! and [`creep`] find the times at which something has risen, and [`findings`] compares the places before and after each.
+
+pub(crate) mod creep;
+pub(crate) mod episodes;
+pub(crate) mod locks;
+
+use flamestore_flamegraph::Tree;
+use flamestore_report::regressions::Waiting;
+
+use crate::MINUTE;
+use crate::cell::Key;
+use crate::detection::{Detected, DetectedKind, Sufficiency};
+use crate::fleet::{Fleet, Run};
+use crate::history::{History, HistoryScope, RateMethod};
+use crate::holders::Holders;
+use crate::reader::{Reader, by_function};
+
+/// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
+const MIN_WAIT_FACTOR: f64 = 5.0;
+/// A rise of waiting and its end must last this long. A baseline needs half of it.
+const LASTING: i64 = 8 * MINUTE;
+/// A finding has ended if less than this part of its rise is left.
+const BACK: f64 = 0.25;
+/// A share must rise by this many standard deviations of sampling, and its amount by this factor. Otherwise the rest has fallen.
+const MIN_SHARE_SCORE: f64 = 5.0;
+const MIN_FACTOR_BEHIND_SHARE: f64 = 1.5;
+
+/// Two times between which some places may have risen.
+pub(crate) struct Rise<'a> {
+    run: &'a Run,
+    /// The run before it, if the rise began with a deploy.
+    replaced: Option<&'a Run>,
+    before: HistoryScope,
+    after: HistoryScope,
+    since_ms: i64,
+    ended_ms: Option<i64>,
+    demand: Demand,
+}
+
+/// The least rise of a place: of its waiting in an instance, or of its share if that is the method.
+#[derive(Debug, Clone, Copy)]
+struct Demand {
+    factor: f64,
+    added: f64,
+}
+
+pub(crate) fn sufficiency(fleet: &Fleet) -> Sufficiency {
+    let has_baseline = fleet.whole.until_ms - fleet.whole.from_ms >= 2 * LASTING;
+    if has_baseline { Sufficiency::Enough } else { Sufficiency::TooShort }
+}
+
+/// Returns the causes of some rises. A place that has not fallen back is not found again.
+pub(crate) async fn findings<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    mut rises: Vec<Rise<'_>>,
+) -> Result<Vec<Detected>, H::Error> {
+    rises.sort_by_key(|rise| rise.after.from_ms);
+    let mut found: Vec<Detected> = Vec::new();
+    for rise in &rises {
+        for cause in causes(reader, fleet, rise).await? {
+            let is_open = |known: &Detected| known.ended_ms.is_none_or(|ended_ms| cause.since_ms < ended_ms);
+            if !found.iter().any(|known| known.function == cause.function && is_open(known)) {
+                found.push(cause);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Returns whether the function of a finding still waits in a run.
+pub(crate) async fn still_waits<H: History>(
+    history: &H,
+    method: RateMethod,
+    fleet: &Fleet,
+    run: &Run,
+    known: &Detected,
+    waiting: Waiting,
+) -> Result<bool, H::Error> {
+    let scope = run.scope(run.from_ms, run.until_ms);
+    let amount = fleet.load(run, scope.from_ms, scope.until_ms).per_instance();
+    let mut held = 0.0;
+    let note = |tree: Tree| held = holders(&by_function(tree), method, amount).amount(&known.function);
+    history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
+    Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
+}
+
+async fn causes<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    rise: &Rise<'_>,
+) -> Result<Vec<Detected>, H::Error> {
+    let method = reader.measure.method;
+    let is_of_shares = method == RateMethod::Shares;
+    let [(old_tree, old_cell), (new_tree, new_cell)] = reader.sides([&rise.before, &rise.after]).await?;
+    let old_total =
+        fleet.load(rise.replaced.unwrap_or(rise.run), rise.before.from_ms, rise.before.until_ms).per_instance();
+    let new_total = fleet.load(rise.run, rise.after.from_ms, rise.after.until_ms).per_instance();
+    let old = holders(&old_tree, method, if is_of_shares { 1.0 } else { old_total });
+    let new = holders(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
+    // A rollout may have gone on since the rise.
+    let until_ms = rise.ended_ms.unwrap_or(i64::MAX).min(rise.run.until_ms);
+    let instances = |run: &Run| fleet.load(run, until_ms - LASTING, until_ms).instances().round().max(1.0);
+    let affected = instances(rise.run);
+    let version = rise.replaced.and(rise.run.name());
+    let mut found = Vec::new();
+    for function in new.functions() {
+        let before = old.amount(function);
+        let after = new.amount(function);
+        if after < rise.demand.factor * before || after - before < rise.demand.added {
+            continue;
+        }
+        if method != RateMethod::Locks && (is_background(&new, function) || is_renamed(&old, &new, function)) {
+            continue;
+        }
+        let old_share = old_cell.share(&[Key::total(function)]);
+        let new_share = new_cell.share(&[Key::total(function)]);
+        let is_clear = old_share.score(new_share, 0.0) >= MIN_SHARE_SCORE
+            && after * new_total >= MIN_FACTOR_BEHIND_SHARE * before * old_total;
+        if is_of_shares && !is_clear {
+            continue;
+        }
+        let added = if is_of_shares { new_total * (after - before) / (1.0 - before) } else { after - before };
+        let baseline = if is_of_shares { new_total - added } else { old_total };
+        let neighbour = new.neighbour(function, &old);
+        found.push(Detected {
+            kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
+            function: function.to_owned(),
+            caller: neighbour.caller,
+            call: neighbour.call,
+            version: version.clone(),
+            previous_version: version.as_ref().and(rise.replaced).and_then(Run::name),
+            since_ms: if version.is_some() { rise.run.from_ms } else { rise.since_ms },
+            ended_ms: rise.ended_ms,
+            before: old_share.estimate(0.0),
+            after: new_share.estimate(0.0),
+            change: added / baseline.max(1.0),
+            cost: added * affected,
+            waiting: (!is_of_shares).then_some(Waiting { before: before * affected, after: after * affected }),
+            affected_instances: affected as u32,
+            instances: instances(&fleet.whole).max(affected) as u32,
+            baseline: rise.before.clone(),
+            regressed: rise.after.clone(),
+            ..Detected::default()
+        });
+    }
+    Ok(found)
+}
+
+/// The threads of libraries follow the requests, such as one for each open connection.
+fn is_background(all: &Holders, function: &str) -> bool {
+    all.has_own_code() && !all.is_own_code(function)
+}
+
+/// Returns whether a place is new, and one with about its amount is gone.
+fn is_renamed(old: &Holders, new: &Holders, function: &str) -> bool {
+    let is_replaced = |other: &str| new.amount(other) == 0.0 && old.amount(other) >= new.amount(function) / 2.0;
+    old.amount(function) == 0.0 && old.functions().any(is_replaced)
+}
+
+fn holders(tree: &Tree, method: RateMethod, amount: f64) -> Holders {
+    match method {
+        RateMethod::Locks => Holders::of(tree, &locks::without_idle_threads(tree), amount, None),
+        RateMethod::Shares | RateMethod::Waits => Holders::of(tree, tree.self_values(), amount, None),
+    }
+}

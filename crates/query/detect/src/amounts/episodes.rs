@@ -1,0 +1,208 @@
+//! Finds the times in which a function had a multiple of its usual amount or share.
+//!
+//! The total does not show them: a thread of a pool waits for work as long as it would wait for a database. So the grid selects
+//! some cells, and shorter parts of these give the start and the end.
+
+use std::sync::Arc;
+
+use super::{BACK, Demand, LASTING, MIN_WAIT_FACTOR, Rise};
+use crate::cell::{Cell, Key};
+use crate::fleet::{Fleet, Run, usual_length};
+use crate::grid::{Grid, divide};
+use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
+use crate::reader::Reader;
+use crate::{DAY, HOUR, MINUTE};
+
+/// Longer waiting adds at least this many threads to an instance.
+const MIN_THREADS: f64 = 0.1;
+/// An episode of a share. Smaller and shorter ones are the ordinary variation of a service.
+pub(crate) const MIN_SHARE: f64 = 0.1;
+const MIN_SHARE_FACTOR: f64 = 3.0;
+const LASTING_SHARE: i64 = 15 * MINUTE;
+/// A function has more than its place, and a cell can have only a part of an episode. So smaller factors select the times.
+pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;
+const MIN_FACTOR_OF_CELL: f64 = 1.5;
+/// Maximum numbers of cells whose parts are read, and of the parts of one read.
+const MAX_SUSPECTS: usize = 6;
+const MAX_PARTS: i64 = 30;
+/// An episode can start this long before the cell that shows it.
+const EARLIER: i64 = 10 * MINUTE;
+/// A rise within this time after the start of a version belongs to it.
+const ROLLOUT: i64 = 15 * MINUTE;
+/// The second side is at most this long.
+const LONGEST_SIDE: i64 = 30 * MINUTE;
+/// A daily job can start this much earlier or later.
+const DAILY_REACH: i64 = 90 * MINUTE;
+
+type TimedCell = (HistoryScope, Arc<Cell>);
+
+/// A cell in which a function has risen.
+struct Suspect {
+    cell: usize,
+    key: Key,
+    usual: f64,
+    value: f64,
+}
+
+impl Suspect {
+    /// Prefers the functions near the cause to their callers, which have the same rise beside other work.
+    fn weight(&self) -> f64 {
+        (self.value - self.usual).powi(2) / self.value
+    }
+}
+
+pub(crate) fn min_waiting(measure: ValueMeaning) -> f64 {
+    MIN_THREADS / measure.unit_seconds.unwrap_or(1.0)
+}
+
+pub(crate) struct Episodes<'a> {
+    fleet: &'a Fleet,
+    grid: &'a Grid,
+    is_of_shares: bool,
+    demand: Demand,
+    lasting_ms: i64,
+}
+
+impl<'a> Episodes<'a> {
+    pub(crate) fn new(fleet: &'a Fleet, grid: &'a Grid, measure: ValueMeaning) -> Self {
+        let is_of_shares = measure.method == RateMethod::Shares;
+        let (demand, lasting_ms) = match is_of_shares {
+            true => (Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE }, LASTING_SHARE),
+            false => (Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) }, LASTING),
+        };
+        Episodes { fleet, grid, is_of_shares, demand, lasting_ms }
+    }
+
+    /// Leaves out the cells for which `is_known` holds. A share that rises with a deploy is left to the comparison of versions.
+    pub(crate) async fn rises<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        is_known: impl Fn(&HistoryScope) -> bool,
+    ) -> Result<Vec<Rise<'a>>, H::Error> {
+        let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
+        let mut suspects: Vec<Suspect> = unknown.filter_map(|at| self.suspect(at)).collect();
+        suspects.retain(|suspect| !self.is_periodic(suspect));
+        suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
+        let mut rises = Vec::new();
+        for suspect in suspects.iter().take(MAX_SUSPECTS) {
+            rises.extend(self.rise(reader, suspect).await?);
+        }
+        rises.retain(|rise| !self.is_of_shares || rise.replaced.is_none());
+        Ok(rises)
+    }
+
+    fn value(&self, (scope, cell): &TimedCell, key: Key) -> f64 {
+        cell.share(&[key]).value * self.total(scope)
+    }
+
+    fn total(&self, scope: &HistoryScope) -> f64 {
+        match self.is_of_shares {
+            true => 1.0,
+            false => self.fleet.load(&self.fleet.whole, scope.from_ms, scope.until_ms).per_instance(),
+        }
+    }
+
+    fn suspect(&self, at: usize) -> Option<Suspect> {
+        let (scope, cell) = &self.grid.cells[at];
+        let total = self.total(scope);
+        let earlier = &self.grid.cells[at.saturating_sub(2)..at];
+        let earlier: Vec<(&Cell, f64)> = earlier.iter().map(|(scope, cell)| (&**cell, self.total(scope))).collect();
+        let min_added = self.demand.added * (self.lasting_ms as f64 / scope.length() as f64).min(1.0);
+        let suspect = |(key, share): (Key, f64)| {
+            let usual = earlier.iter().map(|(cell, total)| cell.share(&[key]).value * total).fold(0.0, f64::max);
+            Suspect { cell: at, key, usual, value: share * total }
+        };
+        let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
+        all.filter(|it| it.value >= MIN_FACTOR_OF_CELL * it.usual && it.value - it.usual >= min_added)
+            .max_by(|a, b| a.weight().total_cmp(&b.weight()))
+    }
+
+    /// Returns whether the function has also risen a day earlier or later, or twice before.
+    fn is_periodic(&self, suspect: &Suspect) -> bool {
+        let cells = &self.grid.cells;
+        let is_high = |cell: &TimedCell| self.value(cell, suspect.key) >= (suspect.usual + suspect.value) / 2.0;
+        let starts = (0..cells.len()).filter(|at| is_high(&cells[*at]) && (*at == 0 || !is_high(&cells[at - 1])));
+        let time_ms = cells[suspect.cell].0.from_ms;
+        let distances: Vec<i64> = starts.map(|at| time_ms - cells[at].0.from_ms).collect();
+        let is_daily = |distance: &i64| (distance.abs() - DAY).abs() <= DAILY_REACH.max(self.grid.step);
+        distances.iter().any(is_daily) || distances.iter().filter(|distance| (1..DAY).contains(*distance)).count() >= 2
+    }
+
+    /// Returns the values of a function in the parts of a time.
+    async fn parts<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        key: Key,
+        from_ms: i64,
+        until_ms: i64,
+    ) -> Result<Vec<(HistoryScope, f64)>, H::Error> {
+        let scope = HistoryScope::all(from_ms.max(self.fleet.whole.from_ms), until_ms.min(self.fleet.whole.until_ms));
+        let step = usual_length(scope.length(), MAX_PARTS).max(2 * MINUTE).max(self.fleet.step);
+        let cells = reader.cells(divide(&scope, step)).await?;
+        Ok(cells.iter().map(|cell| (cell.0.clone(), self.value(cell, key))).collect())
+    }
+
+    async fn rise<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        suspect: &Suspect,
+    ) -> Result<Option<Rise<'a>>, H::Error> {
+        let cell = &self.grid.cells[suspect.cell].0;
+        let earliest_ms = cell.from_ms - EARLIER;
+        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR, cell.until_ms + self.lasting_ms).await?;
+        let mut starts = (2..parts.len()).filter(|at| (earliest_ms..cell.until_ms).contains(&parts[*at].0.from_ms));
+        let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
+        let since_ms = parts[at].0.from_ms;
+        let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;
+        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + LONGEST_SIDE);
+        let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
+        // The part before the start can have a bit of the episode.
+        let baseline_ms = parts[at - 1].0.from_ms;
+        let before = replaced.unwrap_or(run).scope(baseline_ms - HOUR, baseline_ms);
+        let has_baseline = before.length() >= LASTING / 2;
+        let after = run.scope(since_ms, until_ms);
+        Ok(has_baseline.then_some(Rise { run, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
+    }
+
+    /// Returns a part with the levels before and after its start, if an episode starts there.
+    fn levels_around(&self, parts: &[(HistoryScope, f64)], at: usize) -> Option<(usize, f64, f64)> {
+        let (first, value) = &parts[at];
+        let lasting = parts[at..].iter().take_while(|(scope, _)| scope.from_ms < first.from_ms + self.lasting_ms);
+        let covered_ms: i64 = lasting.clone().map(|(scope, _)| scope.length()).sum();
+        let usual = parts[..at - 1].iter().map(|(_, value)| *value).fold(0.0, f64::max);
+        let level = lasting.clone().map(|(_, value)| *value).fold(f64::MAX, f64::min);
+        let is_whole = lasting.clone().all(|(_, later)| *value >= later / 2.0);
+        let has_risen = level >= MIN_FACTOR_OF_PART * usual && level - usual >= self.demand.added;
+        (has_risen && is_whole && covered_ms >= self.lasting_ms).then_some((at, usual, level))
+    }
+
+    /// Returns the time after `from_ms` from which a function stays below a limit.
+    async fn end<H: History>(
+        &self,
+        reader: &mut Reader<'_, H>,
+        suspect: &Suspect,
+        from_ms: i64,
+        limit: f64,
+    ) -> Result<Option<i64>, H::Error> {
+        let later = self.grid.cells.iter().filter(|(scope, _)| scope.from_ms >= from_ms);
+        let low =
+            later.filter(|(scope, _)| scope.length() >= LASTING / 2).find(|cell| self.value(cell, suspect.key) < limit);
+        let until_ms = low.map_or(self.fleet.whole.until_ms, |(scope, _)| scope.until_ms);
+        let parts =
+            self.parts(reader, suspect.key, from_ms.max(until_ms - 3 * self.grid.step - LASTING), until_ms).await?;
+        let first_low = parts.iter().rev().take_while(|(_, value)| *value < limit).last();
+        let ended_ms = first_low.map(|(scope, _)| scope.from_ms).filter(|ended_ms| until_ms - ended_ms >= LASTING / 2);
+        Ok(ended_ms.or(low.map(|(scope, _)| scope.from_ms)))
+    }
+
+    /// Returns the run that has an episode, and the one that it has replaced if it began with it.
+    fn runs(&self, since_ms: i64) -> Option<(&'a Run, Option<&'a Run>)> {
+        let fleet = self.fleet;
+        let until_ms = since_ms + self.lasting_ms;
+        let is_new = |run: &&Run| (since_ms - ROLLOUT..until_ms).contains(&run.from_ms) && run.until_ms >= until_ms;
+        let with_predecessor = |run: &'a Run| Some((run, Some(&fleet.runs[fleet.predecessor(run)?])));
+        let size = |run: &&Run| fleet.load(run, since_ms, until_ms).profiled;
+        let largest = || Some((fleet.runs.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, None));
+        fleet.runs.iter().rev().filter(is_new).find_map(with_predecessor).or_else(largest)
+    }
+}

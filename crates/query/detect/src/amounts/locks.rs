@@ -1,0 +1,107 @@
+//! Finds the times at which the waiting for locks rose.
+//!
+//! One lock is often the whole profile, so shares show nothing. The search compares the waiting threads of an instance.
+//! The totals give the times, and only these are read as trees.
+
+use flamestore_flamegraph::Tree;
+
+use super::{BACK, Demand, LASTING, MIN_WAIT_FACTOR, Rise};
+use crate::fleet::{Fleet, Run};
+use crate::history::{LoadPoint, ValueMeaning, highest};
+use crate::statistics::quantile;
+use crate::{DAY, HOUR};
+
+/// A rise adds at least this many waiting threads to an instance.
+const MIN_THREADS: f64 = 0.05;
+/// The stacks are read if the total rises by this factor.
+const MIN_TOTAL_FACTOR: f64 = 1.5;
+/// Maximum number of rises whose stacks are read. The largest ones are kept.
+const MAX_RISES: usize = 12;
+
+/// Returns the lasting rises of the total of an instance.
+pub(crate) fn rises(fleet: &Fleet, measure: ValueMeaning) -> Vec<Rise<'_>> {
+    let mut rises: Vec<Rise<'_>> = fleet.runs.iter().flat_map(|run| rises_of(fleet, run, measure)).collect();
+    rises.sort_by(|a, b| b.demand.added.total_cmp(&a.demand.added));
+    rises.truncate(MAX_RISES);
+    rises
+}
+
+/// Returns the total that an instance of some version has had for long enough to be a finding.
+pub(crate) fn lasting_total(fleet: &Fleet) -> f64 {
+    let points = highest(fleet.runs.iter().flat_map(|run| &run.points));
+    let recent = between(&points, fleet.whole.until_ms - 2 * LASTING, fleet.whole.until_ms);
+    if recent.len() as i64 * fleet.step >= LASTING * 3 / 2 { level(recent, 0.25) } else { 0.0 }
+}
+
+/// Returns the total from which an instance waits clearly longer than usual.
+pub(crate) fn raised(usual: f64, measure: ValueMeaning) -> f64 {
+    (MIN_TOTAL_FACTOR * usual).max(usual + min_amount(measure))
+}
+
+fn min_amount(measure: ValueMeaning) -> f64 {
+    MIN_THREADS / measure.unit_seconds.unwrap_or(1.0)
+}
+
+fn between(points: &[LoadPoint], from_ms: i64, until_ms: i64) -> &[LoadPoint] {
+    let position = |time_ms: i64| points.partition_point(|point| point.time_ms < time_ms);
+    &points[position(from_ms)..position(until_ms)]
+}
+
+fn level(points: &[LoadPoint], part: f64) -> f64 {
+    quantile(points.iter().map(LoadPoint::per_instance), part).unwrap_or(0.0)
+}
+
+fn rises_of<'a>(fleet: &'a Fleet, run: &'a Run, measure: ValueMeaning) -> Vec<Rise<'a>> {
+    let predecessor = fleet.predecessor(run).map(|old| &fleet.runs[old]);
+    let lasting = LASTING.max(2 * fleet.step);
+    let mut rises: Vec<Rise<'a>> = Vec::new();
+    for point in &run.points {
+        let time_ms = point.time_ms;
+        if rises.last().is_some_and(|last| time_ms < last.after.until_ms) {
+            continue;
+        }
+        let replaced = if time_ms < run.from_ms + lasting { predecessor } else { None };
+        let old = replaced.unwrap_or(run);
+        // A JVM sends nothing while no thread waits, so the baseline ends with its last point.
+        let Some(last) = between(&old.points, old.from_ms, time_ms).last() else { continue };
+        let before = old.scope(last.time_ms - HOUR.max(2 * lasting), last.time_ms + fleet.step);
+        let usual = level(between(&old.points, before.from_ms, before.until_ms), 0.75);
+        let later = between(&run.points, time_ms, time_ms + lasting);
+        let total = level(later, 0.25);
+        let has_data = time_ms - old.from_ms >= LASTING / 2 && later.len() as i64 * fleet.step >= lasting;
+        if !has_data || total.min(point.per_instance()) < raised(usual, measure) {
+            continue;
+        }
+        let yesterday = between(&fleet.whole.points, time_ms - DAY, time_ms - DAY + 2 * lasting);
+        let is_daily = replaced.is_none() && level(yesterday, 0.75) >= (usual + total) / 2.0;
+        if !is_daily {
+            let after = run.scope(time_ms, time_ms + lasting);
+            let ended_ms = end_of(fleet, after.until_ms, usual + BACK * (total - usual));
+            let demand = Demand { factor: MIN_WAIT_FACTOR, added: min_amount(measure).max(BACK * (total - usual)) };
+            rises.push(Rise { run, replaced, before, since_ms: after.from_ms, after, ended_ms, demand });
+        }
+    }
+    rises
+}
+
+/// Returns the time from which no version has had a total of `limit` for some minutes.
+fn end_of(fleet: &Fleet, from_ms: i64, limit: f64) -> Option<i64> {
+    let points = highest(fleet.runs.iter().flat_map(|run| between(&run.points, from_ms, i64::MAX)));
+    let mut windows = points.windows((LASTING / fleet.step).max(1) as usize);
+    windows.find(|window| window.iter().all(|point| point.value < limit)).map(|window| window[0].time_ms)
+}
+
+/// Returns the self values of a tree. A JVM also parks idle threads, and only those that acquire a lock count.
+pub(super) fn without_idle_threads(tree: &Tree) -> Vec<i64> {
+    let mut values = tree.self_values().to_vec();
+    let mut acquires = vec![false; values.len()];
+    for (node, value) in values.iter_mut().enumerate().skip(1) {
+        let name = tree.name_of(node as u32);
+        let is_lock = ["Lock.lock", "Lock.tryLock", "StampedLock."].iter().any(|method| name.contains(method));
+        acquires[node] = is_lock || acquires[tree.parents()[node] as usize];
+        if name.contains("Unsafe.park") && !acquires[node] {
+            *value = 0;
+        }
+    }
+    values
+}
