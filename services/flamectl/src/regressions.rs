@@ -69,7 +69,7 @@ pub(crate) struct Regressions {
     #[arg(long, requires = "fail")]
     fail_on_locks: bool,
 
-    /// Notices fail too: longer waiting, more allocations, leaks of goroutines, and young episodes.
+    /// Notices fail too, such as longer waiting, more allocations and leaks of goroutines.
     #[arg(long, requires = "fail")]
     fail_on_notices: bool,
 

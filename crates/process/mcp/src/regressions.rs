@@ -115,7 +115,7 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
     let [before, after] =
         regression.waiting_cells().unwrap_or_else(|| [&regression.before, &regression.after].map(share));
     vec![
-        regression.state.word().to_owned(),
+        regression.state_word().to_owned(),
         regression.increase(regression.cost) + &growth.unwrap_or_default(),
         before,
         after,

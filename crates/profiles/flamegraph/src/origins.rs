@@ -155,14 +155,16 @@ impl Tree {
         }
     }
 
-    /// Returns whether a function has no name, and own code calls it: directly, or through a built-in function such as `map`.
+    /// Returns whether a function has no name, and a named own one calls it: directly, or through a built-in function such as `map`.
     fn is_anonymous_callee(&self, node: u32) -> bool {
         if !is_anonymous(self.name_of(node)) {
             return false;
         }
         let callers = std::iter::successors(Some(node), |node| Some(self.parent[*node as usize])).skip(1);
-        let mut kinds = callers.take(2).take_while(|node| *node != 0).filter_map(|node| Some(self.origin(node)?.kind));
-        kinds.find(|kind| !matches!(kind, CodeKind::Runtime | CodeKind::StandardLibrary)) == Some(CodeKind::Own)
+        let kind = |node: u32| self.origin(node).map(|origin| origin.kind);
+        let is_built_in = |node: &u32| matches!(kind(*node), Some(CodeKind::Runtime | CodeKind::StandardLibrary));
+        let caller = callers.take(2).take_while(|node| *node != 0).find(|node| !is_built_in(node));
+        caller.is_some_and(|caller| kind(caller) == Some(CodeKind::Own) && !is_anonymous(self.name_of(caller)))
     }
 
     /// Returns the origins for a tree of `count` nodes, to which `joined` maps those of this one. A joined node gets the

@@ -68,7 +68,12 @@ impl Session {
 
 fn observations(answer: Answer<QueryResult>) -> Result<Observations, Fault> {
     match answer.value {
-        QueryResult::Spans(spans) => Ok(Observations::Spans(spans)),
+        QueryResult::Spans(mut spans) => {
+            // A trace can have samples without a span.
+            spans.iter_mut().for_each(|series| series.observed.retain(|one| one.span_id != 0));
+            spans.retain(|series| !series.observed.is_empty());
+            Ok(Observations::Spans(spans))
+        }
         _ => Ok(Observations::Profiles(answer.points()?.value)),
     }
 }

@@ -606,6 +606,9 @@ impl Search<'_> {
             let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
             let owner = if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == i).caller };
             let caller = owner.filter(|owner| self.is_specific(*owner)).unwrap_or(caller);
+            // The places of waiting are the answer, also if one function of a framework calls them all.
+            let is_place = self.noise.is_waiting() && self.locator.is_own(*function) && !self.locator.is_own(caller);
+            let caller = if is_place { ROOT } else { caller };
             groups.entry((caller, change > 0.0)).or_default().push((i, change.abs()));
         }
         for ((caller, _), group) in groups {

@@ -239,6 +239,10 @@ pub(crate) struct Noise {
 }
 
 impl Noise {
+    pub(crate) fn is_waiting(&self) -> bool {
+        self.compares_amounts && self.quantity == QuantityKind::Rate
+    }
+
     /// `keys` are the values of all keys.
     pub(crate) fn new(
         stacks: &Stacks,

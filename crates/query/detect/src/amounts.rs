@@ -1,6 +1,6 @@
 //! Finds the places in a program whose amount has multiplied.
 //!
-//! The place of a stack is its [holder](crate::holders). Idle threads keep their amounts, so they drop out. [`locks`], [`episodes`]
+//! The place of a stack is its [holder](crate::holders). Threads that stay idle keep their amounts, so they drop out. [`locks`], [`episodes`]
 //! and [`creep`] find the times at which something has risen, and [`findings`] compares the places before and after each.
 
 pub(crate) mod creep;
@@ -14,7 +14,7 @@ use crate::MINUTE;
 use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
-use crate::history::{History, HistoryScope, RateMethod};
+use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::holders::Holders;
 use crate::reader::{Reader, by_function};
 
@@ -27,6 +27,8 @@ const BACK: f64 = 0.25;
 /// A share must rise by this many standard deviations of sampling, and its amount by this factor. Otherwise the rest has fallen.
 const MIN_SHARE_SCORE: f64 = 5.0;
 const MIN_FACTOR_BEHIND_SHARE: f64 = 1.5;
+/// The part of one thread by which the waiting of idle ones can differ from their number.
+const MAX_WORK_OF_IDLE_THREADS: f64 = 0.03;
 
 /// Two times between which some places may have risen.
 pub(crate) struct Rise<'a> {
@@ -116,6 +118,9 @@ async fn causes<H: History>(
         if method != RateMethod::Locks && (is_background(&new, function) || is_renamed(&old, &new, function)) {
             continue;
         }
+        if method == RateMethod::Waits && before == 0.0 && is_whole_threads(after, reader.measure) {
+            continue;
+        }
         let old_share = old_cell.share(&[Key::total(function)]);
         let new_share = new_cell.share(&[Key::total(function)]);
         let is_clear = old_share.score(new_share, 0.0) >= MIN_SHARE_SCORE
@@ -153,6 +158,12 @@ async fn causes<H: History>(
 /// The threads of libraries follow the requests, such as one for each open connection.
 fn is_background(all: &Holders, function: &str) -> bool {
     all.has_own_code() && !all.is_own_code(function)
+}
+
+/// New threads that wait all the time are idle, such as a loop that sleeps between its rounds.
+fn is_whole_threads(amount: f64, measure: ValueMeaning) -> bool {
+    let threads = amount * measure.unit_seconds.unwrap_or(1.0);
+    (threads - threads.round()).abs() <= MAX_WORK_OF_IDLE_THREADS
 }
 
 /// Returns whether a place is new, and one with about its amount is gone.

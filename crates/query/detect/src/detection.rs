@@ -181,8 +181,8 @@ pub async fn detect<H: History>(
     let mut notices = Vec::new();
     let (found, sufficiency) = match (measure.quantity, measure.method) {
         (QuantityKind::Level, _) => growth::regressions(&mut reader, &fleet).await?,
-        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, &mut notices).await?,
-        (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => of_waiting(&mut reader, &fleet).await?,
+        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, from_ms, &mut notices).await?,
+        (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => of_waiting(&mut reader, &fleet, from_ms).await?,
     };
     let [regressions, notices] = [distinct(found), notices].map(|mut all| {
         all.retain(|one| measure.min_change == 0.0 || one.change >= measure.min_change);
@@ -198,13 +198,14 @@ pub async fn detect<H: History>(
 async fn of_waiting<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
+    from_ms: i64,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
     let grid;
     let rises = if reader.measure.method == RateMethod::Locks {
         locks::rises(fleet, reader.measure)
     } else {
         grid = Grid::read(reader, fleet).await?;
-        Episodes::new(fleet, &grid, reader.measure).rises(reader, |_| false).await?
+        Episodes::new(fleet, &grid, reader.measure).rises(reader, from_ms, |_| false).await?
     };
     Ok((amounts::findings(reader, fleet, rises).await?, amounts::sufficiency(fleet)))
 }
@@ -214,12 +215,13 @@ async fn notices_of_shares<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
+    from_ms: i64,
     regressions: &[Detected],
 ) -> Result<Vec<Detected>, H::Error> {
     let starts_near = |cell: &HistoryScope| {
         regressions.iter().any(|one| (cell.from_ms - HOUR / 2..cell.until_ms + HOUR / 2).contains(&one.since_ms))
     };
-    let rises = Episodes::new(fleet, grid, reader.measure).rises(reader, starts_near).await?;
+    let rises = Episodes::new(fleet, grid, reader.measure).rises(reader, from_ms, starts_near).await?;
     let mut found = amounts::findings(reader, fleet, rises).await?;
     found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION);
 
@@ -236,6 +238,7 @@ async fn notices_of_shares<H: History>(
 async fn of_shares<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
+    from_ms: i64,
     notices: &mut Vec<Detected>,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
@@ -247,7 +250,7 @@ async fn of_shares<H: History>(
     let deploys = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
-    *notices = notices_of_shares(reader, fleet, &grid, &found).await?;
+    *notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await?;
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);

@@ -217,14 +217,21 @@ impl Regression {
     /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the
     /// one that is listed first stays.
     pub fn is_echo_of(&self, other: &Regression) -> bool {
-        let place = |one: &Regression| one.caller.clone().unwrap_or_else(|| one.function.clone());
+        let is_growth = |one: &Regression| one.kind == RegressionKind::Growth;
         let has_same_deploy = self.version.is_some() && self.version == other.version;
         self.is_notice
             && (!other.is_notice || other.cmp_by_cost(self).is_lt())
             && (&self.service, &self.container, &self.workload) == (&other.service, &other.container, &other.workload)
             && (self.state == RegressionState::Resolved) == (other.state == RegressionState::Resolved)
             && (has_same_deploy || self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS)
-            && place(self) == place(other)
+            && self.place() == other.place()
+            && is_growth(self) == is_growth(other)
+            && !other.is_about_lock()
+    }
+
+    /// Returns the own code that has the change, if there is some.
+    pub fn place(&self) -> &str {
+        self.caller.as_ref().unwrap_or(&self.function)
     }
 
     /// Returns the workload, unless the service is named after it.

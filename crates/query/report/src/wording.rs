@@ -23,6 +23,11 @@ impl RegressionState {
 }
 
 impl Regression {
+    /// Returns the state for a table. An open notice fails no gate, so it must not look like a regression.
+    pub fn state_word(&self) -> &'static str {
+        if self.is_notice && self.state == RegressionState::Open { "notice" } else { self.state.word() }
+    }
+
     /// Formats an increase in the unit of the cost, such as `+3.20 cores` or `+1.00 MiB/s`.
     pub fn increase(&self, value: f64) -> String {
         format!("+{}", crate::costs::amount(value, &self.cost_unit))

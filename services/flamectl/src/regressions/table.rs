@@ -38,7 +38,8 @@ pub(super) fn write(
         writeln!(out, "{}", paint.head(&head))?;
     }
     for (regression, text) in report.regressions.iter().zip(rows) {
-        writeln!(out, "{}", if regression.state == RegressionState::Open { paint.bad(&text) } else { text })?;
+        let is_alarming = regression.state == RegressionState::Open && !regression.is_notice;
+        writeln!(out, "{}", if is_alarming { paint.bad(&text) } else { text })?;
         let server = if regression.link.starts_with('/') { url } else { "" };
         writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
         if let Some(url) = commits.get(regression.id.as_str()) {
@@ -72,7 +73,7 @@ fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
     let shares = [before, after].map(|one| format!("{:.1}% ±{:.1}", one.share * 100.0, one.error * 100.0));
     let [before, after] = regression.waiting_cells().unwrap_or(shares);
     [
-        regression.state.word().to_owned(),
+        regression.state_word().to_owned(),
         Column::of(gauge_of(&regression.cost_unit), alike.map(|other| other.cost)).difference(0.0, regression.cost),
         before,
         after,

@@ -97,8 +97,8 @@ export interface ServiceCheck {
 export interface Report {
   regressions: Regression[];
   checks: ServiceCheck[];
-  /** The checks of locks, if other types were examined too. */
-  lockChecks: ServiceCheck[];
+  /** The checks of the measures that only have notices, and of locks if other types were examined too. */
+  otherChecks: ServiceCheck[];
 }
 
 export interface Deploy {
@@ -208,7 +208,8 @@ export class Regressions {
     const answer = await this.ask('regressions', query, period, signal);
     const lists = [answer.regressions, answer.lockRegressions, answer.notices];
     const regressions = lists.flatMap((one) => list(one, readRegression));
-    return { regressions, checks: list(answer.services, readCheck), lockChecks: list(answer.lockServices, readCheck) };
+    const otherChecks = [answer.lockServices, answer.noticeServices].flatMap((one) => list(one, readCheck));
+    return { regressions, checks: list(answer.services, readCheck), otherChecks };
   }
 
   /** The oldest is first. */

@@ -98,7 +98,7 @@ type Filter = (all: readonly Regression[]) => Regression[];
 function AnalysisResult({ of: { service, period, report, error }, fitting }: { of: Analysis; fitting: Filter }) {
   const running = !report && !error;
   const checks = report?.checks ?? [];
-  const limited = [...checks.filter(({ status }) => status === 'examined'), ...(report?.lockChecks ?? [])];
+  const limited = [...checks.filter(({ status }) => status === 'examined'), ...(report?.otherChecks ?? [])];
   return (
     <section class="analysis" aria-label="Analysis" aria-busy={running}>
       <header class="regression-head">

@@ -79,6 +79,7 @@ export function RegressionRow({ regression, listed, above, period }: Props) {
     ...(waiting ? [describeWaiting(regression)] : []),
     ...describePlace(regression.function, regression, shortName),
     ...notesOf(regression),
+    ...(regression.isNotice ? ['a notice'] : []),
   ];
   return (
     <a class="regression-row" href={regressionAddress(regression, period)} data-page>

@@ -520,6 +520,7 @@ mod tests {
         assert_eq!(kind("shop", "/venv/lib/python3.12/site-packages/shop/__main__.py", "api"), Own);
         assert_eq!(kind("shop", "", "api"), Dependency);
         assert_eq!(kind("shop", "/app/plugins/audit.py", "shop"), Dependency);
+        assert_eq!(kind("shop", "/app/shop/auth.py", "shop"), Own);
         assert_eq!(kind("gunicorn", "", "gunicorn"), Dependency);
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::known::{PYTHON_COMMON, has, has_start_of};
 use super::languages::{CODE_HOSTS, go, is_installed_go, javascript, leading, python};
-use super::origin::{CodeKind, Frame};
+use super::origin::{CodeKind, CodeOrigin, Frame};
 use super::position::NamedPosition;
 
 /// People rarely write a script of this length, and a bundle with one web framework is longer.
@@ -16,6 +16,8 @@ const BUNDLE_PATHS: [&str; 7] =
     [".bundle.", "dist/bundle.", "build/bundle.", ".min.", ".next/", ".output/", "/chunks/"];
 /// Each frame of Go may be compared with all modules.
 const MAX_GO_MODULES: usize = 256;
+/// The same for the frames of an installed application, and the scripts.
+const MAX_OWN_SCRIPTS: usize = 64;
 
 #[derive(Debug, Default)]
 pub struct ProfiledProgram {
@@ -28,8 +30,8 @@ pub struct ProfiledProgram {
     go_modules: BTreeSet<String>,
     /// Some path of a module has a version. Builds of Linux distributions have none.
     has_go_versions: bool,
-    /// Some file of Python or JavaScript is own code by its path.
-    has_own_script: bool,
+    /// The files of Python and JavaScript that are own code by their paths.
+    own_scripts: BTreeSet<String>,
     /// The installed package that `python -m` has started.
     started_package: String,
 }
@@ -44,7 +46,7 @@ impl ProfiledProgram {
                 program.add_go(name, file);
                 continue;
             }
-            program.add_script(file);
+            program.add_script(name, file);
             program.is_jvm |= reveals_jvm(name);
             program.is_node |= file.starts_with("node:") || name.contains("node:internal/");
             let Some((script, line)) = place_in_script(name, file, line) else { continue };
@@ -58,28 +60,32 @@ impl ProfiledProgram {
         program
     }
 
-    fn add_script(&mut self, file: &str) {
-        if self.has_own_script {
-            return;
-        }
-        let found = match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
-            "py" => python(&file.replace('\\', "/")),
-            "js" | "mjs" | "cjs" | "ts" => javascript(&file.replace('\\', "/")),
+    fn add_script(&mut self, name: &str, file: &str) {
+        let origin_of = match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
+            "py" => python,
+            "js" | "mjs" | "cjs" | "ts" => javascript,
             _ => return,
         };
-        self.has_own_script = found.kind == CodeKind::Own;
-        if found.kind == CodeKind::Dependency && file.ends_with("__main__.py") {
-            self.started_package = found.library;
+        let file = file.replace('\\', "/");
+        let CodeOrigin { library, kind } = origin_of(&file);
+        // A script that only starts the application has no functions.
+        if kind == CodeKind::Own && name != "<module>" && self.own_scripts.len() < MAX_OWN_SCRIPTS {
+            self.own_scripts.insert(file);
+        } else if kind == CodeKind::Dependency && file.ends_with("/__main__.py") {
+            self.started_package = library;
         }
     }
 
-    /// Returns whether an installed package is the application: the program has no other own code, and the package was started
-    /// or has the name of the service. A well-known one is a server or a framework.
+    /// Returns whether an installed package is the application: it was started or has the name of the service, and the program
+    /// has no other own code. A well-known one is a server or a framework.
     pub(super) fn is_installed_application(&self, package: &str, service: &str) -> bool {
-        let plain = |name: &str| name.rsplit('/').next().unwrap_or_default().to_lowercase().replace('_', "-");
-        !self.has_own_script
-            && (package == self.started_package || plain(package) == plain(service))
+        let plain = |name: &str| name.to_lowercase().replace('_', "-");
+        let has_name = plain(package) == plain(service.rsplit('/').next().unwrap_or_default());
+        // Another version of the service may run from its sources.
+        let is_of_package = |file: &String| file.split('/').any(|folder| folder == package);
+        (has_name || package == self.started_package)
             && !has(PYTHON_COMMON, package)
+            && self.own_scripts.iter().all(is_of_package)
     }
 
     fn add_go(&mut self, name: &str, file: &str) {

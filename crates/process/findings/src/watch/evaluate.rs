@@ -122,6 +122,8 @@ pub(super) struct Evaluation<'a> {
     pacing: Pacing,
     pause_left: Duration,
     analysed: BTreeSet<SubjectKey>,
+    /// The subjects that only have notices. They get the room that is left, and their failures raise no alert.
+    further: BTreeSet<SubjectKey>,
     pub observations: Vec<Observation>,
     /// The services with recent profiles. `None` if some may be missing.
     pub services: Option<BTreeSet<String>>,
@@ -150,6 +152,7 @@ impl<'a> Evaluation<'a> {
             pacing,
             pause_left,
             analysed,
+            further: BTreeSet::new(),
             observations,
             services: None,
             failure,
@@ -163,6 +166,7 @@ impl<'a> Evaluation<'a> {
         known: &[Tracked],
     ) -> Result<(), Fault> {
         let (subjects, is_partial) = self.subjects(self.until_ms - RECENT_MS, self.until_ms).await?;
+        self.further = subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.clone()).collect();
         screens.retain(|key, _| is_partial || subjects.contains_key(key));
         self.add_screens(screens, max_screens, &subjects).await;
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
@@ -278,12 +282,15 @@ impl<'a> Evaluation<'a> {
         }
     }
 
-    fn note<T>(
-        &mut self,
-        SubjectKey { service, profile_type, .. }: &SubjectKey,
-        result: Result<T, Fault>,
-    ) -> Option<T> {
-        let keep = |fault: Fault| _ = self.failure.get_or_insert(fault.at(format_args!("{service} ({profile_type})")));
+    fn note<T>(&mut self, key: &SubjectKey, result: Result<T, Fault>) -> Option<T> {
+        let keep = |fault: Fault| {
+            let fault = fault.at(format_args!("{} ({})", key.service, key.profile_type));
+            if self.further.contains(key) {
+                tracing::warn!(tenant = %self.tenant, %fault, "cannot look for notices");
+            } else {
+                self.failure.get_or_insert(fault);
+            }
+        };
         result.map_err(keep).ok()
     }
 
@@ -310,18 +317,19 @@ impl<'a> Evaluation<'a> {
         subjects: &BTreeMap<SubjectKey, Subject>,
     ) {
         let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains_key(*key)).collect();
+        let new_main = new.iter().filter(|key| !self.further.contains(*key)).count();
+        let excess = (screens.len() + new_main).saturating_sub(max_screens);
+        screens.extract_if(.., |key, _| self.further.contains(key)).take(excess).for_each(drop);
         let room = max_screens.saturating_sub(screens.len());
-        if new.len() > room {
+        if new_main > room {
             let message = format!(
                 "only {max_screens} of {} profile types of services are watched: raise memory_limit",
-                subjects.len()
+                subjects.len() - self.further.len()
             );
             self.failure.get_or_insert(Fault::unavailable(message));
-            new.sort_by_cached_key(|key| {
-                (subjects[*key].is_further_measure, is_lock_time(&subjects[*key].profile_type))
-            });
-            new.truncate(room);
         }
+        new.sort_by_cached_key(|key| (self.further.contains(*key), is_lock_time(&subjects[*key].profile_type)));
+        new.truncate(room);
         if new.is_empty() {
             return;
         }
@@ -382,7 +390,8 @@ impl<'a> Evaluation<'a> {
         self.context.metrics.get::<RegressionMetrics>().analyses_total.with([reason.label()]).inc();
         let caller = self.caller();
         let until_ms = self.until_ms;
-        let request = AnalyseRequest { subject: subject.clone(), from_ms: until_ms - ANALYSED_MS, until_ms };
+        let request =
+            AnalyseRequest { subject: subject.clone(), from_ms: until_ms - ANALYSED_MS, until_ms, with_notices: true };
         let mut candidates = caller.run(request).await?;
         for Candidate { regression, .. } in &mut candidates {
             regression.is_notice |= subject.is_further_measure;

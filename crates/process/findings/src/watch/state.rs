@@ -237,6 +237,7 @@ fn is_same_regression(a: &Regression, b: &Regression) -> bool {
 fn may_be_renamed(own: &Regression, other: &Regression) -> bool {
     (&own.service, &own.container, &own.profile_type) == (&other.service, &other.container, &other.profile_type)
         && (function_of(&own.function) == other.function || own.version == other.version)
+        && (own.is_notice == other.is_notice || own.place() == other.place())
         && share_workload(own, other)
         && starts_together(own, other)
 }
@@ -356,8 +357,12 @@ impl Findings {
         let name_bytes = |all: &[Tracked]| all.iter().map(|known| known.regression.function.len()).sum::<usize>();
         while self.tracked.len() >= MAX_FINDINGS || name_bytes(&self.tracked) >= MAX_NAME_BYTES {
             self.sort();
-            if self.tracked.pop_if(|last| !last.is_open() || cmp_by_importance(new, &last.regression).is_lt()).is_none()
-            {
+            let gives_way = |last: &Regression| match last.state {
+                RegressionState::Resolved => true,
+                RegressionState::Accepted => last.is_notice || !new.is_notice,
+                RegressionState::Open => cmp_by_importance(new, last).is_lt(),
+            };
+            if self.tracked.pop_if(|last| gives_way(&last.regression)).is_none() {
                 return false;
             }
         }

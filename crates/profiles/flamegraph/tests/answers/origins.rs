@@ -109,6 +109,7 @@ fn an_anonymous_function_is_own_code_only_if_no_own_code_calls_it() {
     assert!(!is_own("./server.js:keepReceipt:25"));
     assert!(!is_own("./server.js:keepReceipt:25;:map:0"));
     assert!(is_own("./server.js:timing:9;node_modules/koa-compose/index.js:dispatch:35"));
+    assert!(is_own("./wrap.js:(anonymous:L#1:C#30):1"));
     assert!(is_own("node:events:emit:471"));
 }
 

@@ -14,7 +14,6 @@ use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
-use flamestore_model::meaning::table::BLOCK_TIME;
 use flamestore_model::measure::Measure;
 use flamestore_model::senders::MarkFinder;
 use flamestore_model::short_types::StoredTypes;
@@ -239,7 +238,7 @@ impl StoredHistory<'_> {
         let is_further_time = is_further_rate && measure.unit_seconds().is_some();
         let method = match is_lock_time(profile_type) {
             true => RateMethod::Locks,
-            false if is_further_time || BLOCK_TIME.includes(profile_type) => RateMethod::Waits,
+            false if is_further_time => RateMethod::Waits,
             false => RateMethod::Shares,
         };
         ValueMeaning {

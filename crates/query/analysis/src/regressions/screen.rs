@@ -66,6 +66,9 @@ pub struct AnalyseRequest {
     pub subject: Subject,
     pub from_ms: i64,
     pub until_ms: i64,
+    /// Version 0.5 does not send it, and would raise alerts for notices.
+    #[serde(default)]
+    pub with_notices: bool,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -169,11 +172,12 @@ impl Session {
     }
 
     pub(crate) async fn analyse(&self, request: AnalyseRequest) -> Result<Vec<Candidate>, Fault> {
-        let AnalyseRequest { subject, from_ms, until_ms } = request;
+        let AnalyseRequest { subject, from_ms, until_ms, with_notices } = request;
         let history =
             self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let (mut found, _) = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
+        found.retain(|(_, one)| with_notices || !one.is_notice);
         // A notice must not hide an open regression of its function.
         found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));
         let mut candidates: Vec<Candidate> = Vec::new();

@@ -2,7 +2,6 @@
 //!
 //! Their share can hardly change, and the few other stacks cannot show whether the load has.
 
-use flamestore_model::QuantityKind;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
 use super::{Candidate, STEADY_COST, Search};
@@ -26,7 +25,7 @@ impl Search<'_> {
     /// Like [`Search::remove_dominant`], among the waiting of own code. The threads of libraries follow it, such as one for each
     /// open connection, and would hide it.
     pub(super) fn remove_dominant_places(&mut self) -> bool {
-        if !self.noise.compares_amounts || self.noise.quantity != QuantityKind::Rate {
+        if !self.noise.is_waiting() {
             return false;
         }
         let all = self.own.clone();

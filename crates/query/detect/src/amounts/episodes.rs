@@ -73,15 +73,16 @@ impl<'a> Episodes<'a> {
         Episodes { fleet, grid, is_of_shares, demand, lasting_ms }
     }
 
-    /// Leaves out the cells for which `is_known` holds. A share that rises with a deploy is left to the comparison of versions.
+    /// Leaves out episodes that have ended before `from_ms`, and cells for which `is_known` holds. A share that rises with a deploy is left to the comparison of versions.
     pub(crate) async fn rises<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
+        from_ms: i64,
         is_known: impl Fn(&HistoryScope) -> bool,
     ) -> Result<Vec<Rise<'a>>, H::Error> {
         let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
         let mut suspects: Vec<Suspect> = unknown.filter_map(|at| self.suspect(at)).collect();
-        suspects.retain(|suspect| !self.is_periodic(suspect));
+        suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
         for suspect in suspects.iter().take(MAX_SUSPECTS) {
@@ -115,6 +116,11 @@ impl<'a> Episodes<'a> {
         let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
         all.filter(|it| it.value >= MIN_FACTOR_OF_CELL * it.usual && it.value - it.usual >= min_added)
             .max_by(|a, b| a.weight().total_cmp(&b.weight()))
+    }
+
+    fn has_ended_before(&self, suspect: &Suspect, time_ms: i64) -> bool {
+        let mut later = self.grid.cells[suspect.cell..].iter().take_while(|(scope, _)| scope.until_ms <= time_ms);
+        later.any(|cell| self.value(cell, suspect.key) < suspect.usual + BACK * (suspect.value - suspect.usual))
     }
 
     /// Returns whether the function has also risen a day earlier or later, or twice before.

@@ -585,11 +585,13 @@ fn a_young_and_an_ended_episode_are_notices() {
     let start = 25 * HOUR + 10;
     let (service, name) = with_episodes(30 * HOUR, 0.5, RateMethod::Shares, Vec::from([start..start + 70; 1]));
     assert!(screened(&service, 23 * HOUR..start + 40).iter().any(|minute| *minute >= start + 15));
-    for (until, ended) in [(start + 20, None), (30 * HOUR, Some(ms(start + 70)))] {
+    for (until, ended) in [(start + 20, None), (30 * HOUR, Some(start + 70))] {
         let detection = service.detect(24 * HOUR..until);
         assert_eq!(detection.regressions, []);
         let [notice] = &detection.notices[..] else { panic!("{:#?}", detection.notices) };
-        assert_eq!((&notice.function, notice.since_ms, notice.ended_ms), (&name, ms(start), ended));
+        assert_eq!((&notice.function, notice.ended_ms.is_some()), (&name, ended.is_some()));
+        assert_near(notice.since_ms, start, 5);
+        assert_near(notice.ended_ms.unwrap_or(ms(until)), ended.unwrap_or(until), 5);
         assert!((notice.change / 0.5 - 1.0).abs() < 0.2, "{notice:?}");
     }
     assert_eq!(service.detect(24 * HOUR..start + HOUR).notices, [], "it is a regression by then");

@@ -235,7 +235,9 @@ fn a_notice_that_lasts_alerts_and_a_later_one_does_not_end_that() {
     for function in ["render", "encode"] {
         let mut findings = Findings::default();
         analyse(&mut findings, vec![notice("render")], 75);
-        analyse(&mut findings, vec![candidate(function, None)], 120);
+        let mut lasting = candidate(function, None);
+        lasting.regression.caller = Some("render".into());
+        analyse(&mut findings, vec![lasting], 120);
         let mut spike = notice(function);
         spike.regression.since_ms = 2000 * MINUTE;
         spike.regression.ended_ms = Some(2030 * MINUTE);
@@ -243,6 +245,15 @@ fn a_notice_that_lasts_alerts_and_a_later_one_does_not_end_that() {
         assert_eq!(shown(&findings), [format!("{function}@ Open 120")]);
         assert_eq!(findings.alerting(AlsoAlerting::default()).len(), 1);
     }
+}
+
+#[test]
+fn an_accepted_notice_does_not_silence_a_regression_in_another_place() {
+    let mut findings = Findings::default();
+    analyse(&mut findings, vec![notice("render")], 75);
+    findings.tracked[0].accept(None, 80 * MINUTE);
+    analyse(&mut findings, vec![candidate("encode", None)], 120);
+    assert_eq!(shown(&findings), ["encode@ Open 120", "render@ Accepted 75"]);
 }
 
 #[test]
