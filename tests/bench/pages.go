@@ -60,7 +60,7 @@ func (v visit) page(name string) (queries []query) {
 	selector := query{service: v.service, matchers: v.matchers}.selector()
 	names := strings.NewReplacer(
 		inJSON(`{service_name="SERVICE"}`), inJSON(selector),
-		inJSON(`{service_name="SERVICE",zone="eu-central-1a"}`), inJSON(selector),
+		inJSON(`{service_name="SERVICE", zone="eu-central-1a"}`), inJSON(selector),
 		"SERVICE", inJSON(v.service),
 		"FUNCTION", inJSON(v.function),
 	)
@@ -118,24 +118,26 @@ func (q query) withTimes(replace func(time.Time) time.Time) query {
 	return q
 }
 
-// inStages splits a page into what the browser sends at once, and the side panels, which wait for that. The recording
-// does not have this, but a test in traffic.spec.ts checks it.
+// inStages splits a page into what the browser sends at once, and the side panels, which wait for that. The kinds of code and the
+// outliers wait only for their graph. The recording does not have this, but a test in traffic.spec.ts checks it.
 func inStages(page []query) [][]query {
-	hasGraph := slices.ContainsFunc(page, func(q query) bool { return q.method == flameGraph })
+	isGraph := func(q query) bool { return q.method == flameGraph }
+	hasGraph := slices.ContainsFunc(page, isGraph)
 	timeline := slices.IndexFunc(page, func(q query) bool { return q.method == quantities })
-	var atOnce, panels []query
+	var atOnce, followers, panels []query
 	for i, q := range page {
-		isPanel := q.method == advice || q.method == costs || q.method == podValues
-		if q.method == quantities && hasGraph {
-			isPanel = i != timeline
-		} else if q.method == quantities {
-			isPanel = q.groupBy != "service_name" // the versions on the first page
-		}
-		if isPanel {
+		isVersions := q.method == quantities && !hasGraph && q.groupBy != "service_name"
+		switch {
+		case hasGraph && (q.method == costs || q.method == quantities && i != timeline):
+			followers = append(followers, q)
+		case q.method == advice || q.method == podValues || isVersions:
 			panels = append(panels, q)
-		} else {
+		default:
 			atOnce = append(atOnce, q)
 		}
+	}
+	if hasGraph {
+		atOnce[slices.IndexFunc(atOnce, isGraph)].followers = followers
 	}
 	return [][]query{atOnce, panels}
 }

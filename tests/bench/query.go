@@ -47,6 +47,8 @@ type query struct {
 	asJSON bool
 	// recorded is sent as it is, and the other fields only describe it.
 	recorded *recordedRequest
+	// followers are sent when its answer has come.
+	followers []query
 
 	step       time.Duration
 	groupBy    string

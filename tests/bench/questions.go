@@ -143,7 +143,10 @@ func (a *asker) play(q question) (all, main expense) {
 	all.cost = s.measure(func() {
 		all.bucketReads = a.bucket.count(s, func() {
 			for _, stage := range q.stages {
-				parallel(q.atOnce, slices.Values(stage), send)
+				parallel(q.atOnce, slices.Values(stage), func(one query) {
+					send(one)
+					parallel(q.atOnce, slices.Values(one.followers), send)
+				})
 			}
 		})
 	})

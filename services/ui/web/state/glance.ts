@@ -15,10 +15,11 @@ import {
   versionLabel,
   versionOf,
 } from '../query/glance';
-import { DAY, HOUR } from '../query/time';
+import { HOUR, MINUTE } from '../query/time';
 import { type Loaded, useLoad } from './load';
 import { readQuery, withLabel, writeQuery } from './selection';
 import { client, querier, regressions, tenant } from './session';
+import { now } from './time';
 
 /** The names that agents give to the label of an instance, the most exact one first. */
 export const INSTANCE_LABELS = [
@@ -35,8 +36,9 @@ export const INSTANCE_LABELS = [
 const MOST_INSTANCES = 40;
 /** From this length of a range, the server takes the weights of a whole service from its summaries. */
 const SUMMARISED = 6 * HOUR;
-/** The search for outliers reads a row of each profile. For longer ranges, only the tab Labels does that. */
-const LONGEST_WITH_OUTLIERS = 2 * DAY;
+/** The search for outliers reads a row of each profile, so it takes only the end of such a range. The tab Labels takes all. */
+const RECENT = 3 * HOUR;
+const RECENT_STEP = 2 * MINUTE;
 /** The deploys of each service cost the server a query, so only so many services show theirs. */
 const MOST_DEPLOYED = 20;
 
@@ -108,9 +110,11 @@ export function instancesWithGraph(selection: Selection) {
 
 /** The outliers of a selection. They are among the instances of its graph, unless that has come without them. */
 export function useGraphOutliers(selection: Selection, labels: readonly string[], instances: readonly Series[]) {
-  const { start, end } = selection.range;
-  const asks = hasInstances(selection) && isSummarised(selection) && end - start <= LONGEST_WITH_OUTLIERS;
-  const asked = useOutliers(selection, asks ? labels : []);
+  const asks = hasInstances(selection) && isSummarised(selection);
+  // A range on a long grid can end in the future.
+  const end = Math.min(selection.range.end, Math.ceil(now.value / RECENT_STEP) * RECENT_STEP);
+  const range = { ...selection.range, start: end - RECENT, end, step: RECENT_STEP };
+  const asked = useOutliers({ ...selection, range }, asks ? labels : []);
   const label = instanceLabel(asks ? labels : instances.flatMap((one) => Object.keys(one.labels))) ?? '';
   return { label, outliers: asks ? asked : outliersOf(joinedBy(instances, label), label, outlierStep(selection)) };
 }
@@ -130,7 +134,6 @@ export function useOutliers(selection: Selection, labels: readonly string[]): Ou
       return outliersOf(groups, group ?? '', step);
     },
     `${tenant.value} ${group} ${selection.type}${selection.selector}`,
-    { priority: 'side' },
   );
   return data;
 }
