@@ -2002,6 +2002,7 @@ components:
         after: { $ref: "#/components/schemas/Share" }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
+        remedy: { type: string, description: "The title and the remedy of a rule of advice, if its work has most of the change." }
         isNotice: { type: boolean, description: "Set in the list `notices`." }
         waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For waiting: the mean number of threads that wait in the function, in all affected instances." }
         call: { type: string, description: "The library function that the own code calls, if it has most of the change." }

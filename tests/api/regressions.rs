@@ -203,6 +203,10 @@ fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it
     };
     let (names, compiles) = found("compiles");
     assert_eq!(names, json!(["regexp.MustCompile", "main.validate", null]));
+    assert!(
+        compiles["remedy"].as_str().is_some_and(|it| it.starts_with("Compiles a regular expression")),
+        "{compiles}"
+    );
     assert_near(&compiles["cost"], 0.6, 0.01);
     assert_eq!(compiles["effects"][0]["work"], "garbage-collection");
     assert_near(&compiles["effects"][0]["cost"], 0.3, 0.01);

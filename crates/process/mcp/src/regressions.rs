@@ -69,6 +69,7 @@ impl Toolbox {
         // The link only adds to the answer, so a failure leaves it out.
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
+        notes.extend(first.remedy.iter().map(|remedy| format!("Advice for the first: {remedy}")));
         if first.function != ALL_FUNCTIONS {
             notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));
         }

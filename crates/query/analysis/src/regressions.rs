@@ -10,6 +10,7 @@ mod digests;
 mod growth;
 mod history;
 mod rebuilds;
+mod remedy;
 mod screen;
 mod subjects;
 mod workloads;

@@ -190,6 +190,9 @@ pub struct Regression {
     pub instance_names: Vec<String>,
     /// One sentence for people.
     pub summary: String,
+    /// The advice for well-known waste, if that has most of the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
     pub baseline: QueryWindow,
     pub comparison: QueryWindow,
     pub link: String,

@@ -40,6 +40,9 @@ pub(super) fn write(
     for (regression, text) in report.regressions.iter().zip(rows) {
         let is_alarming = regression.state == RegressionState::Open && !regression.is_notice;
         writeln!(out, "{}", if is_alarming { paint.bad(&text) } else { text })?;
+        if let Some(remedy) = &regression.remedy {
+            writeln!(out, "  {}", plain(remedy))?;
+        }
         let server = if regression.link.starts_with('/') { url } else { "" };
         writeln!(out, "{}", paint.faint(&format!("  {server}{}", plain(&regression.link))))?;
         if let Some(url) = commits.get(regression.id.as_str()) {

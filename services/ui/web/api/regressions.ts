@@ -37,6 +37,8 @@ export interface Regression extends Place {
   function: string;
   /** The part of the service that was judged alone. */
   workload: string;
+  /** The advice for well-known waste, if that is the cause. */
+  remedy: string;
   /** It is listed, but raises no alert. */
   isNotice: boolean;
   /** The threads that wait in the function, in all instances. */
@@ -138,6 +140,7 @@ function readRegression(value: unknown): Regression {
     function: string(r.function),
     ...readPlace(value),
     workload: string(r.workload),
+    remedy: string(r.remedy),
     isNotice: r.isNotice === true,
     waiting: r.waiting
       ? { before: number(fields(r.waiting).before), after: number(fields(r.waiting).after) }

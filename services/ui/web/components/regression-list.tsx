@@ -32,6 +32,16 @@ function countEntries(all: readonly Regression[], noun: string): string {
   return `${countOf(length, noun)}${all.length > length ? ` with ${all.length} causes` : ''}`;
 }
 
+function countOpen(open: readonly Regression[]): string {
+  const regressions = open.filter(({ isNotice }) => !isNotice);
+  const notices = open.length - regressions.length;
+  const counts = [
+    regressions.length > 0 && countEntries(regressions, 'open regression'),
+    notices > 0 && countOf(notices, 'notice'),
+  ];
+  return counts.filter(Boolean).join(', ');
+}
+
 function Rows({ of, period }: { of: readonly Regression[]; period?: Period }) {
   const [all, setAll] = useState(false);
   const entries = entriesOf(of);
@@ -140,14 +150,14 @@ function describeCurrent({ data, error }: Loaded<Current>, open: readonly Regres
   if (!data) return ['Regressions', ''];
   const watchesNothing = !data.judged && data.notJudged === 0;
   if (watchesNothing && open.length > 0 && open.every(({ service }) => DEMO.services.includes(service)))
-    return [countEntries(open, 'open regression'), 'The demo sends no alerts.'];
+    return [countOpen(open), 'The demo sends no alerts.'];
   if (!data.enabled) return ['Regressions', 'Continuous evaluation is off.'];
   if (!data.evaluatedAt) return ['Not judged yet', 'The first search for regressions is still to come.'];
   const age = now.value - data.evaluatedAt;
   const evaluated = age < MINUTE ? 'Evaluated just now.' : `Evaluated ${roughly(age)} ago.`;
   const lacking = `Too little data, or not analysed yet: ${listServices(data.notJudgedNames, data.notJudged)}.`;
   const note = data.notJudged > 0 ? `${evaluated} ${lacking}` : evaluated;
-  if (open.length > 0) return [countEntries(open, 'open regression'), note];
+  if (open.length > 0) return [countOpen(open), note];
   if (data.judged === undefined) return ['No open regressions', note];
   if (data.judged === 0)
     return ['Not judged yet', data.notJudged > 0 ? note : `${evaluated} It found no service to judge.`];

@@ -74,6 +74,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
           {[subjectOf(regression), regression.version].filter(Boolean).join(' ')}:{' '}
           {cause ? shortName(ownFunction(regression)) : 'every function'} {verbOf(regression)}
         </h1>
+        {regression.remedy && <p>{regression.remedy}</p>}
         <div class="controls">
           {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
           {cause && (

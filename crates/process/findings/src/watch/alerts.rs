@@ -96,6 +96,9 @@ impl Alertmanagers {
             "startsAt": rfc3339(tracked.opened_at_ms.min(ends_ms)),
             "endsAt": rfc3339(ends_ms),
         });
+        if let Some(remedy) = &finding.remedy {
+            alert["annotations"]["remedy"] = remedy.as_str().into();
+        }
         if link.starts_with("http") {
             alert["generatorURL"] = link.into();
         }

@@ -235,6 +235,11 @@ pub(crate) fn rule_of(function: &str, library: &str, file: &str) -> Option<&'sta
     }
 }
 
+/// Returns the title and the remedy of the first rule whose id is chosen.
+pub(crate) fn remedy_of(is_chosen: impl Fn(&str) -> bool) -> Option<String> {
+    RULES.iter().find(|rule| is_chosen(rule.id)).map(|rule| format!("{}. {}", rule.title, rule.remedy))
+}
+
 /// The SDK for Node.js has such frames for the CPU time whose code it has not seen. That is most of it in a quiet service.
 pub(super) fn is_without_code(function: &str, library: &str) -> bool {
     library == "v8" && matches!(function, ":(idle)" | ":Non JS threads activity")

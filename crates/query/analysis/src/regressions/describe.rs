@@ -6,12 +6,13 @@ use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
 use flamestore_report::regressions::{
-    ALL_FUNCTIONS, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect, Waiting,
+    ALL_FUNCTIONS, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect,
+    Waiting,
 };
 use flamestore_report::wording::{cost_unit, group, id, sentence};
 
 use super::history::StoredHistory;
-use crate::confined::{Confined, Grown};
+use crate::confined::{Confined, Grown, unless_refused};
 
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection.
@@ -70,6 +71,9 @@ impl StoredHistory<'_> {
         }
         if found.kind != DetectedKind::Growth && found.work.is_none() && found.function != ALL_FUNCTIONS {
             self.confine(found, &mut regression).await?;
+        }
+        if cost_unit == CORES && found.function != ALL_FUNCTIONS {
+            regression.remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
         regression.id = id(&regression);
         regression.group = group(&regression);
