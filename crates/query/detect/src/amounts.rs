@@ -1,7 +1,7 @@
 //! Finds the places in a program whose amount has multiplied.
 //!
-//! The place of a stack is its [holder](crate::holders). Threads that stay idle keep their amounts, so they drop out. [`locks`], [`episodes`]
-//! and [`creep`] find the times at which something has risen, and [`findings`] compares the places before and after each.
+//! The place of a stack is its [holder](crate::holders). Threads that stay idle keep their amounts, so they drop out.
+//! [`locks`], [`episodes`] and [`creep`] find the times of the rises, and [`findings`] compares the places before and after each.
 
 pub(crate) mod creep;
 pub(crate) mod episodes;

@@ -156,7 +156,7 @@ pub struct ValueMeaning {
     pub min_change: f64,
 }
 
-/// What the search in a rate compares.
+/// The quantity that the search in a rate compares.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum RateMethod {
     /// The shares of functions, which do not depend on the load.

@@ -73,7 +73,8 @@ impl<'a> Episodes<'a> {
         Episodes { fleet, grid, is_of_shares, demand, lasting_ms }
     }
 
-    /// Leaves out episodes that have ended before `from_ms`, and cells for which `is_known` holds. A share that rises with a deploy is left to the comparison of versions.
+    /// Leaves out episodes that have ended before `from_ms`, and cells for which `is_known` holds.
+    /// A share that rises with a deploy is left to the comparison of versions.
     pub(crate) async fn rises<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
