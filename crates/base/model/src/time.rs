@@ -7,6 +7,15 @@ use serde::{Deserialize, Serialize};
 
 use crate::time_text::rfc3339;
 
+pub const MINUTE_MS: i64 = 60_000;
+pub const HOUR_MS: i64 = 60 * MINUTE_MS;
+pub const DAY_MS: i64 = 24 * HOUR_MS;
+pub const MILLISECOND_NANOS: i64 = 1_000_000;
+pub const SECOND_NANOS: i64 = 1_000 * MILLISECOND_NANOS;
+pub const MINUTE_NANOS: i64 = 60 * SECOND_NANOS;
+pub const HOUR_NANOS: i64 = 60 * MINUTE_NANOS;
+pub const DAY_NANOS: i64 = 24 * HOUR_NANOS;
+
 /// `from ≤ t ≤ to`, in nanoseconds since the epoch. Pyroscope's queries are closed on both sides at nanosecond precision.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct TimeRange {

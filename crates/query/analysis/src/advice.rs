@@ -14,6 +14,7 @@ use flamestore_flamegraph::quantity::{QuantityOptions, Summary};
 use flamestore_flamegraph::{LibraryTotals, Tree};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Gauge, Measure};
+use flamestore_model::time::HOUR_MS;
 use flamestore_model::{Fault, FaultId, Matcher, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::advice::{Advice, AdviceReport};
 use flamestore_report::costs::{CostRow, RowCost};
@@ -42,7 +43,6 @@ const MAX_ROWS: usize = 100_000;
 /// The number of slices of the time of a service, and the longest one that is read whole.
 const SLICES: i64 = 6;
 const MAX_SLICE_MS: i64 = 30 * 60_000;
-const HOUR_MS: i64 = 3_600_000;
 /// Shorter data may all be start-up work.
 const MIN_DATA_MS: i64 = 60_000;
 /// Waste is negligible below both of these: for each instance, and for all together. The uploads of a profiler, whose stacks

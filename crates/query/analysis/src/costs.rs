@@ -20,6 +20,7 @@ use std::sync::Arc;
 use flamestore_flamegraph::quantity::read_range;
 use flamestore_model::labels::names::{SERVICE_NAME, SPAN_NAME};
 use flamestore_model::marks::Mark;
+use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, QuantityKind, QueryText, Selector, TimeRange, TypeWanted};
 use flamestore_report::costs::{CostReport, RowCost};
 use flamestore_tasks::blocking;
@@ -27,7 +28,6 @@ use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::BY_WASTE;
-use crate::history::DAY_NANOS;
 use crate::session::Session;
 use crate::summaries::plan::Skipped;
 use frames::Frames;

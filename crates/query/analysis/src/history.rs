@@ -5,6 +5,7 @@ use std::future::ready;
 use flamestore_contract::{AnswerPart, FoundSummary, Query, QueryResult, SharedLabels, SummarySearch, produce};
 use flamestore_flamegraph::summary::Section;
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{AskedType, Completeness, Fault, Missing, Select, TenantId, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,6 @@ use crate::summaries::plan::{is_day, profiles_from};
 
 /// Number of days whose summaries are searched concurrently.
 const PARALLEL_DAYS: usize = 16;
-pub(crate) const DAY_NANOS: i64 = 86_400_000_000_000;
 
 /// Asks a querier what reads of samples lack. Its answer has only that statement.
 #[derive(Debug, Clone, Serialize, Deserialize)]

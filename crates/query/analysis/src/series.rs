@@ -6,6 +6,7 @@ use flamestore_contract::{Query, SeriesQuery};
 use flamestore_flamegraph::Flamegraph;
 use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
 use flamestore_flamegraph::summary::may_divide;
+use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{Fault, Matcher, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,6 @@ use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
 use crate::summaries::LONG_RANGE_NANOS;
-use crate::summaries::loads::MINUTE_MS;
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;

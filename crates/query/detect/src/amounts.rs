@@ -8,9 +8,9 @@ pub(crate) mod episodes;
 pub(crate) mod locks;
 
 use flamestore_flamegraph::Tree;
+use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::Waiting;
 
-use crate::MINUTE;
 use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
@@ -21,7 +21,7 @@ use crate::reader::{Reader, by_function};
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
 const MIN_WAIT_FACTOR: f64 = 5.0;
 /// A rise of waiting and its end must last this long. A baseline needs half of it.
-const LASTING: i64 = 8 * MINUTE;
+const LASTING_MS: i64 = 8 * MINUTE_MS;
 /// A finding has ended if less than this part of its rise is left.
 const BACK: f64 = 0.25;
 /// A share must rise by this many standard deviations of sampling, and its amount by this factor. Otherwise the rest has fallen.
@@ -50,7 +50,7 @@ struct Demand {
 }
 
 pub(crate) fn sufficiency(fleet: &Fleet) -> Sufficiency {
-    let has_baseline = fleet.whole.until_ms - fleet.whole.from_ms >= 2 * LASTING;
+    let has_baseline = fleet.whole.until_ms - fleet.whole.from_ms >= 2 * LASTING_MS;
     if has_baseline { Sufficiency::Enough } else { Sufficiency::TooShort }
 }
 
@@ -105,7 +105,7 @@ async fn causes<H: History>(
     let new = holders(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
     // A rollout may have gone on since the rise.
     let until_ms = rise.ended_ms.unwrap_or(i64::MAX).min(rise.run.until_ms);
-    let instances = |run: &Run| fleet.load(run, until_ms - LASTING, until_ms).instances().round().max(1.0);
+    let instances = |run: &Run| fleet.load(run, until_ms - LASTING_MS, until_ms).instances().round().max(1.0);
     let affected = instances(rise.run);
     let version = rise.replaced.and(rise.run.name());
     let mut found = Vec::new();

@@ -523,7 +523,7 @@ impl Contrast {
         trial.variance += variance * (1.0 / counts.before + 1.0 / counts.after);
 
         let of_function = shares(&trial.function);
-        let over_time = grid.trace(&trial.function).variance(grid.step as f64) / 2.0;
+        let over_time = grid.trace(&trial.function).variance(grid.step_ms as f64) / 2.0;
         for side in [Side::Left, Side::Right] {
             let between = variance_within([&of_function[side]]) / counts[side];
             let variance = between + over_time;

@@ -1,5 +1,7 @@
 //! Finds the times at which the share of a function rose and fell.
 
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+
 use crate::cell::Key;
 use crate::contrast::Suspect;
 use crate::fleet::usual_length;
@@ -7,12 +9,11 @@ use crate::grid::{Point, Trace, divide};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::median;
-use crate::{HOUR, MINUTE};
 
 /// A rise that is over sooner is a spike or a job, unless a rollback ends it.
-pub(crate) const MIN_DURATION: i64 = 4 * HOUR;
+pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;
 /// The precision of the times.
-const PRECISION: i64 = 5 * MINUTE;
+const PRECISION_MS: i64 = 5 * MINUTE_MS;
 /// The number of parts that each round of the search reads.
 const PARTS: i64 = 6;
 /// A share is back if it has less than this part of the rise.
@@ -26,8 +27,8 @@ pub(crate) async fn locate<H: History>(
     [old, new]: [f64; 2],
 ) -> Result<i64, H::Error> {
     loop {
-        let step = usual_length(scope.length(), PARTS);
-        let parts = reader.cells(divide(&scope, step)).await?;
+        let step_ms = usual_length(scope.length(), PARTS);
+        let parts = reader.cells(divide(&scope, step_ms)).await?;
         // The best time has the most evidence for the new level after it. A spike counts no more than that level.
         let (mut best, mut evidence) = ((0.0, scope.until_ms), 0.0);
         for (part, cell) in parts.iter().rev() {
@@ -36,8 +37,8 @@ pub(crate) async fn locate<H: History>(
                 best = (evidence, part.from_ms);
             }
         }
-        let narrowed = scope.during((best.1 - step).max(scope.from_ms), (best.1 + step).min(scope.until_ms));
-        if step <= 2 * PRECISION || narrowed.length() >= scope.length() {
+        let narrowed = scope.during((best.1 - step_ms).max(scope.from_ms), (best.1 + step_ms).min(scope.until_ms));
+        if step_ms <= 2 * PRECISION_MS || narrowed.length() >= scope.length() {
             return Ok(best.1);
         }
         scope = narrowed;
@@ -51,7 +52,7 @@ pub(crate) fn recovery(points: &[Point], suspect: &Suspect) -> Option<HistorySco
     let is_back = |at: &usize| {
         let (point, later) = (points[*at], &progress[*at..]);
         let noise = (point.share.sensitivity().max(suspect.rise()) / point.share.samples).sqrt() / suspect.rise();
-        let next = points[*at..].iter().take_while(|other| other.from_ms < point.from_ms + 2 * MIN_DURATION).count();
+        let next = points[*at..].iter().take_while(|other| other.from_ms < point.from_ms + 2 * MIN_DURATION_MS).count();
         let earlier = if *at < 2 { 1.0 } else { progress[at - 2] };
         let stays = median(later[..next].iter().copied()).is_some_and(|level| level < BACK && earlier - level > 0.5);
         let is_sudden = earlier - later[0] > 0.5 && (later.len() > 2 || later[0] + 3.0 * noise < 1.0);
@@ -63,7 +64,7 @@ pub(crate) fn recovery(points: &[Point], suspect: &Suspect) -> Option<HistorySco
 
 /// Returns whether the level before a rise was only a dip: the share had been as high for most of the hours before.
 pub(crate) fn follows_dip(trace: &Trace, time_ms: i64, suspect: &Suspect) -> bool {
-    let length = MIN_DURATION.max(2 * trace.step);
+    let length = MIN_DURATION_MS.max(2 * trace.step_ms);
     let is_high = |length: i64| trace.median(time_ms - length, time_ms).is_some_and(|s| suspect.progress(s) > 0.7);
     is_high(length) && is_high(3 * length)
 }

@@ -1,12 +1,12 @@
 //! Compares each new version with the one that it replaces.
 
 use flamestore_compare::Sides;
+use flamestore_model::time::MINUTE_MS;
 
-use crate::MINUTE;
 use crate::canary::slower_everywhere;
 use crate::cell::Key;
 use crate::contrast::{Contrast, Suspect};
-use crate::course::{MIN_DURATION, locate, recovery};
+use crate::course::{MIN_DURATION_MS, locate, recovery};
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::grid::Grid;
@@ -18,14 +18,14 @@ use crate::window::Windows;
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
 /// A version is judged when it has run this long, or as long as its predecessor.
-pub(crate) const MIN_AGE: i64 = 5 * MINUTE;
+pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
 /// A process is still warming up at this age, so only large changes count.
-const WARM_AGE: i64 = 20 * MINUTE;
+const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
 const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
 /// The time before a deploy in which the old instances must have had work that a new one takes over.
-const FORMER: i64 = 30 * MINUTE;
+const FORMER_MS: i64 = 30 * MINUTE_MS;
 
 /// The contrast between two runs of a fleet.
 #[derive(Debug)]
@@ -43,10 +43,10 @@ impl Deploy {
     /// Returns whether the spread of the new version explains a rise of a key within a scope.
     pub(crate) fn explains(&self, fleet: &Fleet, key: Key, scope: &HistoryScope, rise: f64) -> bool {
         let part = |from_ms: i64| {
-            let profiled = |run: &Run| fleet.load(run, from_ms, from_ms + MIN_AGE).profiled;
+            let profiled = |run: &Run| fleet.load(run, from_ms, from_ms + MIN_AGE_MS).profiled;
             profiled(&fleet.runs[self.new]) / profiled(&fleet.whole).max(1.0)
         };
-        let spread = || part(scope.until_ms - MIN_AGE) - part(scope.from_ms - MIN_AGE);
+        let spread = || part(scope.until_ms - MIN_AGE_MS) - part(scope.from_ms - MIN_AGE_MS);
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
         is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
     }
@@ -62,8 +62,8 @@ pub(crate) async fn compare<H: History>(
     for new in runs.len().saturating_sub(MAX_DEPLOYS)..runs.len() {
         let Some(old) = windows.fleet.predecessor(&runs[new]) else { continue };
         // Of two versions that both run from the start of the data, none is known to be the newer one.
-        let is_early = runs[new].from_ms - windows.fleet.whole.from_ms <= MIN_AGE;
-        if is_early && runs[old].until_ms.min(runs[new].until_ms) > runs[new].from_ms + 2 * WARM_AGE {
+        let is_early = runs[new].from_ms - windows.fleet.whole.from_ms <= MIN_AGE_MS;
+        if is_early && runs[old].until_ms.min(runs[new].until_ms) > runs[new].from_ms + 2 * WARM_AGE_MS {
             continue;
         }
         let after = windows.at(&runs[new], runs[new].from_ms, 1);
@@ -71,10 +71,10 @@ pub(crate) async fn compare<H: History>(
         let until_ms = after.scope.until_ms.min(runs[old].until_ms);
         let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
         let before = windows.of(&runs[old], from_ms, until_ms);
-        if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE as f64) {
-            let longest_ms = (after.scope.length() / 3).min(WARM_AGE);
+        if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE_MS as f64) {
+            let longest_ms = (after.scope.length() / 3).min(WARM_AGE_MS);
             let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
-            let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE as f64).collect();
+            let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect();
             let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer).await?;
             let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
@@ -121,7 +121,7 @@ pub(crate) async fn regressions<H: History>(
             });
             if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
                 let time_ms = locate(reader, scope, &keys, [suspect.levels.after, suspect.levels.before]).await?;
-                if time_ms - new.from_ms < MIN_DURATION {
+                if time_ms - new.from_ms < MIN_DURATION_MS {
                     continue;
                 }
                 ended_ms = Some(time_ms);
@@ -152,7 +152,7 @@ async fn is_restored_by_rollback<H: History>(
     let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
         return Ok(false);
     };
-    let cell = reader.cell(&earlier.scope(earlier.until_ms - FORMER, earlier.until_ms)).await?;
+    let cell = reader.cell(&earlier.scope(earlier.until_ms - FORMER_MS, earlier.until_ms)).await?;
     Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
@@ -164,13 +164,13 @@ async fn is_taken_over<H: History>(
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
     let (old, start_ms) = (&fleet.runs[deploy.old], fleet.runs[deploy.new].from_ms);
-    if old.until_ms < start_ms + MIN_AGE {
+    if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }
-    let former = old.scope(start_ms - FORMER, start_ms).parts(SLICES);
+    let former = old.scope(start_ms - FORMER_MS, start_ms).parts(SLICES);
     let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
-        [fleet.load(old, start_ms - FORMER, start_ms), before.load, after.load].map(|load| load.mean());
+        [fleet.load(old, start_ms - FORMER_MS, start_ms), before.load, after.load].map(|load| load.mean());
     let now = deploy.contrast.cells.before.share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;
@@ -190,7 +190,7 @@ async fn belongs_to_version<H: History>(
 ) -> Result<bool, H::Error> {
     let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
     let Sides { before, after } = &deploy.contrast.windows;
-    if after.load.covered_ms < WARM_AGE as f64 && suspect.change < MIN_EARLY_CHANGE {
+    if after.load.covered_ms < WARM_AGE_MS as f64 && suspect.change < MIN_EARLY_CHANGE {
         return Ok(false);
     }
     let Sides { before: low, after: high } = deploy.contrast.shares(&suspect.keys);
@@ -198,9 +198,9 @@ async fn belongs_to_version<H: History>(
     let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > 3.0;
     let last_ms = before.scope.until_ms;
     let mut scopes = vec![
-        old.scope(new.from_ms.min(last_ms - MIN_AGE), last_ms),
+        old.scope(new.from_ms.min(last_ms - MIN_AGE_MS), last_ms),
         new.scope(after.scope.until_ms, after.scope.until_ms + after.scope.length()),
-        new.scope(after.scope.from_ms, after.scope.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE)),
+        new.scope(after.scope.from_ms, after.scope.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE_MS)),
     ];
     scopes.extend(after.scope.parts(SLICES));
     let [last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
@@ -217,7 +217,7 @@ async fn belongs_to_version<H: History>(
     if later.samples > 0.0 && suspect.progress(later.value) < 0.25 && lacks(later) {
         return Ok(false);
     }
-    let is_young = new.until_ms - new.from_ms < MIN_DURATION;
+    let is_young = new.until_ms - new.from_ms < MIN_DURATION_MS;
     Ok(!(is_young && grid.trace(&suspect.keys).rises_daily(new.from_ms, suspect.rise())))
 }
 
@@ -265,10 +265,10 @@ fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
 
 /// Returns the start of a run to the minute.
 pub(crate) async fn start_of<H: History>(reader: &Reader<'_, H>, fleet: &Fleet, run: &Run) -> Result<i64, H::Error> {
-    if fleet.step <= 2 * MINUTE {
+    if fleet.step_ms <= 2 * MINUTE_MS {
         return Ok(run.from_ms);
     }
-    let scope = HistoryScope::of_version(&run.version, run.from_ms, run.from_ms + fleet.step);
+    let scope = HistoryScope::of_version(&run.version, run.from_ms, run.from_ms + fleet.step_ms);
     Ok(Fleet::read(reader.history, &scope).await?.map_or(run.from_ms, |first| first.whole.from_ms))
 }
 
@@ -281,7 +281,7 @@ mod tests {
     fn an_incomplete_last_step_does_not_lower_the_instances_of_an_open_finding() {
         let series = |version: &str, instances: &[f64]| {
             let point = |(minute, instances): (i64, &f64)| LoadPoint {
-                time_ms: minute * MINUTE,
+                time_ms: minute * MINUTE_MS,
                 value: 1.0,
                 instances: *instances,
             };
@@ -292,7 +292,7 @@ mod tests {
             }
         };
         let versions = vec![series("1", &[3.0, 3.0]), series("2", &[4.0, 4.0, 3.0])];
-        let fleet = Fleet::of(versions, MINUTE, 3 * MINUTE).unwrap();
+        let fleet = Fleet::of(versions, MINUTE_MS, 3 * MINUTE_MS).unwrap();
         assert_eq!(extent(&fleet, &[&fleet.runs[1]], true), (4.0, 7.0));
     }
 }

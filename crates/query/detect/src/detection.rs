@@ -3,13 +3,14 @@
 use flamestore_compare::Sides;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
+use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
 
 use crate::amounts::episodes::Episodes;
 use crate::amounts::{self, creep, locks};
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
-use crate::course::MIN_DURATION;
+use crate::course::MIN_DURATION_MS;
 use crate::fleet::Fleet;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
@@ -17,18 +18,18 @@ use crate::reader::Reader;
 use crate::screen::Screen;
 use crate::statistics::median;
 use crate::window::Windows;
-use crate::{DAY, HOUR, deploys, growth, steps};
+use crate::{deploys, growth, steps};
 
 /// The time that is read before a range. It has the same hour of the day before.
-pub const BASELINE_MS: i64 = 26 * HOUR;
+pub const BASELINE_MS: i64 = 26 * HOUR_MS;
 /// A cause with a smaller part of the cost of an effect does not explain it.
 const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 /// More JIT compilation is a finding of a deploy only if it adds this part.
 const MIN_COMPILATION: f64 = 0.05;
 /// More JIT compilation that ends within this time is a warm-up.
-pub const MAX_WARM_UP_MS: i64 = HOUR / 2;
+pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
 /// Times are limited to this, so that their sums do not overflow.
-const MAX_TIME: i64 = 1_000_000 * DAY;
+const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
 
 #[derive(Debug, Clone, PartialEq)]
 pub struct Detection {
@@ -160,14 +161,14 @@ pub async fn detect<H: History>(
     until_ms: i64,
     max_bytes: usize,
 ) -> Result<Detection, H::Error> {
-    let (from_ms, until_ms) = (from_ms.clamp(0, MAX_TIME), until_ms.clamp(0, MAX_TIME));
+    let (from_ms, until_ms) = (from_ms.clamp(0, MAX_TIME_MS), until_ms.clamp(0, MAX_TIME_MS));
     let mut fleet = None;
     if from_ms < until_ms {
         fleet = Fleet::read(history, &HistoryScope::all((from_ms - BASELINE_MS).max(0), until_ms)).await?;
     }
     // The data may fill only a small part of a long range.
-    if let Some(Fleet { whole, step, .. }) = &fleet
-        && *step > 5 * crate::MINUTE
+    if let Some(Fleet { whole, step_ms, .. }) = &fleet
+        && *step_ms > 5 * MINUTE_MS
         && 2 * (whole.until_ms - whole.from_ms) < until_ms - from_ms
     {
         fleet = Fleet::read(history, &HistoryScope::all(whole.from_ms, whole.until_ms)).await?;
@@ -219,11 +220,11 @@ async fn notices_of_shares<H: History>(
     regressions: &[Detected],
 ) -> Result<Vec<Detected>, H::Error> {
     let starts_near = |cell: &HistoryScope| {
-        regressions.iter().any(|one| (cell.from_ms - HOUR / 2..cell.until_ms + HOUR / 2).contains(&one.since_ms))
+        regressions.iter().any(|one| (cell.from_ms - HOUR_MS / 2..cell.until_ms + HOUR_MS / 2).contains(&one.since_ms))
     };
     let rises = Episodes::new(fleet, grid, reader.measure).rises(reader, from_ms, starts_near).await?;
     let mut found = amounts::findings(reader, fleet, rises).await?;
-    found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION);
+    found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION_MS);
 
     let mut gradual = amounts::findings(reader, fleet, Vec::from_iter(creep::rise(fleet, grid))).await?;
     let open = || regressions.iter().filter(|one| one.ended_ms.is_none());
@@ -242,7 +243,7 @@ async fn of_shares<H: History>(
     notices: &mut Vec<Detected>,
 ) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
-    if fleet.runs.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE {
+    if fleet.runs.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
         return Ok((Vec::new(), Sufficiency::TooShort));
     }
     let grid = Grid::read(reader, fleet).await?;
@@ -258,7 +259,7 @@ async fn of_shares<H: History>(
         Sufficiency::Enough
     } else if covered_ms < Screen::JUDGED_HISTORY_MS as f64 {
         Sufficiency::TooShort
-    } else if samples * (HOUR as f64 / grid.step as f64) < MIN_SAMPLES {
+    } else if samples * (HOUR_MS as f64 / grid.step_ms as f64) < MIN_SAMPLES {
         Sufficiency::TooFewSamples
     } else {
         Sufficiency::Enough
@@ -269,7 +270,7 @@ async fn of_shares<H: History>(
 /// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays.
 fn distinct(mut found: Vec<Detected>) -> Vec<Detected> {
     // A step at the time of a deploy is that deploy.
-    found.sort_by_key(|found| found.since_ms + if found.kind == DetectedKind::Step { HOUR / 2 } else { 0 });
+    found.sort_by_key(|found| found.since_ms + if found.kind == DetectedKind::Step { HOUR_MS / 2 } else { 0 });
     let mut kept: Vec<Detected> = Vec::new();
     for later in found {
         if let Some(first) = kept.iter_mut().find(|first| first.includes(&later)) {
@@ -290,7 +291,7 @@ fn with_effects(found: Vec<Detected>) -> Vec<Detected> {
         let explains = |cause: &&mut Detected| {
             cause.version == one.version
                 && (cause.cost >= MIN_CAUSE_OF_EFFECT * one.cost || one.work == Some(RuntimeWork::Compilation))
-                && cause.since_ms.abs_diff(one.since_ms) <= HOUR as u64 / 2
+                && cause.since_ms.abs_diff(one.since_ms) <= HOUR_MS as u64 / 2
                 && (cause.ended_ms.is_none() || one.ended_ms.is_some())
         };
         match (causes.iter_mut().find(explains), one.work) {

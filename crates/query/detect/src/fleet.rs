@@ -3,24 +3,25 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+
 use crate::history::{History, HistoryScope, LoadPoint, VersionSeries};
-use crate::{DAY, HOUR, MINUTE};
 
 /// Maximum number of points of a timeline.
 const MAX_POINTS: i64 = 1_990;
 /// The lengths of steps and cells in minutes. They divide a day, so that stored sums fit.
-const LENGTHS: [i64; 13] = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1440];
+const LENGTHS_MINUTES: [i64; 13] = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360, 720, 1440];
 /// A version that comes back after others ran for this long is deployed again.
-const MIN_ABSENCE: i64 = 15 * MINUTE;
+const MIN_ABSENCE_MS: i64 = 15 * MINUTE_MS;
 
 /// Returns the shortest usual length that divides a time into at most `count` parts.
 pub(crate) fn usual_length(time: i64, count: i64) -> i64 {
-    let fitting = LENGTHS.into_iter().map(|minutes| minutes * MINUTE).find(|length| length * count >= time);
-    fitting.unwrap_or((time / count / DAY + 1) * DAY)
+    let fitting = LENGTHS_MINUTES.into_iter().map(|minutes| minutes * MINUTE_MS).find(|length| length * count >= time);
+    fitting.unwrap_or((time / count / DAY_MS + 1) * DAY_MS)
 }
 
-pub(crate) fn floor_to(time_ms: i64, step: i64) -> i64 {
-    time_ms.div_euclid(step) * step
+pub(crate) fn floor_to(time_ms: i64, step_ms: i64) -> i64 {
+    time_ms.div_euclid(step_ms) * step_ms
 }
 
 /// A time in which a version ran without a break, except for gaps of the whole service.
@@ -73,7 +74,7 @@ impl Load {
 
 #[derive(Debug)]
 pub(crate) struct Fleet {
-    pub(crate) step: i64,
+    pub(crate) step_ms: i64,
     /// By their start.
     pub(crate) runs: Vec<Run>,
     /// All versions together.
@@ -85,12 +86,12 @@ pub(crate) struct Fleet {
 impl Fleet {
     /// Returns `None` if the scope has no data.
     pub(crate) async fn read<H: History>(history: &H, scope: &HistoryScope) -> Result<Option<Fleet>, H::Error> {
-        let step = usual_length(scope.length(), MAX_POINTS);
-        let scope = scope.during(floor_to(scope.from_ms, step), scope.until_ms);
-        Ok(Fleet::of(history.timeline(&scope, step).await?, step, scope.until_ms))
+        let step_ms = usual_length(scope.length(), MAX_POINTS);
+        let scope = scope.during(floor_to(scope.from_ms, step_ms), scope.until_ms);
+        Ok(Fleet::of(history.timeline(&scope, step_ms).await?, step_ms, scope.until_ms))
     }
 
-    pub(crate) fn of(mut series: Vec<VersionSeries>, step: i64, until_ms: i64) -> Option<Fleet> {
+    pub(crate) fn of(mut series: Vec<VersionSeries>, step_ms: i64, until_ms: i64) -> Option<Fleet> {
         let mut sums: BTreeMap<i64, LoadPoint> = BTreeMap::new();
         for VersionSeries { points, .. } in &mut series {
             points.retain(|point| point.time_ms < until_ms && point.instances > 0.0 && point.value.is_finite());
@@ -102,23 +103,23 @@ impl Fleet {
             }
         }
         let run = |version: &str, points: &[LoadPoint]| {
-            let (from_ms, until_ms) = (points.first()?.time_ms, until_ms.min(points.last()?.time_ms + step));
+            let (from_ms, until_ms) = (points.first()?.time_ms, until_ms.min(points.last()?.time_ms + step_ms));
             Some(Run { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
         };
         let whole = run("", &sums.into_values().collect::<Vec<_>>())?;
         let position = |point: &LoadPoint| whole.points.partition_point(|other| other.time_ms < point.time_ms) as i64;
-        let continues = |a: &LoadPoint, b: &LoadPoint| (position(b) - position(a) - 1) * step < MIN_ABSENCE;
+        let continues = |a: &LoadPoint, b: &LoadPoint| (position(b) - position(a) - 1) * step_ms < MIN_ABSENCE_MS;
         let parts = series.iter().flat_map(|s| s.points.chunk_by(continues).map(move |points| (&s.version, points)));
         let mut runs: Vec<Run> = parts.filter_map(|(version, points)| run(version, points)).collect();
         runs.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
-        Some(Fleet { step, runs, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
+        Some(Fleet { step_ms, runs, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
     }
 
     pub(crate) fn load(&self, run: &Run, from_ms: i64, until_ms: i64) -> Load {
-        let first = run.points.partition_point(|point| point.time_ms + self.step <= from_ms);
+        let first = run.points.partition_point(|point| point.time_ms + self.step_ms <= from_ms);
         let mut load = Load::default();
         for point in run.points[first..].iter().take_while(|point| point.time_ms < until_ms) {
-            let (start, end) = (point.time_ms.max(from_ms), (point.time_ms + self.step).min(until_ms));
+            let (start, end) = (point.time_ms.max(from_ms), (point.time_ms + self.step_ms).min(until_ms));
             let length = (end - start) as f64;
             load.covered_ms += length;
             load.value += point.value * length;
@@ -131,7 +132,7 @@ impl Fleet {
     /// Returns the end of the data before a time.
     pub(crate) fn last_before(&self, time_ms: i64) -> Option<i64> {
         let before = self.whole.points.partition_point(|point| point.time_ms < time_ms);
-        Some(time_ms.min(self.whole.points[..before].last()?.time_ms + self.step))
+        Some(time_ms.min(self.whole.points[..before].last()?.time_ms + self.step_ms))
     }
 
     /// Returns the index of the run that a new one replaces: the largest just before it.
@@ -146,7 +147,7 @@ impl Fleet {
 
     fn largest_before(&self, version: &str, from_ms: i64) -> Option<usize> {
         let last_ms = self.last_before(from_ms)?;
-        let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR / 6, last_ms).profiled;
+        let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR_MS / 6, last_ms).profiled;
         let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != version && size(index) > 0.0);
         others.max_by(|a, b| size(a).total_cmp(&size(b)))
     }
@@ -154,7 +155,8 @@ impl Fleet {
     /// Returns whether the service has data for some minutes after a time. Instances stop and resume up to a profile apart,
     /// which ends nothing.
     pub(crate) fn continues_after(&self, time_ms: i64) -> bool {
-        self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms >= (2 * MINUTE).max(2 * self.profile_ms) as f64
+        self.load(&self.whole, time_ms, self.whole.until_ms).covered_ms
+            >= (2 * MINUTE_MS).max(2 * self.profile_ms) as f64
     }
 }
 
@@ -196,36 +198,36 @@ mod tests {
     use super::*;
 
     fn series(version: &str, minutes: impl Iterator<Item = i64>) -> VersionSeries {
-        let point = |minute| LoadPoint { time_ms: minute * MINUTE, value: 6.0, instances: 2.0 };
-        VersionSeries { version: version.to_owned(), points: minutes.map(point).collect(), profile_ms: 5 * MINUTE }
+        let point = |minute| LoadPoint { time_ms: minute * MINUTE_MS, value: 6.0, instances: 2.0 };
+        VersionSeries { version: version.to_owned(), points: minutes.map(point).collect(), profile_ms: 5 * MINUTE_MS }
     }
 
     #[test]
     fn a_quick_rollback_is_a_rollout_and_a_brief_version_is_no_predecessor() {
         let all = vec![series("1", (0..5).chain(20..30).chain(34..50)), series("2", 30..32), series("3", 32..34)];
-        let found = rollouts(all, MINUTE, DAY, 10);
-        let starts = Vec::from_iter(found.iter().map(|one| (one.version.as_str(), one.from_ms / MINUTE)));
+        let found = rollouts(all, MINUTE_MS, DAY_MS, 10);
+        let starts = Vec::from_iter(found.iter().map(|one| (one.version.as_str(), one.from_ms / MINUTE_MS)));
         assert_eq!(starts, [("1", 34), ("3", 32), ("2", 30), ("1", 0)]);
         assert_eq!([1, 2, 3].map(|index| found[index].previous.as_deref()), [Some("1"), Some("1"), None]);
     }
 
     #[test]
     fn a_version_has_not_ended_if_only_its_last_profile_is_missing() {
-        let continues = |until| Fleet::of(vec![series("1", 0..until), series("2", 10..30)], MINUTE, DAY).unwrap();
-        assert_eq!([35, 40].map(|until| continues(until).continues_after(30 * MINUTE)), [false, true]);
+        let continues = |until| Fleet::of(vec![series("1", 0..until), series("2", 10..30)], MINUTE_MS, DAY_MS).unwrap();
+        assert_eq!([35, 40].map(|until| continues(until).continues_after(30 * MINUTE_MS)), [false, true]);
     }
 
     #[test]
     fn a_rollback_starts_a_run_and_a_gap_does_not() {
         let all = vec![series("1", (0..30).chain(90..120).chain(150..160)), series("2", 118..152)];
-        let fleet = Fleet::of(all, MINUTE, DAY).unwrap();
+        let fleet = Fleet::of(all, MINUTE_MS, DAY_MS).unwrap();
         let runs: Vec<_> = fleet
             .runs
             .iter()
-            .map(|run| (run.from_ms / MINUTE, run.until_ms / MINUTE, fleet.predecessor(run)))
+            .map(|run| (run.from_ms / MINUTE_MS, run.until_ms / MINUTE_MS, fleet.predecessor(run)))
             .collect();
         assert_eq!(runs, [(0, 120, None), (118, 152, Some(0)), (150, 160, Some(1))]);
-        let load = fleet.load(&fleet.whole, 116 * MINUTE, 120 * MINUTE);
+        let load = fleet.load(&fleet.whole, 116 * MINUTE_MS, 120 * MINUTE_MS);
         assert_eq!((load.instances(), load.per_instance()), (3.0, 3.0));
     }
 }

@@ -3,12 +3,13 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use flamestore_model::time::{DAY_MS, HOUR_MS};
+
 use crate::cell::{Cell, Key};
 use crate::fleet::{Fleet, Run, floor_to, usual_length};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, median};
-use crate::{DAY, HOUR};
 
 /// Maximum numbers of cells of up to an hour, and of longer ones.
 const MAX_SHORT_CELLS: i64 = 50;
@@ -17,7 +18,7 @@ const MAX_CELLS: i64 = 190;
 #[derive(Debug)]
 pub(crate) struct Grid {
     /// The length of a cell. The first and the last one can be shorter.
-    pub(crate) step: i64,
+    pub(crate) step_ms: i64,
     /// The cells that have data.
     pub(crate) cells: Vec<(HistoryScope, Arc<Cell>)>,
     /// The largest run in each cell, with its part of the instances.
@@ -38,21 +39,22 @@ pub(crate) struct Point {
 /// The share of some keys over time.
 #[derive(Debug)]
 pub(crate) struct Trace {
-    pub(crate) step: i64,
+    pub(crate) step_ms: i64,
     pub(crate) points: Vec<Point>,
 }
 
 /// Divides a scope at the multiples of a step.
-pub(crate) fn divide(scope: &HistoryScope, step: i64) -> Vec<HistoryScope> {
-    let starts = (floor_to(scope.from_ms, step)..scope.until_ms).step_by(step as usize);
-    starts.map(|start| scope.during(start.max(scope.from_ms), (start + step).min(scope.until_ms))).collect()
+pub(crate) fn divide(scope: &HistoryScope, step_ms: i64) -> Vec<HistoryScope> {
+    let starts = (floor_to(scope.from_ms, step_ms)..scope.until_ms).step_by(step_ms as usize);
+    starts.map(|start| scope.during(start.max(scope.from_ms), (start + step_ms).min(scope.until_ms))).collect()
 }
 
 impl Grid {
     pub(crate) async fn read<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Grid, H::Error> {
         let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
-        let step = usual_length(whole.length(), MAX_SHORT_CELLS).min(HOUR).max(usual_length(whole.length(), MAX_CELLS));
-        let mut scopes = divide(&whole, step);
+        let step_ms =
+            usual_length(whole.length(), MAX_SHORT_CELLS).min(HOUR_MS).max(usual_length(whole.length(), MAX_CELLS));
+        let mut scopes = divide(&whole, step_ms);
         scopes.retain(|scope| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).covered_ms > 0.0);
         let cells = reader.cells(scopes).await?;
         let mix = |(scope, _): &(HistoryScope, Arc<Cell>)| {
@@ -63,7 +65,7 @@ impl Grid {
         };
         let loads = cells.iter().map(|(scope, _)| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms));
         let costs = loads.map(|load| load.per_instance()).collect();
-        Ok(Grid { step, mixes: cells.iter().map(mix).collect(), costs, cells })
+        Ok(Grid { step_ms, mixes: cells.iter().map(mix).collect(), costs, cells })
     }
 
     /// Returns the keys that reach a share in some cell.
@@ -82,7 +84,7 @@ impl Grid {
     /// Returns whether a function appeared at about a time, while other stacks of its size vanished. A comparison does
     /// not see such a move if no label separates the versions, because both sides can have both names.
     pub(crate) fn replaces_another(&self, function: Key, time_ms: i64) -> bool {
-        let reach = (4 * HOUR).max(2 * self.step);
+        let reach = (4 * HOUR_MS).max(2 * self.step_ms);
         let position = |time_ms: i64| self.cells.partition_point(|(scope, _)| scope.from_ms < time_ms);
         let share = |at: usize, key: Key| self.cells[at].1.share(&[key]).value;
         let later = position(time_ms)..position(time_ms + reach);
@@ -107,7 +109,7 @@ impl Grid {
             until_ms: scope.until_ms,
             share: cell.share(keys),
         };
-        Trace { step: self.step, points: self.cells.iter().zip(&self.mixes).map(point).collect() }
+        Trace { step_ms: self.step_ms, points: self.cells.iter().zip(&self.mixes).map(point).collect() }
     }
 }
 
@@ -127,7 +129,7 @@ impl Trace {
             excess_variance(pairs.map(|(a, b)| [a.share, b.share]))
         };
         // At longer lags, a single step would be in more than a fifth of the pairs.
-        let lag = lag_ms / self.step as f64;
+        let lag = lag_ms / self.step_ms as f64;
         let cells = (lag.round() as usize).clamp(1, (self.points.len() / 6).max(1));
         // The variance of a random walk grows with the lag.
         at(cells) * (lag / cells as f64).max(0.25)
@@ -145,13 +147,13 @@ impl Trace {
 
     /// Returns whether the share also rose at about this time of the day before or after, and was low again between.
     pub(crate) fn rises_daily(&self, time_ms: i64, rise: f64) -> bool {
-        let reach = self.step.max(HOUR) * 3 / 2;
+        let reach = self.step_ms.max(HOUR_MS) * 3 / 2;
         let values = |from_ms: i64, until_ms: i64| self.within(from_ms, until_ms).iter().map(|point| point.share.value);
-        [time_ms - DAY, time_ms + DAY].into_iter().any(|other_ms| {
-            let low = values(other_ms - reach - self.step, other_ms).reduce(f64::min);
-            let high = values(other_ms - self.step / 2, other_ms + reach).reduce(f64::max);
+        [time_ms - DAY_MS, time_ms + DAY_MS].into_iter().any(|other_ms| {
+            let low = values(other_ms - reach - self.step_ms, other_ms).reduce(f64::min);
+            let high = values(other_ms - self.step_ms / 2, other_ms + reach).reduce(f64::max);
             // The share before the later rise must be that before the earlier one. Otherwise there are two steps.
-            let own_low = values(time_ms - reach - self.step, time_ms).reduce(f64::min);
+            let own_low = values(time_ms - reach - self.step_ms, time_ms).reduce(f64::min);
             let (Some(low), Some(high), Some(own_low)) = (low, high, own_low) else { return false };
             let kept = if other_ms < time_ms { own_low - low } else { low - own_low };
             high - low >= 0.5 * rise && kept < 0.5 * (high - low).min(rise)

@@ -2,6 +2,9 @@
 
 use std::collections::BTreeSet;
 
+use flamestore_model::time::HOUR_MS;
+
+use crate::ShareEstimate;
 use crate::cell::Key;
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
@@ -10,10 +13,9 @@ use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope};
 use crate::leaks::{Leak, Process, Reading, leaking};
 use crate::levels::Levels;
-use crate::lives::{Demands, MIN_LIFE, Ranker};
+use crate::lives::{Demands, MIN_LIFE_MS, Ranker};
 use crate::onset::{Onset, onset};
 use crate::reader::Reader;
-use crate::{HOUR, ShareEstimate};
 
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
@@ -73,7 +75,7 @@ async fn drop_those_of_load<H: History>(
     leaks: &mut Vec<(&Process, &Leak)>,
 ) -> Result<(), H::Error> {
     let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
-    let brief = leaks.iter().copied().find(|(process, _)| process.life.scope.length() + HOUR < whole.length());
+    let brief = leaks.iter().copied().find(|(process, _)| process.life.scope.length() + HOUR_MS < whole.length());
     if let Some((process, _)) = brief {
         let service = Levels::read(history, process.common_caller.as_deref(), fleet, &whole).await?;
         leaks.retain(|(_, leak)| !leak.is_given_back(&service));
@@ -97,7 +99,7 @@ async fn time_of_fix<H: History>(
 ) -> Result<Option<i64>, H::Error> {
     let mut until_ms = last.life.scope.until_ms;
     for Process { life, .. } in processes {
-        if life.scope.from_ms + HOUR >= until_ms && life.scope.until_ms > until_ms {
+        if life.scope.from_ms + HOUR_MS >= until_ms && life.scope.until_ms > until_ms {
             match onset(history, last.common_caller.as_deref(), life, leak, life.scope.until_ms).await? {
                 Some(Onset::Absent) => return Ok(Some(until_ms)),
                 Some(_) => until_ms = life.scope.until_ms,
@@ -141,7 +143,7 @@ async fn trace_back<H: History>(
             }
             Some(Onset::Absent) if earlier.run != run => return blame(reader, fleet, &fleet.runs[run], detected).await,
             // The version ran without it.
-            Some(Onset::Absent) if earlier.scope.length() >= MIN_LIFE => break,
+            Some(Onset::Absent) if earlier.scope.length() >= MIN_LIFE_MS => break,
             Some(Onset::Absent) | None => {}
         }
         later = earlier;
@@ -188,7 +190,7 @@ async fn describe<H: History>(
         after,
         change: leak.ramp.growth() / leak.before.total,
         cost: leak.ramp.growth() * affected,
-        growth_per_hour: Some(leak.ramp.slope * HOUR as f64),
+        growth_per_hour: Some(leak.ramp.slope * HOUR_MS as f64),
         affected_instances: affected.round() as u32,
         instances: instances(&fleet.whole).max(affected).round() as u32,
         instance_names: extent.names,

@@ -2,9 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_model::time::HOUR_MS;
 use flamestore_report::growth::{GrowthReport, GrowthRow};
 
-use crate::HOUR;
 use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
@@ -15,7 +15,7 @@ use crate::lives::{Demands, Instance, Ranker};
 use crate::ramp::Trend;
 
 /// The end of a long range that is read again if the whole shows no growth.
-const RECENT_MS: i64 = 6 * HOUR;
+const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
 
@@ -96,7 +96,7 @@ fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
     let mut row = GrowthRow {
         name: function,
         caller: None,
-        per_hour: course.trend.slope() * HOUR as f64,
+        per_hour: course.trend.slope() * HOUR_MS as f64,
         processes: course.processes,
         level: course.latest_level,
         is_steady: !leaks.is_empty(),
@@ -104,7 +104,7 @@ fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
     };
     let mut call = course.call;
     if let Some((_, latest)) = leaks.last() {
-        row.per_hour = leaks.iter().map(|(_, leak)| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR as f64;
+        row.per_hour = leaks.iter().map(|(_, leak)| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR_MS as f64;
         row.processes = leaks.len();
         row.level = latest.after.held;
         call.clone_from(&latest.neighbour.call);
@@ -132,7 +132,7 @@ fn summarise(ranked: &[Instance], processes: &[Process], rows: Vec<GrowthRow>) -
         assumed_restarts: processes.iter().filter(|process| process.life.follows_fall).count(),
         instances: all.len(),
         unread_instances: all.len() - read.len(),
-        per_hour: trend.slope() * HOUR as f64,
+        per_hour: trend.slope() * HOUR_MS as f64,
         matched: rows.len(),
         rows,
         ..GrowthReport::default()

@@ -5,7 +5,7 @@
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::holders::Neighbour;
 use crate::levels::{Level, Levels};
-use crate::lives::{Demands, Life, MIN_FAST_LIFE, MIN_LIFE, Ranker, ends, fast_growth};
+use crate::lives::{Demands, Life, MIN_FAST_LIFE_MS, MIN_LIFE_MS, Ranker, ends, fast_growth};
 use crate::ramp::{Ramp, gives_back};
 use crate::spread::{MOST, common_caller};
 use crate::statistics::median;
@@ -189,7 +189,8 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
         // Several functions can allocate the parts of one leaked object.
         let growth: f64 = leaks.iter().map(|leak| leak.ramp.growth()).sum();
         leaks.retain(|leak| {
-            let min_life = if growth >= fast_growth(leak.before.total, measure) { MIN_FAST_LIFE } else { MIN_LIFE };
+            let min_life =
+                if growth >= fast_growth(leak.before.total, measure) { MIN_FAST_LIFE_MS } else { MIN_LIFE_MS };
             leak.ramp.duration() >= 0.8 * min_life as f64
         });
     }

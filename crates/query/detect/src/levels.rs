@@ -1,8 +1,8 @@
 //! The levels of the holders in a process, or in a service, over time.
 
 use flamestore_flamegraph::Tree;
+use flamestore_model::time::MINUTE_MS;
 
-use crate::MINUTE;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
 use crate::holders::Holders;
@@ -27,7 +27,7 @@ pub(crate) struct Levels(pub(crate) Vec<Level>);
 
 /// Returns the shortest time that has both a point and a profile. One profile can fill several points.
 pub(crate) fn resolution(timeline: &Fleet) -> i64 {
-    timeline.step.max(timeline.profile_ms / MINUTE * MINUTE)
+    timeline.step_ms.max(timeline.profile_ms / MINUTE_MS * MINUTE_MS)
 }
 
 impl Levels {
@@ -37,10 +37,10 @@ impl Levels {
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<Levels, H::Error> {
-        let step = resolution(timeline);
-        let steps = scope.length() / step;
+        let step_ms = resolution(timeline);
+        let steps = scope.length() / step_ms;
         let count = steps.min(CELLS);
-        let limit = |n: i64| scope.from_ms + steps * n / count * step;
+        let limit = |n: i64| scope.from_ms + steps * n / count * step_ms;
         let parts: Vec<HistoryScope> = (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect();
         Levels::read_parts(history, common_caller, timeline, &parts).await
     }

@@ -56,7 +56,3 @@ pub use history::{
 };
 pub use recheck::{Recheck, recheck};
 pub use screen::Screen;
-
-const MINUTE: i64 = 60_000;
-const HOUR: i64 = 60 * MINUTE;
-const DAY: i64 = 24 * HOUR;

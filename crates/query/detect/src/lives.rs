@@ -2,17 +2,18 @@
 
 use std::sync::Arc;
 
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+
 use crate::fleet::{Fleet, floor_to, usual_length};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
 use crate::levels::resolution;
 use crate::ramp::Trend;
 use crate::restarts::{restarts, sudden_falls};
-use crate::{HOUR, MINUTE};
 
 /// A shorter life cannot tell a leak from warming up.
-pub(crate) const MIN_LIFE: i64 = 2 * HOUR;
+pub(crate) const MIN_LIFE_MS: i64 = 2 * HOUR_MS;
 /// A fast leak needs only this time. It has added this part of the level of its process, and this many bytes.
-pub(crate) const MIN_FAST_LIFE: i64 = 25 * MINUTE;
+pub(crate) const MIN_FAST_LIFE_MS: i64 = 25 * MINUTE_MS;
 const MIN_FAST_GROWTH: f64 = 0.4;
 const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
 /// Maximum number of runs in which the previous life is searched.
@@ -38,15 +39,15 @@ pub(crate) struct Demands {
 
 impl Demands {
     pub(crate) const FINDING: Demands =
-        Demands { min_life: MIN_LIFE, max_remaining: 0.5, min_growth: 0.05, is_for_alerts: true };
+        Demands { min_life: MIN_LIFE_MS, max_remaining: 0.5, min_growth: 0.05, is_for_alerts: true };
     /// A person who looks at one service also wants to see a growth that is still short or small.
     pub(crate) const REPORT: Demands =
-        Demands { min_life: 7 * MINUTE, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false };
+        Demands { min_life: 7 * MINUTE_MS, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false };
     /// A short life can show a leak that is known from another one.
-    const TRACE: Demands = Demands { min_life: HOUR / 2, ..Demands::FINDING };
+    const TRACE: Demands = Demands { min_life: HOUR_MS / 2, ..Demands::FINDING };
 
     fn admits(self, scope: &HistoryScope, rise: Rise) -> bool {
-        scope.length() >= self.min_life || (rise.is_fast && scope.length() >= MIN_FAST_LIFE)
+        scope.length() >= self.min_life || (rise.is_fast && scope.length() >= MIN_FAST_LIFE_MS)
     }
 }
 
@@ -90,7 +91,7 @@ impl Rise {
             let levels: Vec<f64> = end.parts(3).iter().map(level).filter(|level| *level > 0.0).collect();
             let [early, middle, late] = levels[..] else { continue };
             rise.amount += (middle - early).min(late - middle);
-            rise.is_fast |= end.length() <= MIN_LIFE && late - middle >= fast_growth(early, measure) / 6.0;
+            rise.is_fast |= end.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0;
         }
         rise
     }
@@ -103,11 +104,11 @@ pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
 
 /// Returns a life, and then ever shorter ends of it. A recent leak is too small a part of the whole.
 pub(crate) fn ends(life: &HistoryScope, is_fast: bool) -> Vec<HistoryScope> {
-    let short_enough = if is_fast { 3 * MIN_FAST_LIFE } else { 4 * MIN_LIFE };
+    let short_enough = if is_fast { 3 * MIN_FAST_LIFE_MS } else { 4 * MIN_LIFE_MS };
     let mut ends = vec![life.clone()];
     let mut length = life.length();
     while length > short_enough {
-        length = floor_to(length * 2 / 5, MINUTE);
+        length = floor_to(length * 2 / 5, MINUTE_MS);
         ends.push(life.during(life.until_ms - length, life.until_ms));
     }
     ends
@@ -176,7 +177,7 @@ impl<H: History> Ranker<'_, H> {
     }
 
     fn shortest_life(&self) -> i64 {
-        self.demands.min_life.min(MIN_FAST_LIFE)
+        self.demands.min_life.min(MIN_FAST_LIFE_MS)
     }
 
     fn latest_runs(&self) -> Vec<usize> {
@@ -190,11 +191,11 @@ impl<H: History> Ranker<'_, H> {
 
     async fn rank_run(&self, run: usize, until_ms: i64) -> Result<Vec<Instance>, H::Error> {
         let whole = self.fleet.runs[run].scope(self.fleet.whole.from_ms, until_ms);
-        let step = usual_length(whole.length(), RANKED_POINTS);
-        let aligned = whole.during(floor_to(whole.from_ms, step), whole.until_ms);
+        let step_ms = usual_length(whole.length(), RANKED_POINTS);
+        let aligned = whole.during(floor_to(whole.from_ms, step_ms), whole.until_ms);
         let mut instances = Vec::new();
-        for (name, series) in self.history.instance_timelines(&aligned, step).await? {
-            if let Some(timeline) = Fleet::of(series, step, whole.until_ms) {
+        for (name, series) in self.history.instance_timelines(&aligned, step_ms).await? {
+            if let Some(timeline) = Fleet::of(series, step_ms, whole.until_ms) {
                 instances.push(self.instance(run, &HistoryScope { instance: Some(name), ..whole.clone() }, &timeline));
             }
         }
@@ -233,7 +234,7 @@ impl<H: History> Ranker<'_, H> {
         let mut until_ms = i64::MAX;
         while chosen.len() < MAX_LIVES {
             let Some(latest_ms) = left.iter().map(|it| it.scope.until_ms.min(until_ms)).max() else { break };
-            let Some(steepest) = left.iter().copied().find(|it| it.scope.until_ms + HOUR / 4 >= latest_ms) else {
+            let Some(steepest) = left.iter().copied().find(|it| it.scope.until_ms + HOUR_MS / 4 >= latest_ms) else {
                 break;
             };
             chosen.push(steepest);
@@ -268,19 +269,19 @@ impl<H: History> Ranker<'_, H> {
 
     /// Returns the times between the restarts of an instance.
     fn split(&self, scope: &HistoryScope, timeline: &Fleet) -> Vec<HistoryScope> {
-        let step = resolution(timeline);
+        let step_ms = resolution(timeline);
         let points = &timeline.whole.points;
-        let profiles: Vec<LoadPoint> = points.iter().step_by((step / timeline.step) as usize).copied().collect();
-        let mut falls = restarts(points, timeline.step);
+        let profiles: Vec<LoadPoint> = points.iter().step_by((step_ms / timeline.step_ms) as usize).copied().collect();
+        let mut falls = restarts(points, timeline.step_ms);
         falls.extend(sudden_falls(&profiles, self.demands.max_remaining, self.shortest_life()));
         falls.sort_unstable();
         let mut lives = Vec::new();
         let mut from_ms = scope.from_ms.max(timeline.whole.from_ms);
         for fall_ms in falls {
             // The time of a restart is not exact, and the points beside it can have both processes.
-            let margin = ((fall_ms - from_ms) / 8).min(5 * MINUTE).max(step);
+            let margin = ((fall_ms - from_ms) / 8).min(5 * MINUTE_MS).max(step_ms);
             lives.push(scope.during(from_ms, fall_ms - margin));
-            from_ms = fall_ms + step;
+            from_ms = fall_ms + step_ms;
         }
         lives.push(scope.during(from_ms, timeline.whole.until_ms));
         lives.retain(|life| life.length() > 0);

@@ -4,15 +4,16 @@
 //! therefore reads only the hours around it. It knows the stacks and about their pace, so it also sees a growth that is
 //! too short or too small to be a finding itself.
 
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+
 use crate::history::History;
 use crate::leaks::Leak;
 use crate::levels::Levels;
 use crate::lives::Life;
 use crate::statistics::median;
-use crate::{HOUR, MINUTE};
 
 /// The minimum time that one fit reads, and the maximum number of fits.
-const MIN_WINDOW: i64 = 6 * HOUR;
+const MIN_WINDOW_MS: i64 = 6 * HOUR_MS;
 const MAX_WINDOWS: usize = 4;
 const MIN_POINTS: usize = 4;
 /// The number of starts that are tried within a window, and before it.
@@ -23,7 +24,7 @@ const PACES: i32 = 10;
 /// A start within the window must fit better by this factor than no growth, and than growth all the time.
 const MIN_ADVANTAGE: f64 = 1.3;
 /// A start is at an end of the window if this time, or a drift by this part of the level, explains the difference.
-const MARGIN: i64 = 15 * MINUTE;
+const MARGIN_MS: i64 = 15 * MINUTE_MS;
 const DRIFT: f64 = 0.1;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,7 +45,7 @@ pub(crate) async fn onset<H: History>(
     around_ms: i64,
 ) -> Result<Option<Onset>, H::Error> {
     let (scope, mut growing_ms) = (&life.scope, None);
-    let length = MIN_WINDOW.max(scope.length() / 5);
+    let length = MIN_WINDOW_MS.max(scope.length() / 5);
     let mut from_ms = (around_ms - length / 2).min(scope.until_ms - length).max(scope.from_ms);
     for _ in 0..MAX_WINDOWS {
         let window = scope.during(from_ms, scope.until_ms.min(from_ms + length));
@@ -97,7 +98,7 @@ fn fit(points: &[(f64, f64)], others: &[f64], slope: f64) -> Option<Onset> {
         best(fits.iter().filter(|(start, _)| starts.contains(start)).map(|(_, fit)| *fit))
     };
     let (found, earlier, absent) = (among(-STARTS..=STARTS)?, among(-STARTS..=0)?, among(STARTS..=STARTS)?);
-    let margin = MARGIN as f64 + DRIFT * found.base / slope;
+    let margin = MARGIN_MS as f64 + DRIFT * found.base / slope;
     let is_earlier = earlier.error <= MIN_ADVANTAGE * found.error || found.start_ms <= first_ms + margin;
     let is_absent = absent.error <= MIN_ADVANTAGE * found.error || found.start_ms >= last_ms - margin;
     Some(if !is_earlier && !is_absent {
@@ -116,14 +117,14 @@ mod tests {
     /// Fits six hours of a level. The known pace is 10 in an hour.
     fn onset_of(level: impl Fn(f64) -> f64, others: impl Fn(f64) -> f64) -> Option<Onset> {
         let hours = (0..=18).map(|n| f64::from(n) / 3.0);
-        let points: Vec<(f64, f64)> = hours.clone().map(|hours| (hours * HOUR as f64, level(hours))).collect();
-        fit(&points, &hours.map(others).collect::<Vec<_>>(), 10.0 / HOUR as f64)
+        let points: Vec<(f64, f64)> = hours.clone().map(|hours| (hours * HOUR_MS as f64, level(hours))).collect();
+        fit(&points, &hours.map(others).collect::<Vec<_>>(), 10.0 / HOUR_MS as f64)
     }
 
     #[test]
     fn the_start_is_found_at_another_pace_and_despite_a_spike() {
         let level = |hours: f64| 50.0 + 20.0 * (hours - 2.5).max(0.0) + if hours == 1.0 { 40.0 } else { 0.0 };
-        assert_eq!(onset_of(level, |_| 1.0), Some(Onset::At(150 * MINUTE)));
+        assert_eq!(onset_of(level, |_| 1.0), Some(Onset::At(150 * MINUTE_MS)));
     }
 
     #[test]

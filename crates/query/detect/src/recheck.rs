@@ -1,6 +1,7 @@
 //! Checks whether a known regression still holds, without a baseline.
 
 use flamestore_model::frame::function_of;
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 use flamestore_report::regressions::ALL_FUNCTIONS;
 use serde::{Deserialize, Serialize};
 
@@ -9,16 +10,16 @@ use crate::contrast::MIN_SAMPLES;
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::lives::MIN_LIFE;
+use crate::lives::MIN_LIFE_MS;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{HOUR, MINUTE, amounts, canary};
+use crate::{amounts, canary};
 
 /// The time that is read, and at least that of some profiles: two show that a version has ended, and the last can be missing.
-const RECENT: i64 = 15 * MINUTE;
+const RECENT_MS: i64 = 15 * MINUTE_MS;
 const RECENT_PROFILES: i64 = 4;
 /// A fast growth has ended if it stands still for this long.
-const STILL: i64 = 40 * MINUTE;
+const STILL_MS: i64 = 40 * MINUTE_MS;
 /// Drift can take back a rise that is smaller than this part of the old share.
 const MIN_CLEAR_RISE: f64 = 0.5;
 
@@ -37,9 +38,9 @@ pub async fn recheck<H: History>(
     known: &Detected,
     until_ms: i64,
 ) -> Result<Recheck, H::Error> {
-    let mut recent = HistoryScope::all(until_ms - RECENT, until_ms);
+    let mut recent = HistoryScope::all(until_ms - RECENT_MS, until_ms);
     let Some(mut fleet) = Fleet::read(history, &recent).await? else { return Ok(Recheck::Unknown) };
-    if RECENT_PROFILES * fleet.profile_ms > RECENT {
+    if RECENT_PROFILES * fleet.profile_ms > RECENT_MS {
         recent.from_ms = until_ms - RECENT_PROFILES * fleet.profile_ms;
         fleet = Fleet::read(history, &recent).await?.unwrap_or(fleet);
     }
@@ -70,7 +71,7 @@ pub async fn recheck<H: History>(
     if function_of(&known.function) != known.function {
         return Ok(Recheck::Unknown);
     }
-    let is_fast = known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE * 4 / 5;
+    let is_fast = known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE_MS * 4 / 5;
     if is_fast && stands_still(history, measure, known, until_ms).await? {
         return Ok(Recheck::Ended);
     }
@@ -105,7 +106,7 @@ async fn stands_still<H: History>(
     known: &Detected,
     until_ms: i64,
 ) -> Result<bool, H::Error> {
-    let scope = known.regressed.during(until_ms - STILL, until_ms);
+    let scope = known.regressed.during(until_ms - STILL_MS, until_ms);
     let Some(process) = Fleet::read(history, &scope).await? else { return Ok(false) };
     let (parts, mut levels) = (scope.parts(4), Vec::new());
     for (part, cell) in parts.iter().zip(cells_of(history, measure, &parts).await?) {
@@ -113,6 +114,6 @@ async fn stands_still<H: History>(
         levels.push(level * cell.share(&[Key::total(&known.function)]).value);
     }
     levels.sort_by(f64::total_cmp);
-    let expected = known.growth_per_hour.unwrap_or(0.0) * STILL as f64 / HOUR as f64;
+    let expected = known.growth_per_hour.unwrap_or(0.0) * STILL_MS as f64 / HOUR_MS as f64;
     Ok(matches!(levels[..], [low, .., high] if low > 0.0 && high - low < 0.1 * expected))
 }

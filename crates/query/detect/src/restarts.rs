@@ -3,7 +3,8 @@
 //! A garbage collection also lowers the level at once, and a single profile can fill several points. So the levels of
 //! a longer time on each side are compared, and the fall must exceed their noise.
 
-use crate::MINUTE;
+use flamestore_model::time::MINUTE_MS;
+
 use crate::history::LoadPoint;
 use crate::statistics::median;
 
@@ -11,10 +12,10 @@ use crate::statistics::median;
 const MAX_REMAINING: f64 = 0.75;
 const MIN_SCORE: f64 = 4.5;
 /// The time on each side, and the minimum number of its points.
-const SIDE: i64 = 45 * MINUTE;
+const SIDE_MS: i64 = 45 * MINUTE_MS;
 const MIN_POINTS: usize = 5;
 /// Points that are this far apart are assumed to have different profiles.
-const PROFILE_INTERVAL: i64 = 5 * MINUTE;
+const PROFILE_INTERVAL_MS: i64 = 5 * MINUTE_MS;
 /// The median of the absolute difference of two standard normal values.
 const MEDIAN_DIFFERENCE: f64 = 0.954;
 
@@ -23,10 +24,10 @@ const MIN_FALL_STEPS: f64 = 3.0;
 const FALL_POINTS: usize = 3;
 
 /// `step` is the time between the points.
-pub(crate) fn restarts(points: &[LoadPoint], step: i64) -> Vec<i64> {
+pub(crate) fn restarts(points: &[LoadPoint], step_ms: i64) -> Vec<i64> {
     let levels: Vec<f64> = points.iter().map(|point| (point.value / point.instances).max(1.0).ln()).collect();
-    let width = MIN_POINTS.max((SIDE / step) as usize);
-    let lag = ((PROFILE_INTERVAL + step - 1) / step) as usize;
+    let width = MIN_POINTS.max((SIDE_MS / step_ms) as usize);
+    let lag = ((PROFILE_INTERVAL_MS + step_ms - 1) / step_ms) as usize;
     let differences = levels.iter().zip(levels.iter().skip(lag)).map(|(a, b)| (a - b).abs());
     let noise = median(differences).unwrap_or(0.0) / MEDIAN_DIFFERENCE;
     // Returns the fall at a point in the standard deviations of one profile, if it is large enough.
@@ -86,12 +87,12 @@ mod tests {
         let point = |minute: i64| {
             let phase = ((minute / 5).pow(2) as f64 * 0.618_034).fract();
             LoadPoint {
-                time_ms: minute * MINUTE,
+                time_ms: minute * MINUTE_MS,
                 value: 1e6 * (live(minute / 5 * 5) + garbage * phase),
                 instances: 1.0,
             }
         };
-        restarts(&(0..900).map(point).collect::<Vec<_>>(), MINUTE).into_iter().map(|time| time / MINUTE).collect()
+        restarts(&(0..900).map(point).collect::<Vec<_>>(), MINUTE_MS).into_iter().map(|time| time / MINUTE_MS).collect()
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Decides with few reads and little state when the full analysis is worth running.
 
 use flamestore_model::QuantityKind;
+use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -12,7 +13,7 @@ use crate::history::{History, HistoryScope, RateMethod, ValueMeaning, VersionSer
 use crate::lives::fast_growth;
 use crate::reader::{cell_of, cells_of};
 use crate::statistics::Share;
-use crate::{DAY, HOUR, MINUTE, canary, deploys, steps};
+use crate::{canary, deploys, steps};
 
 /// A comparison of a new version with the old one.
 struct Look {
@@ -22,19 +23,19 @@ struct Look {
 }
 
 const LOOKS: [Look; 5] = [
-    Look { age_ms: deploys::MIN_AGE, min_change: 0.03 },
-    Look { age_ms: 9 * MINUTE, min_change: 0.03 },
-    Look { age_ms: 14 * MINUTE, min_change: 0.03 },
-    Look { age_ms: 30 * MINUTE, min_change: MIN_CHANGE },
-    Look { age_ms: 2 * HOUR, min_change: MIN_CHANGE },
+    Look { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
+    Look { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
+    Look { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
+    Look { age_ms: 30 * MINUTE_MS, min_change: MIN_CHANGE },
+    Look { age_ms: 2 * HOUR_MS, min_change: MIN_CHANGE },
 ];
 /// Maximum numbers of remembered versions and functions.
 const MAX_VERSIONS: usize = 16;
 const MAX_FUNCTIONS: usize = 128;
 /// The shares are read for at least this time, and at most for an hour.
-const WINDOW: i64 = 15 * MINUTE;
+const WINDOW_MS: i64 = 15 * MINUTE_MS;
 /// A rise must last for this many windows. Shorter ones are spikes.
-const LASTING: u8 = 4;
+const LASTING_WINDOWS: u8 = 4;
 /// The weight of a window in the usual share and its deviation.
 const WEIGHT: f64 = 0.125;
 /// A rise counts if it has this many standard deviations, with at least this relative one.
@@ -43,7 +44,7 @@ const MIN_DEVIATION: f64 = 0.02;
 /// A level is analysed when it has grown by this factor.
 const GROWTH: f64 = 1.1;
 /// Growth asks for an analysis at most this often. There is one each day anyway, for what the screen misses.
-const PAUSE: i64 = 2 * HOUR;
+const PAUSE_MS: i64 = 2 * HOUR_MS;
 /// Shares are stored as multiples of this.
 const UNIT: f64 = 1.0 / u16::MAX as f64;
 
@@ -87,9 +88,9 @@ struct Usual(u32, u16, u16, u8);
 
 impl Screen {
     /// A shorter history can only have regressions of deploys, which the screen finds without earlier state.
-    pub const SHORT_HISTORY_MS: i64 = steps::MIN_AGE;
+    pub const SHORT_HISTORY_MS: i64 = steps::MIN_AGE_MS;
     /// A history of this length has room for a step and its baseline, so the absence of regressions means something.
-    pub const JUDGED_HISTORY_MS: i64 = 2 * steps::MIN_AGE;
+    pub const JUDGED_HISTORY_MS: i64 = 2 * steps::MIN_AGE_MS;
 
     pub fn lacks_samples(&self) -> bool {
         self.lacks_samples
@@ -97,7 +98,7 @@ impl Screen {
 
     /// Returns the start of the timeline that [`Screen::advance`] will read.
     pub fn next_from_ms(&self, until_ms: i64) -> i64 {
-        floor_to((self.seen_ms - WINDOW).max(until_ms - HOUR), MINUTE)
+        floor_to((self.seen_ms - WINDOW_MS).max(until_ms - HOUR_MS), MINUTE_MS)
     }
 
     /// Reads the data up to a time. Returns whether [`detect`](crate::detect) should run now. An error leaves the state
@@ -108,7 +109,7 @@ impl Screen {
         measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
-        if until_ms + WINDOW < self.seen_ms {
+        if until_ms + WINDOW_MS < self.seen_ms {
             // The clock was ahead. The screen would otherwise be blind until that time.
             *self = Screen::default();
         }
@@ -121,9 +122,9 @@ impl Screen {
         if self.seen_ms == 0 {
             // The daily analyses of many services are spread over half a day.
             let hash = xxh3_64(&fleet.whole.points[0].value.to_le_bytes());
-            next.analysed_ms = until_ms - (hash % (DAY as u64 / 2)) as i64;
+            next.analysed_ms = until_ms - (hash % (DAY_MS as u64 / 2)) as i64;
         }
-        let may_ask = until_ms - self.analysed_ms >= PAUSE;
+        let may_ask = until_ms - self.analysed_ms >= PAUSE_MS;
         let is_due = match measure.quantity {
             QuantityKind::Rate if measure.method == RateMethod::Locks => next.waits_longer(&fleet, measure),
             QuantityKind::Rate if measure.method == RateMethod::Waits => {
@@ -142,7 +143,7 @@ impl Screen {
                 next.has_grown_fast(watched, measure) || (grew && may_ask)
             }
         };
-        let is_due = is_due || until_ms - next.analysed_ms >= DAY;
+        let is_due = is_due || until_ms - next.analysed_ms >= DAY_MS;
         if is_due {
             next.analysed_ms = until_ms;
             next.level = 0;
@@ -185,7 +186,7 @@ impl Screen {
                 continue;
             }
             let Some(previous) = seen.previous.clone() else { continue };
-            let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR, until_ms);
+            let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR_MS, until_ms);
             let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
             let [before, after] = &cells_of(history, measure, &[before, after]).await?[..] else { continue };
             let min_change = LOOKS[looks - 1].min_change.max(measure.min_change);
@@ -195,7 +196,8 @@ impl Screen {
                 after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
             let cost = |version: &str| {
                 let run = fleet.runs.iter().rfind(|run| run.version == version)?;
-                Some(fleet.load(run, until_ms - deploys::MIN_AGE, until_ms).per_instance()).filter(|cost| *cost > 0.0)
+                Some(fleet.load(run, until_ms - deploys::MIN_AGE_MS, until_ms).per_instance())
+                    .filter(|cost| *cost > 0.0)
             };
             is_slower |= cost(&previous)
                 .zip(cost(&seen.version))
@@ -215,12 +217,12 @@ impl Screen {
         measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
-        let until_ms = floor_to(until_ms, MINUTE);
-        if until_ms - self.read_ms < WINDOW - MINUTE {
+        let until_ms = floor_to(until_ms, MINUTE_MS);
+        if until_ms - self.read_ms < WINDOW_MS - MINUTE_MS {
             return Ok(false);
         }
-        let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR), until_ms);
-        let hours = scope.length() as f64 / HOUR as f64;
+        let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR_MS), until_ms);
+        let hours = scope.length() as f64 / HOUR_MS as f64;
         let cell = cell_of(history, measure, scope).await?;
         self.read_ms = until_ms;
         self.lacks_samples = cell.samples / hours < MIN_SAMPLES;
@@ -229,7 +231,7 @@ impl Screen {
             return Ok(false);
         }
         // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
-        let earlier = HistoryScope::all(until_ms - 2 * HOUR - WINDOW, until_ms - HOUR - WINDOW);
+        let earlier = HistoryScope::all(until_ms - 2 * HOUR_MS - WINDOW_MS, until_ms - HOUR_MS - WINDOW_MS);
         let earlier = cell_of(history, measure, earlier).await?;
         Ok(risen.into_iter().any(|key| has_risen(&earlier, &cell, key, MIN_CHANGE.max(measure.min_change))))
     }
@@ -248,7 +250,7 @@ impl Screen {
             let old = Share { value: usual, samples: cell.samples / WEIGHT };
             let is_above = share - usual >= (MIN_SCORE * deviation).max(MIN_CHANGE)
                 && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE;
-            if is_above && above + 1 < LASTING {
+            if is_above && above + 1 < LASTING_WINDOWS {
                 // The first window can have too little of an episode for its analysis.
                 risen.extend((above < 2 && share - usual >= episodes::MIN_SHARE).then_some(key));
                 Usual(hash, stored(usual), stored(deviation), above + 1)
@@ -281,12 +283,12 @@ impl Screen {
         fleet: &Fleet,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
-        let until_ms = floor_to(until_ms, MINUTE);
-        if until_ms - self.read_ms < WINDOW - MINUTE {
+        let until_ms = floor_to(until_ms, MINUTE_MS);
+        if until_ms - self.read_ms < WINDOW_MS - MINUTE_MS {
             return Ok(false);
         }
-        let cell = cell_of(history, measure, HistoryScope::all(until_ms - WINDOW, until_ms)).await?;
-        let total = fleet.load(&fleet.whole, until_ms - WINDOW, until_ms).per_instance();
+        let cell = cell_of(history, measure, HistoryScope::all(until_ms - WINDOW_MS, until_ms)).await?;
+        let total = fleet.load(&fleet.whole, until_ms - WINDOW_MS, until_ms).per_instance();
         let old_total = self.waiting as f64;
         let has_risen = |old_share: f64, share: f64| {
             let [before, after] = [old_share * old_total, share * total];
@@ -301,7 +303,7 @@ impl Screen {
         let mut is_longer = functions.iter().any(may_have_risen);
         if is_longer {
             // The share of a function that was not remembered is a guess.
-            let earlier = cell_of(history, measure, HistoryScope::all(self.read_ms - WINDOW, self.read_ms)).await?;
+            let earlier = cell_of(history, measure, HistoryScope::all(self.read_ms - WINDOW_MS, self.read_ms)).await?;
             is_longer = functions.iter().any(|(key, share)| has_risen(earlier.share(&[*key]).value, *share));
         }
         self.functions = functions.into_iter().map(|(key, share)| Usual(hash_of(key), stored(share), 0, 0)).collect();
@@ -313,14 +315,14 @@ impl Screen {
     fn has_grown_fast(&mut self, fleet: &Fleet, measure: ValueMeaning) -> bool {
         let until_ms = fleet.whole.until_ms;
         let [early, _, late] = last_levels(fleet);
-        let (from_ms, level) = self.fast_from.unwrap_or((until_ms - WINDOW, early as u64));
+        let (from_ms, level) = self.fast_from.unwrap_or((until_ms - WINDOW_MS, early as u64));
         if !may_be_fast(fleet, measure) {
             self.fast_from = None;
             return false;
         }
-        let is_due = until_ms - from_ms >= 2 * WINDOW && late - level as f64 >= fast_growth(level as f64, measure);
+        let is_due = until_ms - from_ms >= 2 * WINDOW_MS && late - level as f64 >= fast_growth(level as f64, measure);
         // The analysis may be a little too early to see the leak, so it is repeated after a window.
-        self.fast_from = Some((if is_due { until_ms - WINDOW } else { from_ms }, level));
+        self.fast_from = Some((if is_due { until_ms - WINDOW_MS } else { from_ms }, level));
         is_due
     }
 
@@ -351,9 +353,9 @@ fn stored(share: f64) -> u16 {
 
 /// Returns the level of the largest instance at each time. A leak in one of many hardly moves their mean.
 async fn largest_instance<H: History>(history: &H, scope: &HistoryScope) -> Result<Option<Fleet>, H::Error> {
-    let timelines = history.instance_timelines(scope, MINUTE).await?;
+    let timelines = history.instance_timelines(scope, MINUTE_MS).await?;
     let points = highest(timelines.iter().flat_map(|(_, all)| all).flat_map(|series| &series.points));
-    Ok(Fleet::of(vec![VersionSeries { version: String::new(), points, profile_ms: 0 }], MINUTE, scope.until_ms))
+    Ok(Fleet::of(vec![VersionSeries { version: String::new(), points, profile_ms: 0 }], MINUTE_MS, scope.until_ms))
 }
 
 /// Returns whether the largest instance is far above the mean one, and grows fast.
@@ -372,8 +374,8 @@ fn has_grown(lowest: &mut u64, fleet: &Fleet) -> bool {
 /// Returns the level of the mean instance in the last three times 5 minutes.
 fn last_levels(fleet: &Fleet) -> [f64; 3] {
     [10, 5, 0].map(|minutes_ago| {
-        let until_ms = fleet.whole.until_ms - minutes_ago * MINUTE;
-        fleet.load(&fleet.whole, until_ms - 5 * MINUTE, until_ms).per_instance()
+        let until_ms = fleet.whole.until_ms - minutes_ago * MINUTE_MS;
+        fleet.load(&fleet.whole, until_ms - 5 * MINUTE_MS, until_ms).per_instance()
     })
 }
 

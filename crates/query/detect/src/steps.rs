@@ -1,10 +1,11 @@
 //! Finds the times at which a function became slower without a deploy.
 
 use flamestore_compare::Sides;
+use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
 use crate::cell::Key;
 use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
-use crate::course::{MIN_DURATION, follows_dip, locate, recovery};
+use crate::course::{MIN_DURATION_MS, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
 use crate::detection::Detected;
 use crate::fleet::{Fleet, Run};
@@ -13,7 +14,6 @@ use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
 use crate::window::Windows;
-use crate::{DAY, MINUTE};
 
 /// A rise in the grid is examined if it has this many standard deviations.
 const MIN_SCORE: f64 = 4.0;
@@ -25,9 +25,9 @@ const MAX_LOCATED_TOGETHER: usize = 8;
 /// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
 const MAX_WIDE_SAMPLES: f64 = 20_000.0;
 /// A rise that still holds is a regression at this age. Before, it may be a spike.
-pub(crate) const MIN_AGE: i64 = 45 * MINUTE;
+pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
 /// The sides leave out this time around the step, because it is not exact and a change needs time to spread.
-const MARGIN: i64 = 5 * MINUTE;
+const MARGIN_MS: i64 = 5 * MINUTE_MS;
 
 /// A rise of a key within some cells.
 #[derive(Debug)]
@@ -72,7 +72,7 @@ pub(crate) async fn regressions<H: History>(
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
         let Some(run) = run_around(windows.fleet, time_ms) else { continue };
         let sides =
-            Sides { before: windows.at(run, time_ms - MARGIN, -1), after: windows.at(run, time_ms + MARGIN, 1) };
+            Sides { before: windows.at(run, time_ms - MARGIN_MS, -1), after: windows.at(run, time_ms + MARGIN_MS, 1) };
         if compared.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
@@ -109,11 +109,11 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
             if size < 0.8 * MIN_CHANGE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < MIN_SCORE {
                 continue;
             }
-            let lag_ms = (width.min(2) + between) as f64 * trace.step as f64;
+            let lag_ms = (width.min(2) + between) as f64 * trace.step_ms as f64;
             let score =
                 low.score(high, *variance.get_or_insert_with(|| trace.variance(lag_ms)) + MIN_DEVIATION.powi(2));
             let scope = HistoryScope::all(points[first - 1].from_ms, after[0].until_ms);
-            let length = (MIN_DURATION + trace.step).max(3 * trace.step);
+            let length = (MIN_DURATION_MS + trace.step_ms).max(3 * trace.step_ms);
             let later = trace.median(after[0].from_ms, after[0].from_ms + length).unwrap_or(high.value);
             let time_ms = points[first].from_ms;
             let earlier = trace.median(time_ms - length, time_ms).unwrap_or(low.value);
@@ -135,10 +135,10 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
 
 /// Returns the run with the most data on both sides of a time, or of the gap that ends at it.
 fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
-    let last_ms = fleet.last_before(time_ms - MARGIN)?;
+    let last_ms = fleet.last_before(time_ms - MARGIN_MS)?;
     let size = |run: &&Run| {
-        let before = fleet.load(run, last_ms + MARGIN - MIN_DURATION, last_ms);
-        before.profiled.min(fleet.load(run, time_ms + MARGIN, time_ms + MIN_DURATION).profiled)
+        let before = fleet.load(run, last_ms + MARGIN_MS - MIN_DURATION_MS, last_ms);
+        before.profiled.min(fleet.load(run, time_ms + MARGIN_MS, time_ms + MIN_DURATION_MS).profiled)
     };
     fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
@@ -157,12 +157,13 @@ async fn confirm<H: History>(
     let around = after.scope.during(before.scope.from_ms, after.scope.until_ms);
     let since_ms = locate(reader, around, &suspect.keys, [suspect.levels.before, suspect.levels.after]).await?;
     let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
-    if age < MIN_AGE || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
+    if age < MIN_AGE_MS || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
         return Ok(None);
     }
     // A service that pauses each night can have other work in the morning than in the evening.
-    let follows_pause = fleet.last_before(since_ms - MARGIN).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION);
-    let day_before = trace.median(since_ms - DAY, since_ms - DAY + MIN_DURATION.max(grid.step));
+    let follows_pause =
+        fleet.last_before(since_ms - MARGIN_MS).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION_MS);
+    let day_before = trace.median(since_ms - DAY_MS, since_ms - DAY_MS + MIN_DURATION_MS.max(grid.step_ms));
     if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > 0.4) {
         return Ok(None);
     }
@@ -171,15 +172,15 @@ async fn confirm<H: History>(
         return Ok(None);
     }
     let mut ended_ms = None;
-    if let Some(scope) = recovery(trace.within(since_ms + grid.step / 2, end_ms), suspect) {
+    if let Some(scope) = recovery(trace.within(since_ms + grid.step_ms / 2, end_ms), suspect) {
         let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);
         ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels.after, suspect.levels.before]).await?);
-    } else if age < MIN_DURATION {
+    } else if age < MIN_DURATION_MS {
         // The grid is too coarse for the last minutes.
-        let last = reader.cell(&HistoryScope::all(end_ms - MIN_AGE / 3, end_ms)).await?;
+        let last = reader.cell(&HistoryScope::all(end_ms - MIN_AGE_MS / 3, end_ms)).await?;
         ended_ms = Some(end_ms).filter(|_| suspect.progress(last.share(&suspect.keys).value) < 0.4);
     }
-    if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION) {
+    if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION_MS) {
         return Ok(None);
     }
     let instances = fleet.load(&fleet.whole, after.scope.from_ms, after.scope.until_ms).instances();

@@ -1,10 +1,8 @@
 //! Half-open ranges of time, and their division into steps.
 
 use flamestore_model::TimeRange;
+use flamestore_model::time::{MILLISECOND_NANOS, SECOND_NANOS};
 use serde::{Deserialize, Serialize};
-
-pub(super) const MILLISECOND: i64 = 1_000_000;
-pub(super) const SECOND: i64 = 1_000_000_000;
 
 /// `from ≤ t < until`, in nanoseconds since the epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -23,7 +21,7 @@ impl Extent {
     }
 
     pub(super) fn seconds(self) -> f64 {
-        self.nanos() as f64 / SECOND as f64
+        self.nanos() as f64 / SECOND_NANOS as f64
     }
 
     pub(super) fn contains(self, time: i64) -> bool {
@@ -107,12 +105,12 @@ pub(super) struct Steps {
 impl Steps {
     /// Without a length, the range is one step.
     pub(super) fn new(range: Extent, step_ms: Option<i64>) -> Self {
-        Steps { range, nanos: step_ms.map_or(i64::MAX, |ms| ms.max(1).saturating_mul(MILLISECOND)) }
+        Steps { range, nanos: step_ms.map_or(i64::MAX, |ms| ms.max(1).saturating_mul(MILLISECOND_NANOS)) }
     }
 
     /// The length of a step.
     pub(super) fn seconds(self) -> f64 {
-        self.nanos as f64 / SECOND as f64
+        self.nanos as f64 / SECOND_NANOS as f64
     }
 
     pub(super) fn count(self) -> usize {

@@ -2,16 +2,16 @@
 //! last minutes from one block to the next.
 
 use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MarkFinder};
+use flamestore_model::time::MINUTE_NANOS;
 use flamestore_model::{Fault, ProfileId, TimeRange};
 
 use super::QuantityKind;
-use super::extent::{Extent, SECOND};
+use super::extent::Extent;
 use super::instance::Instance;
 use super::presence::MAX_GAP;
 use super::rows::{HeldSeries, InstanceRows, ProfileRows, Row};
 
 /// An instance is summed up to whole minutes, so that no row of a summary is cut.
-const MINUTE: i64 = 60 * SECOND;
 
 #[derive(Debug, Clone, Copy)]
 pub struct FoldOptions {
@@ -114,7 +114,7 @@ impl Fold {
         let last_part = self.last_part_nanos();
         let open = &mut self.instances[instance];
         let until = unread_from.saturating_sub(MAX_GAP).min(open.rest.to_nanos.saturating_sub(last_part));
-        let until = until.saturating_sub(until.rem_euclid(MINUTE));
+        let until = until.saturating_sub(until.rem_euclid(MINUTE_NANOS));
         if until.saturating_sub(open.rest.from_nanos) >= MAX_GAP {
             open.prepare(unread_from);
             let window = Extent { from: open.rest.from_nanos, until };

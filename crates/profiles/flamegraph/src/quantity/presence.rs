@@ -2,15 +2,16 @@
 //! and never an amount.
 
 use flamestore_model::senders::Timing;
+use flamestore_model::time::SECOND_NANOS;
 
 use super::QuantityKind;
-use super::extent::{Extent, SECOND, cover};
+use super::extent::{Extent, cover};
 use super::readings::{Reading, continued_until};
 
 /// An instance without profiles for longer than this has stopped: 15 minutes, with some delay.
-pub(super) const MAX_GAP: i64 = 930 * SECOND;
+pub(super) const MAX_GAP: i64 = 930 * SECOND_NANOS;
 /// An instance that has sent without a break for this long is a busy service. If it then falls silent, data is missing.
-const STEADY: i64 = 300 * SECOND;
+const STEADY: i64 = 300 * SECOND_NANOS;
 
 /// The times of one instance.
 #[derive(Debug, Default)]

@@ -6,24 +6,25 @@
 use flamestore_model::labels::names;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS, Timing};
+use flamestore_model::time::SECOND_NANOS;
 use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
 use super::QuantityKind;
-use super::extent::{Extent, SECOND};
+use super::extent::Extent;
 use super::presence::MAX_GAP;
 use super::rows::{InstanceRows, Profile};
 use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
 
 /// The length of a profile that has neither a duration nor neighbours. Most clients have it by default.
-const DEFAULT_INTERVAL: i64 = 15 * SECOND;
+const DEFAULT_INTERVAL: i64 = 15 * SECOND_NANOS;
 /// An interval that exceeds the duration of a scrape by one part in this many has only jitter, and no pause.
 const JITTER_FRACTION: i64 = 1000;
 /// An agent that may pause is believed to do so only up to this interval. Rarer profiles may be the runs of a job.
-const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND;
+const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND_NANOS;
 /// The profiles of an agent that does not pause are usually at least this long: ten seconds, less rounding.
-const CONTINUOUS_DURATION: i64 = 9 * SECOND;
+const CONTINUOUS_DURATION: i64 = 9 * SECOND_NANOS;
 
 /// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
 pub(super) fn needs_schedule(labels: &Labels, has_durations: bool) -> bool {
@@ -187,7 +188,7 @@ impl Rules<'_> {
                 let measured = duration.unwrap_or(length);
                 let is_end = self.timing.time_is_end(duration.is_some());
                 let from = if is_end { time.saturating_sub(measured.min(MAX_INTERVAL)) } else { time };
-                let factor = SECOND as f64 / measured as f64 / kept_share;
+                let factor = SECOND_NANOS as f64 / measured as f64 / kept_share;
                 (from, length, factor, kept_share * measured as f64 / length as f64)
             }
             QuantityKind::Level if kept_share < 1.0 => {
@@ -272,8 +273,8 @@ impl Rules<'_> {
         let around = &self.durations[at.saturating_sub(1)..self.durations.len().min(at + 2)];
         let longest = around.iter().copied().fold(0, i64::max);
         let gap = interval - longest;
-        let may_be_empty_profile = longest >= CONTINUOUS_DURATION && gap >= longest - SECOND;
-        if gap <= SECOND || gap < interval / 6 {
+        let may_be_empty_profile = longest >= CONTINUOUS_DURATION && gap >= longest - SECOND_NANOS;
+        if gap <= SECOND_NANOS || gap < interval / 6 {
             Gaps::Negligible
         } else if interval > MAX_PAUSING_INTERVAL || may_be_empty_profile {
             Gaps::Ambiguous

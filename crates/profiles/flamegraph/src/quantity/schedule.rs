@@ -1,12 +1,12 @@
 //! Finds the interval at which an instance sends, for profiles that do not tell for how long they stand. Only profiles
 //! nearby count, so that the result is the same in every range.
 
-use super::extent::SECOND;
+use flamestore_model::time::SECOND_NANOS;
 
 /// The longest interval that is recognised: five minutes, with some delay.
-pub(super) const MAX_INTERVAL: i64 = 310 * SECOND;
+pub(super) const MAX_INTERVAL: i64 = 310 * SECOND_NANOS;
 /// Profiles that follow each other more quickly are files that someone has uploaded together.
-const MIN_INTERVAL: i64 = SECOND / 2;
+const MIN_INTERVAL: i64 = SECOND_NANOS / 2;
 /// The profiles nearby are at most this many on each side, and at most this far away.
 pub(super) const NEIGHBOURS: usize = 4;
 pub(super) const NEIGHBOURHOOD: i64 = 2 * MAX_INTERVAL;

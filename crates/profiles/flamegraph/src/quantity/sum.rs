@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::marks::Mark;
 use flamestore_model::senders::may_be_ebpf;
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use super::catalog::SeriesCatalog;
-use super::extent::{CoveredTime, Extent, MILLISECOND, Steps, cover, unite};
+use super::extent::{CoveredTime, Extent, Steps, cover, unite};
 use super::fold::{FoldOptions, InstanceSum};
 use super::instance::{Instance, SeriesGroup};
 use super::placement::{Placement, place};
@@ -367,10 +368,10 @@ impl QuantitySum {
         let groups = groups.into_iter().enumerate().map(listed).collect();
         let mut total = total.finish(kind, whole, has_steps);
         for point in &mut total.points {
-            let step = steps.index_of(point.time_ms.saturating_mul(MILLISECOND));
+            let step = steps.index_of(point.time_ms.saturating_mul(MILLISECOND_NANOS));
             point.annotations.extend(annotations.remove(&step).unwrap_or_default());
         }
-        let longest_profile_ms = self.longest_nanos / MILLISECOND;
+        let longest_profile_ms = self.longest_nanos / MILLISECOND_NANOS;
         Quantities { kind, total, groups, total_groups, rest, is_estimate, longest_profile_ms }
     }
 }

@@ -1,9 +1,10 @@
 //! The integrals of one group over the steps of a range, and the means that follow from them.
 
 use flamestore_model::marks::Marks;
+use flamestore_model::time::MILLISECOND_NANOS;
 use serde::{Deserialize, Serialize};
 
-use super::extent::{Extent, MILLISECOND, Steps, cover, unite};
+use super::extent::{Extent, Steps, cover, unite};
 use super::instance::{Instance, Part};
 use super::placement::Placement;
 use super::presence::Presence;
@@ -118,7 +119,7 @@ impl Totals {
         self.marks |= reading.marks;
         if self.exemplars.get(step).is_some_and(|best| best.is_none_or(|(most, _)| amount >= most)) {
             let profile_id = instance.profile_of(part).id;
-            let time_ms = reading.time.div_euclid(MILLISECOND);
+            let time_ms = reading.time.div_euclid(MILLISECOND_NANOS);
             self.offer_exemplar(step, amount, StepExemplar { profile_id, time_ms, total: part.total });
         }
     }
@@ -216,8 +217,8 @@ impl Totals {
         let profiled_seconds = self.cells.iter().map(|cell| cell.profiled).sum();
         let range_seconds = self.steps.range.seconds();
         let with_data = if alive > 0.0 { profiled_seconds / alive } else { 1.0 };
-        let first_ms = first.from.div_euclid(MILLISECOND);
-        let last_ms = last.until.div_euclid(MILLISECOND);
+        let first_ms = first.from.div_euclid(MILLISECOND_NANOS);
+        let last_ms = last.until.div_euclid(MILLISECOND_NANOS);
         let mut summary = Summary {
             amount,
             measured_amount: (amount - self.estimated).max(0.0),
@@ -247,7 +248,7 @@ impl Totals {
             covered[step] += seconds;
         }
         let point = |(step, cell): (usize, &Cell)| QuantityPoint {
-            time_ms: self.steps.start_of(step).div_euclid(MILLISECOND),
+            time_ms: self.steps.start_of(step).div_euclid(MILLISECOND_NANOS),
             value: ratio(cell.amount, covered[step]),
             instances: ratio(cell.profiled, covered[step]),
             annotations: Vec::new(),

@@ -3,13 +3,13 @@
 use flamestore_detect::{HistoryScope, rollouts};
 use flamestore_model::Fault;
 use flamestore_model::kubernetes::DIGEST_LABEL;
+use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::DeployMark;
 
 use super::history::{StoredHistory, group_name, version_series};
 
 /// This time before a range shows which versions ran at its start.
 pub(super) const LOOKBACK_MS: i64 = 3_600_000;
-const MINUTE_MS: i64 = 60_000;
 const MAX_STEPS: i64 = 2_000;
 /// Maximum number of deploys of one service. The newest ones are kept.
 const MAX_DEPLOYS: usize = 200;

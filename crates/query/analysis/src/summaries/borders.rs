@@ -7,11 +7,12 @@ use std::collections::HashMap;
 
 use flamestore_contract::{QuantityQuery, QuantitySteps, Query, produce, whole};
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, QuantitySum};
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
 
 use super::narrowed;
-use super::plan::{HOUR_NANOS, Plan};
+use super::plan::Plan;
 use crate::limits::TenantLimits;
 use crate::quantities::finished;
 use crate::session::Session;

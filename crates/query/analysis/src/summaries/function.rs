@@ -10,11 +10,12 @@ use flamestore_contract::{CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery,
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, SectionLoad};
 use flamestore_model::frame::{function_of, names_of};
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
 
 use super::Summarised;
-use super::plan::{Content, HOUR_NANOS, Needs, Piece, Plan, Skipped};
+use super::plan::{Content, Needs, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 

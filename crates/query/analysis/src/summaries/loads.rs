@@ -5,6 +5,7 @@ use std::sync::Arc;
 use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::SectionLoad;
+use flamestore_model::time::MINUTE_MS;
 use flamestore_model::{Fault, Select, TimeRange};
 use futures::StreamExt;
 
@@ -15,8 +16,6 @@ use crate::session::Session;
 
 /// Number of summaries whose load is read concurrently. Each has up to two megabytes for 1,000 services.
 const PARALLEL_LOADS: usize = 32;
-/// The length of the shortest buckets.
-pub(crate) const MINUTE_MS: i64 = 60_000;
 
 /// Adds the selected sections of one service in a range to a sum.
 type AddService<S> = fn(&mut S, TimeRange, &[SectionLoad]) -> Result<(), Fault>;

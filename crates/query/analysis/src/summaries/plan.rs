@@ -9,6 +9,7 @@ use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::marks::Marks;
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
@@ -26,7 +27,6 @@ pub(super) const PARALLEL_OF_ONE_SERVICE: usize = 200;
 const MAX_MISSED_IN_DAY: usize = 8;
 /// The usual memory of one set of labels in an answer.
 const LABEL_SET_BYTES: usize = 128;
-pub(super) const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 /// The question to summaries.
 #[derive(Clone)]

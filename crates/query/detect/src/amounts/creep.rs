@@ -1,7 +1,8 @@
 //! Finds a share that has grown over days in steps that are each too small for a finding.
 
+use flamestore_model::time::DAY_MS;
+
 use super::{Demand, Rise};
-use crate::DAY;
 use crate::cell::Key;
 use crate::fleet::Fleet;
 use crate::grid::Grid;
@@ -18,11 +19,11 @@ const MAX_PART_OF_DAY: f64 = 0.6;
 /// Returns the ends of a history if some function has grown steadily between them.
 pub(crate) fn rise<'a>(fleet: &'a Fleet, grid: &Grid) -> Option<Rise<'a>> {
     let whole = &fleet.whole;
-    let days = (whole.until_ms - whole.from_ms) / DAY;
-    let from_ms = whole.until_ms - days * DAY;
+    let days = (whole.until_ms - whole.from_ms) / DAY_MS;
+    let from_ms = whole.until_ms - days * DAY_MS;
     let creeps = |key: Key| {
         let of_day = |day: i64| {
-            let times = from_ms + day * DAY..from_ms + (day + 1) * DAY;
+            let times = from_ms + day * DAY_MS..from_ms + (day + 1) * DAY_MS;
             let cells = grid.cells.iter().filter(|(scope, _)| times.contains(&scope.from_ms));
             median(cells.map(|(_, cell)| cell.share(&[key]).value))
         };
@@ -35,9 +36,9 @@ pub(crate) fn rise<'a>(fleet: &'a Fleet, grid: &Grid) -> Option<Rise<'a>> {
     is_found.then(|| Rise {
         run: whole,
         replaced: None,
-        before: HistoryScope::all(from_ms, from_ms + DAY),
-        after: HistoryScope::all(whole.until_ms - DAY, whole.until_ms),
-        since_ms: from_ms + DAY,
+        before: HistoryScope::all(from_ms, from_ms + DAY_MS),
+        after: HistoryScope::all(whole.until_ms - DAY_MS, whole.until_ms),
+        since_ms: from_ms + DAY_MS,
         ended_ms: None,
         demand: DEMAND,
     })

@@ -5,20 +5,21 @@
 
 use std::sync::Arc;
 
-use super::{BACK, Demand, LASTING, MIN_WAIT_FACTOR, Rise};
+use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+
+use super::{BACK, Demand, LASTING_MS, MIN_WAIT_FACTOR, Rise};
 use crate::cell::{Cell, Key};
 use crate::fleet::{Fleet, Run, usual_length};
 use crate::grid::{Grid, divide};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::reader::Reader;
-use crate::{DAY, HOUR, MINUTE};
 
 /// Longer waiting adds at least this many threads to an instance.
 const MIN_THREADS: f64 = 0.1;
 /// An episode of a share. Smaller and shorter ones are the ordinary variation of a service.
 pub(crate) const MIN_SHARE: f64 = 0.1;
 const MIN_SHARE_FACTOR: f64 = 3.0;
-const LASTING_SHARE: i64 = 15 * MINUTE;
+const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
 /// A function has more than its place, and a cell can have only a part of an episode. So smaller factors select the times.
 pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;
 const MIN_FACTOR_OF_CELL: f64 = 1.5;
@@ -26,13 +27,13 @@ const MIN_FACTOR_OF_CELL: f64 = 1.5;
 const MAX_SUSPECTS: usize = 6;
 const MAX_PARTS: i64 = 30;
 /// An episode can start this long before the cell that shows it.
-const EARLIER: i64 = 10 * MINUTE;
+const EARLIER_MS: i64 = 10 * MINUTE_MS;
 /// A rise within this time after the start of a version belongs to it.
-const ROLLOUT: i64 = 15 * MINUTE;
+const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
 /// The second side is at most this long.
-const LONGEST_SIDE: i64 = 30 * MINUTE;
+const LONGEST_SIDE_MS: i64 = 30 * MINUTE_MS;
 /// A daily job can start this much earlier or later.
-const DAILY_REACH: i64 = 90 * MINUTE;
+const DAILY_REACH_MS: i64 = 90 * MINUTE_MS;
 
 type TimedCell = (HistoryScope, Arc<Cell>);
 
@@ -67,8 +68,8 @@ impl<'a> Episodes<'a> {
     pub(crate) fn new(fleet: &'a Fleet, grid: &'a Grid, measure: ValueMeaning) -> Self {
         let is_of_shares = measure.method == RateMethod::Shares;
         let (demand, lasting_ms) = match is_of_shares {
-            true => (Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE }, LASTING_SHARE),
-            false => (Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) }, LASTING),
+            true => (Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE }, LASTING_SHARE_MS),
+            false => (Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) }, LASTING_MS),
         };
         Episodes { fleet, grid, is_of_shares, demand, lasting_ms }
     }
@@ -131,8 +132,9 @@ impl<'a> Episodes<'a> {
         let starts = (0..cells.len()).filter(|at| is_high(&cells[*at]) && (*at == 0 || !is_high(&cells[at - 1])));
         let time_ms = cells[suspect.cell].0.from_ms;
         let distances: Vec<i64> = starts.map(|at| time_ms - cells[at].0.from_ms).collect();
-        let is_daily = |distance: &i64| (distance.abs() - DAY).abs() <= DAILY_REACH.max(self.grid.step);
-        distances.iter().any(is_daily) || distances.iter().filter(|distance| (1..DAY).contains(*distance)).count() >= 2
+        let is_daily = |distance: &i64| (distance.abs() - DAY_MS).abs() <= DAILY_REACH_MS.max(self.grid.step_ms);
+        distances.iter().any(is_daily)
+            || distances.iter().filter(|distance| (1..DAY_MS).contains(*distance)).count() >= 2
     }
 
     /// Returns the values of a function in the parts of a time.
@@ -144,8 +146,8 @@ impl<'a> Episodes<'a> {
         until_ms: i64,
     ) -> Result<Vec<(HistoryScope, f64)>, H::Error> {
         let scope = HistoryScope::all(from_ms.max(self.fleet.whole.from_ms), until_ms.min(self.fleet.whole.until_ms));
-        let step = usual_length(scope.length(), MAX_PARTS).max(2 * MINUTE).max(self.fleet.step);
-        let cells = reader.cells(divide(&scope, step)).await?;
+        let step_ms = usual_length(scope.length(), MAX_PARTS).max(2 * MINUTE_MS).max(self.fleet.step_ms);
+        let cells = reader.cells(divide(&scope, step_ms)).await?;
         Ok(cells.iter().map(|cell| (cell.0.clone(), self.value(cell, key))).collect())
     }
 
@@ -155,18 +157,18 @@ impl<'a> Episodes<'a> {
         suspect: &Suspect,
     ) -> Result<Option<Rise<'a>>, H::Error> {
         let cell = &self.grid.cells[suspect.cell].0;
-        let earliest_ms = cell.from_ms - EARLIER;
-        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR, cell.until_ms + self.lasting_ms).await?;
+        let earliest_ms = cell.from_ms - EARLIER_MS;
+        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR_MS, cell.until_ms + self.lasting_ms).await?;
         let mut starts = (2..parts.len()).filter(|at| (earliest_ms..cell.until_ms).contains(&parts[*at].0.from_ms));
         let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
         let since_ms = parts[at].0.from_ms;
         let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;
-        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + LONGEST_SIDE);
+        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + LONGEST_SIDE_MS);
         let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
         let baseline_ms = parts[at - 1].0.from_ms;
-        let before = replaced.unwrap_or(run).scope(baseline_ms - HOUR, baseline_ms);
-        let has_baseline = before.length() >= LASTING / 2;
+        let before = replaced.unwrap_or(run).scope(baseline_ms - HOUR_MS, baseline_ms);
+        let has_baseline = before.length() >= LASTING_MS / 2;
         let after = run.scope(since_ms, until_ms);
         Ok(has_baseline.then_some(Rise { run, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
     }
@@ -192,13 +194,16 @@ impl<'a> Episodes<'a> {
         limit: f64,
     ) -> Result<Option<i64>, H::Error> {
         let later = self.grid.cells.iter().filter(|(scope, _)| scope.from_ms >= from_ms);
-        let low =
-            later.filter(|(scope, _)| scope.length() >= LASTING / 2).find(|cell| self.value(cell, suspect.key) < limit);
+        let low = later
+            .filter(|(scope, _)| scope.length() >= LASTING_MS / 2)
+            .find(|cell| self.value(cell, suspect.key) < limit);
         let until_ms = low.map_or(self.fleet.whole.until_ms, |(scope, _)| scope.until_ms);
-        let parts =
-            self.parts(reader, suspect.key, from_ms.max(until_ms - 3 * self.grid.step - LASTING), until_ms).await?;
+        let parts = self
+            .parts(reader, suspect.key, from_ms.max(until_ms - 3 * self.grid.step_ms - LASTING_MS), until_ms)
+            .await?;
         let first_low = parts.iter().rev().take_while(|(_, value)| *value < limit).last();
-        let ended_ms = first_low.map(|(scope, _)| scope.from_ms).filter(|ended_ms| until_ms - ended_ms >= LASTING / 2);
+        let ended_ms =
+            first_low.map(|(scope, _)| scope.from_ms).filter(|ended_ms| until_ms - ended_ms >= LASTING_MS / 2);
         Ok(ended_ms.or(low.map(|(scope, _)| scope.from_ms)))
     }
 
@@ -206,7 +211,7 @@ impl<'a> Episodes<'a> {
     fn runs(&self, since_ms: i64) -> Option<(&'a Run, Option<&'a Run>)> {
         let fleet = self.fleet;
         let until_ms = since_ms + self.lasting_ms;
-        let is_new = |run: &&Run| (since_ms - ROLLOUT..until_ms).contains(&run.from_ms) && run.until_ms >= until_ms;
+        let is_new = |run: &&Run| (since_ms - ROLLOUT_MS..until_ms).contains(&run.from_ms) && run.until_ms >= until_ms;
         let with_predecessor = |run: &'a Run| Some((run, Some(&fleet.runs[fleet.predecessor(run)?])));
         let size = |run: &&Run| fleet.load(run, since_ms, until_ms).profiled;
         let largest = || Some((fleet.runs.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, None));

@@ -4,12 +4,12 @@
 //! The totals give the times, and only these are read as trees.
 
 use flamestore_flamegraph::Tree;
+use flamestore_model::time::{DAY_MS, HOUR_MS};
 
-use super::{BACK, Demand, LASTING, MIN_WAIT_FACTOR, Rise};
+use super::{BACK, Demand, LASTING_MS, MIN_WAIT_FACTOR, Rise};
 use crate::fleet::{Fleet, Run};
 use crate::history::{LoadPoint, ValueMeaning, highest};
 use crate::statistics::quantile;
-use crate::{DAY, HOUR};
 
 /// A rise adds at least this many waiting threads to an instance.
 const MIN_THREADS: f64 = 0.05;
@@ -29,8 +29,8 @@ pub(crate) fn rises(fleet: &Fleet, measure: ValueMeaning) -> Vec<Rise<'_>> {
 /// Returns the total that an instance of some version has had for long enough to be a finding.
 pub(crate) fn lasting_total(fleet: &Fleet) -> f64 {
     let points = highest(fleet.runs.iter().flat_map(|run| &run.points));
-    let recent = between(&points, fleet.whole.until_ms - 2 * LASTING, fleet.whole.until_ms);
-    if recent.len() as i64 * fleet.step >= LASTING * 3 / 2 { level(recent, 0.25) } else { 0.0 }
+    let recent = between(&points, fleet.whole.until_ms - 2 * LASTING_MS, fleet.whole.until_ms);
+    if recent.len() as i64 * fleet.step_ms >= LASTING_MS * 3 / 2 { level(recent, 0.25) } else { 0.0 }
 }
 
 /// Returns the total from which an instance waits clearly longer than usual.
@@ -53,7 +53,7 @@ fn level(points: &[LoadPoint], part: f64) -> f64 {
 
 fn rises_of<'a>(fleet: &'a Fleet, run: &'a Run, measure: ValueMeaning) -> Vec<Rise<'a>> {
     let predecessor = fleet.predecessor(run).map(|old| &fleet.runs[old]);
-    let lasting = LASTING.max(2 * fleet.step);
+    let lasting = LASTING_MS.max(2 * fleet.step_ms);
     let mut rises: Vec<Rise<'a>> = Vec::new();
     for point in &run.points {
         let time_ms = point.time_ms;
@@ -64,15 +64,15 @@ fn rises_of<'a>(fleet: &'a Fleet, run: &'a Run, measure: ValueMeaning) -> Vec<Ri
         let old = replaced.unwrap_or(run);
         // A JVM sends nothing while no thread waits, so the baseline ends with its last point.
         let Some(last) = between(&old.points, old.from_ms, time_ms).last() else { continue };
-        let before = old.scope(last.time_ms - HOUR.max(2 * lasting), last.time_ms + fleet.step);
+        let before = old.scope(last.time_ms - HOUR_MS.max(2 * lasting), last.time_ms + fleet.step_ms);
         let usual = level(between(&old.points, before.from_ms, before.until_ms), 0.75);
         let later = between(&run.points, time_ms, time_ms + lasting);
         let total = level(later, 0.25);
-        let has_data = time_ms - old.from_ms >= LASTING / 2 && later.len() as i64 * fleet.step >= lasting;
+        let has_data = time_ms - old.from_ms >= LASTING_MS / 2 && later.len() as i64 * fleet.step_ms >= lasting;
         if !has_data || total.min(point.per_instance()) < raised(usual, measure) {
             continue;
         }
-        let yesterday = between(&fleet.whole.points, time_ms - DAY, time_ms - DAY + 2 * lasting);
+        let yesterday = between(&fleet.whole.points, time_ms - DAY_MS, time_ms - DAY_MS + 2 * lasting);
         let is_daily = replaced.is_none() && level(yesterday, 0.75) >= (usual + total) / 2.0;
         if !is_daily {
             let after = run.scope(time_ms, time_ms + lasting);
@@ -87,7 +87,7 @@ fn rises_of<'a>(fleet: &'a Fleet, run: &'a Run, measure: ValueMeaning) -> Vec<Ri
 /// Returns the time from which no version has had a total of `limit` for some minutes.
 fn end_of(fleet: &Fleet, from_ms: i64, limit: f64) -> Option<i64> {
     let points = highest(fleet.runs.iter().flat_map(|run| between(&run.points, from_ms, i64::MAX)));
-    let mut windows = points.windows((LASTING / fleet.step).max(1) as usize);
+    let mut windows = points.windows((LASTING_MS / fleet.step_ms).max(1) as usize);
     windows.find(|window| window.iter().all(|point| point.value < limit)).map(|window| window[0].time_ms)
 }
 

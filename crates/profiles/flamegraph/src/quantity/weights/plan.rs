@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Labels, Matcher, TimeRange};
 
 use super::{Entry, SAME_WEIGHT, SeriesWeights, Weights};
@@ -17,7 +18,6 @@ pub(super) const TOLERATED_ERROR: f64 = 0.005;
 /// In an hour or more, a profile counts whole at its time as long as that misplaces at most this share. The shares of
 /// functions then do not depend on how a range is divided, so summaries give exactly what samples give.
 pub(crate) const TOLERATED_IN_HOURS: f64 = 0.05;
-const HOUR_NANOS: f64 = 3.6e12;
 /// The total of a tree of several parts. Rounding does not matter at this size, and JavaScript's numbers are exact.
 const WEIGHTED_TOTAL: f64 = (1u64 << 48) as f64;
 
@@ -62,7 +62,7 @@ impl TreePlan {
 /// Returns the share of a piece of a range that may be misplaced when the amount of that range is divided among functions.
 pub fn tolerated_error(range: TimeRange, piece: TimeRange) -> f64 {
     let nanos = |range: TimeRange| (range.to_nanos - range.from_nanos + 1) as f64;
-    let of_range = if nanos(range) >= HOUR_NANOS { TOLERATED_IN_HOURS } else { TOLERATED_ERROR };
+    let of_range = if nanos(range) >= HOUR_NANOS as f64 { TOLERATED_IN_HOURS } else { TOLERATED_ERROR };
     of_range * nanos(range) / nanos(piece)
 }
 
