@@ -176,7 +176,7 @@ struct Search<'a> {
     noise: &'a Noise,
     expected_scale: f64,
     /// The values of the nodes and of the keys, without the stacks that are explained.
-    own: Vec<Sums>,
+    self_values: Vec<Sums>,
     sums: Vec<Sums>,
     /// The values of the functions before the first round.
     totals: Vec<Sums>,
@@ -193,8 +193,8 @@ struct Search<'a> {
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
 pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
     let layout = keys.layout(stacks);
-    let own: Vec<Sums> = stacks.own.iter().map(|own| Sums::of(*own)).collect();
-    let sums = layout.sums(keys, stacks, &own);
+    let self_values: Vec<Sums> = stacks.self_values.iter().map(|value| Sums::of(*value)).collect();
+    let sums = layout.sums(keys, stacks, &self_values);
     let mut search = Search {
         stacks,
         names,
@@ -205,7 +205,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         expected_scale,
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
         sums,
-        own,
+        self_values,
         largest_changes: vec![LargestChange::default(); keys.functions()],
         findings: Vec::new(),
         explained_by: vec![None; stacks.len()],
@@ -217,7 +217,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
             search.remove_background(&requests);
         }
         if search.rounds_left == 0 {
-            search.add_own_changes();
+            search.add_changes_of_self_values();
         }
     }
     search.finish()
@@ -240,15 +240,15 @@ impl Search<'_> {
 
     /// Finds the causes among the stacks beside the requests, and then keeps only the requests.
     fn remove_background(&mut self, is_request: &[bool]) {
-        let mut requests = vec![Sums::ZERO; self.own.len()];
+        let mut requests = vec![Sums::ZERO; self.self_values.len()];
         for node in (0..requests.len()).filter(|node| is_request[*node]) {
-            requests[node] = std::mem::take(&mut self.own[node]);
+            requests[node] = std::mem::take(&mut self.self_values[node]);
         }
-        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
         self.remove_causes();
         self.background += self.whole().before;
-        self.own = requests;
-        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
+        self.self_values = requests;
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
     }
 
     fn functions(&self) -> std::ops::Range<u32> {
@@ -325,10 +325,11 @@ impl Search<'_> {
     /// If most of a level stays constant, its growth is in some function, however much that varies within a side.
     fn growth_beside_constants(&self, candidates: &[Candidate]) -> Option<Candidate> {
         let change = |sums: Sums| sums.after / sums.before / self.expected_scale - 1.0;
-        let is_constant = |own: &&Sums| change(**own).abs() <= STEADY_COST / 2.0;
+        let is_constant = |value: &&Sums| change(**value).abs() <= STEADY_COST / 2.0;
         let has_grown = self.noise.quantity == QuantityKind::Level && change(self.whole()) > STEADY_COST;
         if !has_grown
-            || self.own.iter().filter(is_constant).map(|own| own.before).sum::<f64>() < self.whole().before / 4.0
+            || self.self_values.iter().filter(is_constant).map(|value| value.before).sum::<f64>()
+                < self.whole().before / 4.0
         {
             return None;
         }
@@ -341,7 +342,8 @@ impl Search<'_> {
     fn end_of_chain(&self, chain: &[Candidate]) -> Option<Candidate> {
         let [first, _, ..] = chain else { return chain.first().copied() };
         let members = self.layout.members(self.keys, self.stacks, first.key);
-        let mut node = (0..members.len()).find(|node| members[*node] && self.own[*node] != Sums::ZERO).unwrap_or(0);
+        let mut node =
+            (0..members.len()).find(|node| members[*node] && self.self_values[*node] != Sums::ZERO).unwrap_or(0);
         // The distance of each function from the end of the stack. Its outermost call counts.
         let mut heights = BTreeMap::new();
         let mut height = 0_i64;
@@ -360,11 +362,11 @@ impl Search<'_> {
     fn remove(&mut self, best: Candidate, candidates: &[Candidate]) {
         let Search { keys, stacks, layout, .. } = *self;
         for (node, is_member) in layout.members(keys, stacks, best.key).into_iter().enumerate() {
-            if is_member && std::mem::take(&mut self.own[node]) != Sums::ZERO {
+            if is_member && std::mem::take(&mut self.self_values[node]) != Sums::ZERO {
                 self.explained_by[node] = u16::try_from(self.findings.len()).ok();
             }
         }
-        let previous = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.own));
+        let previous = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.self_values));
         // The change of a key in the removed stacks.
         let change = |key: usize| {
             let mut removed = previous[key].values();
@@ -392,13 +394,15 @@ impl Search<'_> {
         // of a new function, of one without callees, and of one that has all its stacks.
         let other_end = match keys.all[best.key] {
             Key::Call(_, callee) => Some(callee),
-            _ if best.set.before == 0.0 || previous[keys.own(function)] == best.set => caller.filter(is_specific),
+            _ if best.set.before == 0.0 || previous[keys.self_value(function)] == best.set => {
+                caller.filter(is_specific)
+            }
             _ => caller.filter(|caller| previous[keys.total(*caller)] == best.set),
         };
         rivals.retain(|rival| *rival != function && Some(*rival) != other_end);
         rivals.splice(0..0, other_end);
 
-        let leaves = self.functions().map(|function| (function, change(keys.own(function))));
+        let leaves = self.functions().map(|function| (function, change(keys.self_value(function))));
         let mut leaves: Vec<(u32, f64)> = leaves.filter(|(_, change)| *change != 0.0).collect();
         leaves.sort_by(|(_, a), (_, b)| b.abs().total_cmp(&a.abs()));
         let leaves = leaves[..leaves.len().min(MAX_LEAVES)].to_vec();
@@ -438,9 +442,10 @@ impl Search<'_> {
     }
 
     /// Adds the changes of self values that the rounds did not reach. They do not overlap, so one pass finds all.
-    fn add_own_changes(&mut self) {
+    fn add_changes_of_self_values(&mut self) {
         for function in self.functions() {
-            if let Some(best) = self.candidate(self.keys.own(function)).filter(|c| c.is_significant(self.noise)) {
+            if let Some(best) = self.candidate(self.keys.self_value(function)).filter(|c| c.is_significant(self.noise))
+            {
                 self.findings.push(Finding {
                     best,
                     function,
@@ -519,7 +524,7 @@ impl Search<'_> {
             tests.push(Test { dispersion, evidence: deviance(unexplained, rest.without(unexplained)) / dispersion });
         }
         for (key, set) in self.sums.iter().enumerate().filter(|(_, set)| set.size() > 0.0) {
-            if let Key::Call(caller, _) | Key::Own(caller) = self.keys.all[key] {
+            if let Key::Call(caller, _) | Key::SelfValue(caller) = self.keys.all[key] {
                 let rest = rest.without(*set);
                 let evidence = deviance(*set, rest) / noise.dispersion(key, *set, rest) - CALL_PENALTY;
                 let test = &mut tests[caller as usize];
@@ -528,7 +533,7 @@ impl Search<'_> {
         }
         let has_moved =
             |function: u32| explained[function as usize].cause.is_some_and(|cause| found[cause].moved.is_some());
-        let values_of = |node: u32| self.own[node as usize].values();
+        let values_of = |node: u32| self.self_values[node as usize].values();
         let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != Sides::ZERO).collect();
         Causes {
             grown: self.grown(scale, has_moved),
@@ -598,11 +603,11 @@ impl Search<'_> {
         for &i in &findings {
             let Finding { best, function, caller, leaves, .. } = &self.findings[i];
             let change = excess(best.values(), scale);
-            // The stacks that remain of a caller can be its own code alone. They are then no callee of its caller.
-            let is_own_code =
-                leaves.first().is_some_and(|(leaf, own)| leaf == function && own / change > MOST_OF_CHANGE)
+            // The stacks that remain of a caller can be its self value alone. They are then no callee of its caller.
+            let is_self_value =
+                leaves.first().is_some_and(|(leaf, value)| leaf == function && value / change > MOST_OF_CHANGE)
                     && findings.iter().any(|other| *other < i && self.findings[*other].caller == Some(*function));
-            let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_)) && !is_own_code;
+            let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_)) && !is_self_value;
             let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
             let owner = if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == i).caller };
             let caller = owner.filter(|owner| self.is_specific(*owner)).unwrap_or(caller);

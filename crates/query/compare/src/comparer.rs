@@ -70,8 +70,8 @@ impl Comparer {
     /// Adds the stacks of a slice of the time range. A side is the sum of its slices, and two or more show its
     /// variation over time. `profiled` is the part of [`Setting::profiled`] in the slice.
     pub fn add_slice(&mut self, side: Side, tree: &Tree, profiled: f64) {
-        let own = self.add_to_side(side, tree);
-        let sums = self.layout.sums(&self.keys, &self.stacks, &own);
+        let self_values = self.add_to_side(side, tree);
+        let sums = self.layout.sums(&self.keys, &self.stacks, &self_values);
         self.slices[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
@@ -82,8 +82,8 @@ impl Comparer {
 
     /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.
     pub fn add_instance(&mut self, side: Side, tree: &Tree, profiled: f64) {
-        let own = self.insert(tree);
-        let sums = self.layout.sums(&self.keys, &self.stacks, &own);
+        let self_values = self.insert(tree);
+        let sums = self.layout.sums(&self.keys, &self.stacks, &self_values);
         self.instances[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
@@ -112,7 +112,7 @@ impl Comparer {
     pub fn finish(self, setting: Setting) -> Comparison {
         let Comparer { stacks, names, functions, mut keys, layout, values, slices, instances, is_truncated, .. } = self;
         drop((functions, layout));
-        let sums = keys.layout(&stacks).sums(&keys, &stacks, &stacks.own);
+        let sums = keys.layout(&stacks).sums(&keys, &stacks, &stacks.self_values);
         let counts = slices.as_ref().map(|slices| slices.parts() as f64);
         let splits = Splits {
             by_time: Split::new(slices, counts, setting.same_time),
@@ -132,12 +132,12 @@ impl Comparer {
 
     /// Returns the self values of the tree by joined node.
     fn add_to_side(&mut self, side: Side, tree: &Tree) -> Vec<f64> {
-        let own = self.insert(tree);
-        for (sum, value) in self.stacks.own.iter_mut().zip(&own) {
+        let self_values = self.insert(tree);
+        for (sum, value) in self.stacks.self_values.iter_mut().zip(&self_values) {
             sum[side] += value;
         }
         self.values[side].push(Values::of(tree.self_values()));
-        own
+        self_values
     }
 
     /// Adds the nodes of a tree. Returns its self values by joined node.
@@ -163,14 +163,14 @@ impl Comparer {
             }
             nodes[node] = (child.unwrap_or(parent), child.is_none());
         }
-        let mut own = vec![0.0; self.stacks.len()];
+        let mut self_values = vec![0.0; self.stacks.len()];
         for ((node, _), value) in nodes.into_iter().zip(tree.self_values()) {
-            own[node as usize] += (*value).max(0) as f64;
+            self_values[node as usize] += (*value).max(0) as f64;
         }
         if self.layout.len() != self.stacks.len() {
             self.layout = self.keys.layout(&self.stacks);
         }
-        own
+        self_values
     }
 
     /// Returns the joined child for a node of a tree. Creates it if the memory allows that. `known` remembers its function.

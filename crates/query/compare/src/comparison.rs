@@ -267,7 +267,7 @@ impl Comparison {
                 noise: row.noise,
                 costs: Some(self.costs(row.explained.unwrap_or(self.total(row.function)))),
                 total: self.amounts(self.total(row.function)),
-                own: self.amounts(self.sums[self.keys.own(row.function)]),
+                own: self.amounts(self.sums[self.keys.self_value(row.function)]),
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
                 folded_count: folded.len(),
                 growth_per_hour: None,

@@ -14,7 +14,7 @@ pub enum StackSet {
     /// The stacks that contain a function.
     Total(Arc<str>),
     /// The stacks that end in a function.
-    Own(Arc<str>),
+    SelfValue(Arc<str>),
     /// The stacks in which the first function calls the second.
     Call(Arc<str>, Arc<str>),
 }
@@ -77,7 +77,7 @@ impl Explanation {
         let stacks_of = |cause: &Cause| {
             let set = |key: Key, side: Side| match key {
                 Key::Total(function) => StackSet::Total(name(function, side)),
-                Key::Own(function) => StackSet::Own(name(function, side)),
+                Key::SelfValue(function) => StackSet::SelfValue(name(function, side)),
                 Key::Call(caller, callee) => StackSet::Call(name(caller, side), name(callee, side)),
             };
             let mut sets: Vec<StackSet> =

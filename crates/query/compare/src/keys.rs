@@ -15,7 +15,7 @@ pub(crate) enum Key {
     /// The stacks that contain a function.
     Total(u32),
     /// The stacks that end in a function.
-    Own(u32),
+    SelfValue(u32),
     /// The stacks in which the first function calls the second.
     Call(u32, u32),
 }
@@ -25,7 +25,7 @@ impl Key {
     /// that is the caller.
     pub(crate) fn function(self) -> u32 {
         match self {
-            Key::Total(function) | Key::Own(function) | Key::Call(function, _) => function,
+            Key::Total(function) | Key::SelfValue(function) | Key::Call(function, _) => function,
         }
     }
 }
@@ -34,7 +34,7 @@ impl Key {
 #[derive(Debug, Default)]
 pub(crate) struct Keys {
     pub(crate) all: Vec<Key>,
-    /// The number of [`Key::Total`] of each function. [`Key::Own`] has the next one.
+    /// The number of [`Key::Total`] of each function. [`Key::SelfValue`] has the next one.
     functions: Vec<u32>,
     calls: HashMap<(u32, u32), u32>,
 }
@@ -44,7 +44,7 @@ impl Keys {
         self.functions[function as usize] as usize
     }
 
-    pub(crate) fn own(&self, function: u32) -> usize {
+    pub(crate) fn self_value(&self, function: u32) -> usize {
         self.total(function) + 1
     }
 
@@ -62,7 +62,7 @@ impl Keys {
         let last = stacks.function.iter().copied().max().unwrap_or(ROOT);
         for function in self.functions.len() as u32..=last {
             self.functions.push(self.all.len() as u32);
-            self.all.extend([Key::Total(function), Key::Own(function)]);
+            self.all.extend([Key::Total(function), Key::SelfValue(function)]);
         }
         let mut nodes = vec![[RECURSIVE; 2]; stacks.len()];
         for (node, keys) in nodes.iter_mut().enumerate().skip(1) {
@@ -117,10 +117,15 @@ impl Layout {
     }
 
     /// Sums self values by key. A stack counts once for each key. The total of the root has all stacks.
-    pub(crate) fn sums<T: Copy + Default + AddAssign>(&self, keys: &Keys, stacks: &Stacks, own: &[T]) -> Vec<T> {
+    pub(crate) fn sums<T: Copy + Default + AddAssign>(
+        &self,
+        keys: &Keys,
+        stacks: &Stacks,
+        self_values: &[T],
+    ) -> Vec<T> {
         let mut sums = vec![T::default(); keys.all.len()];
-        for (node, total) in stacks.totals(own).into_iter().enumerate() {
-            sums[keys.own(stacks.function[node])] += own[node];
+        for (node, total) in stacks.totals(self_values).into_iter().enumerate() {
+            sums[keys.self_value(stacks.function[node])] += self_values[node];
             for key in self.nodes[node].into_iter().filter(|key| *key != RECURSIVE) {
                 sums[key as usize] += total;
             }
@@ -130,7 +135,7 @@ impl Layout {
 
     /// Returns for each node whether the stacks that end in it belong to a key.
     pub(crate) fn members(&self, keys: &Keys, stacks: &Stacks, key: usize) -> Vec<bool> {
-        if let Key::Own(function) = keys.all[key] {
+        if let Key::SelfValue(function) = keys.all[key] {
             return stacks.function.iter().map(|other| *other == function).collect();
         }
         let mut members = vec![false; stacks.len()];

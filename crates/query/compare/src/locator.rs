@@ -65,7 +65,7 @@ impl<'a> Locator<'a> {
             parents: &stacks.parent,
             functions: &stacks.function,
             is_own: stacks.own_code_votes.iter().map(|votes| *votes > 0).collect(),
-            values: stacks.own.iter().map(|own| own.sum()).collect(),
+            values: stacks.self_values.iter().map(|values| values.sum()).collect(),
         };
         let of_functions: Vec<Option<RuntimeWork>> = names.iter().map(|name| RuntimeWork::of(name)).collect();
         let mut works = vec![None; stacks.len()];
@@ -103,12 +103,13 @@ impl<'a> Locator<'a> {
     /// Returns the innermost own function below the changed one that has its change. A helper that mostly served other
     /// stacks before does not count.
     pub(crate) fn innermost(&self, changed: &Changed<'_>) -> Option<u32> {
-        let Stacks { parent, function, own, .. } = self.stacks;
+        let Stacks { parent, function, self_values, .. } = self.stacks;
         let is_inside = self.within(changed.function);
         let held = self.held(&self.parts(changed));
-        let totals = self.stacks.totals(own);
+        let totals = self.stacks.totals(self_values);
         let mut uses = BTreeMap::<u32, Use>::new();
-        let own_nodes = || (1..own.len()).filter(|node| self.program.is_own[*node] && self.layout.is_outermost(*node));
+        let own_nodes =
+            || (1..self_values.len()).filter(|node| self.program.is_own[*node] && self.layout.is_outermost(*node));
         for node in own_nodes() {
             let of_function = uses.entry(function[node]).or_default();
             if is_inside[parent[node] as usize] {
@@ -120,8 +121,8 @@ impl<'a> Locator<'a> {
         }
         uses.retain(|_, it| it.has_change(changed.scale));
         // The innermost one is below the most others.
-        let mut depths = vec![0_u32; own.len()];
-        for node in 1..own.len() {
+        let mut depths = vec![0_u32; self_values.len()];
+        for node in 1..self_values.len() {
             let counts = self.layout.is_outermost(node) && uses.contains_key(&function[node]);
             depths[node] = depths[parent[node] as usize] + u32::from(counts);
         }
@@ -165,14 +166,14 @@ impl<'a> Locator<'a> {
             let name = &self.names[self.stacks.function[*node] as usize];
             name.strip_prefix("Async").map(without_position) == Some(start)
         };
-        let totals = self.stacks.totals(&self.stacks.own);
+        let totals = self.stacks.totals(&self.stacks.self_values);
         largest((1..totals.len()).filter(is_twin).map(|node| (self.owner(node), totals[node].after)))
     }
 
     /// Returns the part of the change that ends in each node.
     fn parts(&self, changed: &Changed<'_>) -> Vec<f64> {
-        let change = |(node, own)| if (changed.includes)(node) { excess(own, changed.scale) } else { 0.0 };
-        let changes: Vec<f64> = self.stacks.own.iter().copied().enumerate().map(change).collect();
+        let change = |(node, values)| if (changed.includes)(node) { excess(values, changed.scale) } else { 0.0 };
+        let changes: Vec<f64> = self.stacks.self_values.iter().copied().enumerate().map(change).collect();
         let whole: f64 = changes.iter().sum();
         changes.into_iter().map(|change| if whole == 0.0 { 0.0 } else { change / whole }).collect()
     }

@@ -70,17 +70,18 @@ pub(crate) fn undo(
 /// Estimates the ratio between the sides for code that did not change. New code distorts the ratio of the totals, and
 /// inlining distorts the median ratio of the self values. The one that is closer to the expectation is used.
 fn rough_scale(keys: &Keys, sums: &[Sides<f64>], expected: f64) -> f64 {
-    let own = (0..keys.functions() as u32).map(|function| sums[keys.own(function)]);
-    let mut on_both_sides: Vec<Sides<f64>> = own.filter(|own| own.before > 0.0 && own.after > 0.0).collect();
+    let self_values = (0..keys.functions() as u32).map(|function| sums[keys.self_value(function)]);
+    let mut on_both_sides: Vec<Sides<f64>> =
+        self_values.filter(|value| value.before > 0.0 && value.after > 0.0).collect();
     on_both_sides.sort_by(|a, b| a.ratio().total_cmp(&b.ratio()));
-    let mut above = on_both_sides.iter().map(|own| own.before).sum::<f64>() / 2.0;
-    let median = on_both_sides.iter().find(|own| {
-        above -= own.before;
+    let mut above = on_both_sides.iter().map(|value| value.before).sum::<f64>() / 2.0;
+    let median = on_both_sides.iter().find(|value| {
+        above -= value.before;
         above <= 0.0
     });
     let of_totals = sums[keys.total(ROOT)].ratio();
     let distance = |ratio: f64| (ratio / expected).ln().abs();
-    median.map(|own| own.ratio()).filter(|ratio| distance(*ratio) < distance(of_totals)).unwrap_or(of_totals)
+    median.map(|value| value.ratio()).filter(|ratio| distance(*ratio) < distance(of_totals)).unwrap_or(of_totals)
 }
 
 struct Undoing {
@@ -175,7 +176,7 @@ impl Undoing {
 
     fn landings(&self) -> Landings {
         let stacks = &self.moves.stacks;
-        let totals = stacks.totals(&stacks.own);
+        let totals = stacks.totals(&stacks.self_values);
         let (mut heads, mut brought) = (vec![ROOT; stacks.len()], BTreeMap::new());
         let mut values: HashMap<Key, [Sides<f64>; 2]> = HashMap::default();
         // The function of each node, or that of its nearest ancestor that both sides have.
@@ -185,7 +186,7 @@ impl Undoing {
             let (head, key, value) = if self.only_side(function).is_some() {
                 heads[node] = if heads[parent] == ROOT { function } else { heads[parent] };
                 shared[node] = shared[parent];
-                (heads[node], Key::Own(shared[node]), stacks.own[node])
+                (heads[node], Key::SelfValue(shared[node]), stacks.self_values[node])
             } else {
                 (heads[parent], Key::Call(shared[parent], function), totals[node])
             };
@@ -197,8 +198,8 @@ impl Undoing {
         }
         for node in (1..stacks.len()).filter(|node| heads[*node] == ROOT) {
             let function = stacks.function[node];
-            if let Some([direct, _]) = values.get_mut(&Key::Own(function)) {
-                *direct += stacks.own[node];
+            if let Some([direct, _]) = values.get_mut(&Key::SelfValue(function)) {
+                *direct += stacks.self_values[node];
             }
             if let Some([direct, _]) = values.get_mut(&Key::Call(stacks.caller(node), function)) {
                 *direct += totals[node];
@@ -233,7 +234,7 @@ impl Undoing {
         }
         let Moves { stacks, moved, .. } = &mut self.moves;
         moved.extend(found);
-        let totals = stacks.totals(&stacks.own);
+        let totals = stacks.totals(&stacks.self_values);
         let mut callers = stacks.function.clone();
         // The inlined value of each function, and its largest inlined node with the caller.
         let mut inlined: HashMap<u32, (f64, f64, u32)> = HashMap::default();
@@ -261,16 +262,17 @@ impl Undoing {
     fn inline_calls(&mut self, keys: &mut Keys, noise: &Noise) {
         let (Moves { stacks, moved, .. }, scale) = (&mut self.moves, self.scale);
         let layout = keys.layout(stacks);
-        let sums = layout.sums(keys, stacks, &stacks.own);
+        let sums = layout.sums(keys, stacks, &stacks.self_values);
         let dispersion = |(key, values): (usize, &Sides<f64>)| noise.dispersion_if_changed(key, *values, MIN_EVIDENCE);
         let dispersions: Vec<Option<f64>> = sums.iter().enumerate().map(dispersion).collect();
         let changed_call = |node: usize| layout.call(node).filter(|call| dispersions[*call].is_some());
-        let totals = stacks.totals(&stacks.own);
+        let totals = stacks.totals(&stacks.self_values);
         // The change that each call would bring to the keys of its caller.
         let mut brought: BTreeMap<(usize, Key), f64> = BTreeMap::new();
         for (node, total) in totals.into_iter().enumerate().skip(1) {
             if let Some(call) = changed_call(node) {
-                *brought.entry((call, Key::Own(stacks.caller(node)))).or_default() += excess(stacks.own[node], scale);
+                *brought.entry((call, Key::SelfValue(stacks.caller(node)))).or_default() +=
+                    excess(stacks.self_values[node], scale);
             }
             let parent = stacks.parent[node] as usize;
             if let Some(call) = changed_call(parent) {
@@ -283,7 +285,7 @@ impl Undoing {
         for ((call, key), change) in brought.into_iter().filter(|(_, change)| *change != 0.0) {
             let direct = match key {
                 Key::Call(caller, callee) => keys.call(caller, callee).filter(|key| *key != call),
-                _ => Some(keys.own(key.function())),
+                _ => Some(keys.self_value(key.function())),
             };
             let direct = direct.map_or(Sides::ZERO, |key| sums[key]);
             let variance = dispersions[call].unwrap_or(noise.weight) * (direct.sum() / scale).max(change.abs());

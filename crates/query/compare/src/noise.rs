@@ -253,7 +253,7 @@ impl Noise {
         quantity: QuantityKind,
         is_waiting: bool,
     ) -> Noise {
-        let whole = stacks.totals(&stacks.own)[ROOT as usize];
+        let whole = stacks.totals(&stacks.self_values)[ROOT as usize];
         let tests = keys.iter().filter(|values| values.sum() >= MIN_TESTED_SAMPLES * weight).count();
         let sampling = 1.96 * (weight / whole.before + weight / whole.after).sqrt();
         let mut of_cost = sampling.max(heap.map_or(0.0, |heap| heap.cost_noise(whole.before)));
@@ -328,7 +328,7 @@ fn threshold(tests: usize) -> f64 {
 /// for two single profiles. Only neighbours in the tree are compared, because a real change affects them alike.
 fn scatter(stacks: &Stacks, weight: f64) -> f64 {
     let on_both_sides = |own: &Sides<f64>| own.before.min(own.after) >= MIN_TESTED_SAMPLES * weight;
-    let ordered = stacks.preorder().into_iter().map(|node| stacks.own[node as usize]);
+    let ordered = stacks.preorder().into_iter().map(|node| stacks.self_values[node as usize]);
     let mut largest: Vec<(usize, Sides<f64>)> = ordered.filter(on_both_sides).enumerate().collect();
     if largest.len() < MIN_SCATTER_STACKS {
         return 0.0;

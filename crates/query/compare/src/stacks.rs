@@ -15,7 +15,7 @@ pub(crate) struct Stacks {
     pub(crate) parent: Vec<u32>,
     pub(crate) function: Vec<u32>,
     /// The value of the stacks that end in the node.
-    pub(crate) own: Vec<Sides<f64>>,
+    pub(crate) self_values: Vec<Sides<f64>>,
     /// The number of trees in which the node is own code, less those in which it is known not to be.
     pub(crate) own_code_votes: Vec<i16>,
     index: ChildIndex,
@@ -26,7 +26,7 @@ impl Default for Stacks {
         Stacks {
             parent: vec![ROOT],
             function: vec![ROOT],
-            own: vec![Sides::ZERO],
+            self_values: vec![Sides::ZERO],
             own_code_votes: vec![0],
             index: ChildIndex::default(),
         }
@@ -53,7 +53,7 @@ impl Stacks {
             let node = self.len() as u32;
             self.parent.push(parent);
             self.function.push(function);
-            self.own.push(Sides::ZERO);
+            self.self_values.push(Sides::ZERO);
             self.own_code_votes.push(0);
             self.index.insert(&self.parent, &self.function, node);
             node
@@ -66,8 +66,8 @@ impl Stacks {
     }
 
     /// Converts the self values of the nodes to totals.
-    pub(crate) fn totals<T: Copy + AddAssign>(&self, own: &[T]) -> Vec<T> {
-        let mut totals = own.to_vec();
+    pub(crate) fn totals<T: Copy + AddAssign>(&self, self_values: &[T]) -> Vec<T> {
+        let mut totals = self_values.to_vec();
         for node in (1..self.len()).rev() {
             let value = totals[node];
             totals[self.parent[node] as usize] += value;
@@ -96,7 +96,7 @@ impl Stacks {
     /// Returns the tree with another function for each node. `None` inlines a node into its caller.
     pub(crate) fn rewritten(&self, function_of: impl Fn(usize) -> Option<u32>) -> Stacks {
         let mut new = Stacks::default();
-        new.own[0] = self.own[0];
+        new.self_values[0] = self.self_values[0];
         let mut new_nodes = vec![ROOT; self.len()];
         for node in 1..self.len() {
             let parent = new_nodes[self.parent[node] as usize];
@@ -104,7 +104,7 @@ impl Stacks {
             if new_nodes[node] != parent {
                 new.vote_for_own_code(new_nodes[node], self.own_code_votes[node]);
             }
-            new.own[new_nodes[node] as usize] += self.own[node];
+            new.self_values[new_nodes[node] as usize] += self.self_values[node];
         }
         new
     }

@@ -2,11 +2,11 @@
 
 use flamestore_compare::{Located, Sides};
 
+use crate::cause_site::Site;
 use crate::contrast::{OwnCodeUse, explain, locate};
 use crate::detection::Detected;
 use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
-use crate::place::Place;
 use crate::reader::Reader;
 
 /// A function explains the collections if the allocations grew by this part of their relative growth.
@@ -47,5 +47,5 @@ pub async fn allocator<H: History>(
     let Located { inner, site, .. } =
         locate(trees, std::slice::from_ref(&cause.names), explanation.scale, reader.max_bytes).remove(0);
     let function = inner.as_ref().unwrap_or(&cause.names.after).to_string();
-    Ok(Some(Allocator { caller: Place::of(trees, &function, site).caller, function, change }))
+    Ok(Some(Allocator { caller: Site::of(trees, &function, site).caller, function, change }))
 }

@@ -1,6 +1,6 @@
 //! Finds the places in a program whose amount has multiplied.
 //!
-//! The place of a stack is its [holder](crate::holders). Threads that stay idle keep their amounts, so they drop out.
+//! Each stack has one [place](crate::places). Threads that stay idle keep their amounts, so they drop out.
 //! [`locks`], [`episodes`] and [`creep`] find the times of the rises, and [`findings`] compares the places before and after each.
 
 pub(crate) mod creep;
@@ -15,7 +15,7 @@ use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
-use crate::holders::Holders;
+use crate::places::AmountsByPlace;
 use crate::reader::{Reader, by_function};
 
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
@@ -85,7 +85,7 @@ pub(crate) async fn still_waits<H: History>(
     let scope = run.scope(run.from_ms, run.until_ms);
     let amount = fleet.load(run, scope.from_ms, scope.until_ms).per_instance();
     let mut held = 0.0;
-    let note = |tree: Tree| held = holders(&by_function(tree), method, amount).amount(&known.function);
+    let note = |tree: Tree| held = places(&by_function(tree), method, amount).amount(&known.function);
     history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
     Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
 }
@@ -101,8 +101,8 @@ async fn causes<H: History>(
     let old_total =
         fleet.load(rise.replaced.unwrap_or(rise.run), rise.before.from_ms, rise.before.until_ms).per_instance();
     let new_total = fleet.load(rise.run, rise.after.from_ms, rise.after.until_ms).per_instance();
-    let old = holders(&old_tree, method, if is_of_shares { 1.0 } else { old_total });
-    let new = holders(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
+    let old = places(&old_tree, method, if is_of_shares { 1.0 } else { old_total });
+    let new = places(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
     // A rollout may have gone on since the rise.
     let until_ms = rise.ended_ms.unwrap_or(i64::MAX).min(rise.run.until_ms);
     let instances = |run: &Run| fleet.load(run, until_ms - LASTING_MS, until_ms).instances().round().max(1.0);
@@ -156,7 +156,7 @@ async fn causes<H: History>(
 }
 
 /// The threads of libraries follow the requests, such as one for each open connection.
-fn is_background(all: &Holders, function: &str) -> bool {
+fn is_background(all: &AmountsByPlace, function: &str) -> bool {
     all.has_own_code() && !all.is_own_code(function)
 }
 
@@ -167,14 +167,14 @@ fn is_whole_threads(amount: f64, measure: ValueMeaning) -> bool {
 }
 
 /// Returns whether a place is new, and one with about its amount is gone.
-fn is_renamed(old: &Holders, new: &Holders, function: &str) -> bool {
+fn is_renamed(old: &AmountsByPlace, new: &AmountsByPlace, function: &str) -> bool {
     let is_replaced = |other: &str| new.amount(other) == 0.0 && old.amount(other) >= new.amount(function) / 2.0;
     old.amount(function) == 0.0 && old.functions().any(is_replaced)
 }
 
-fn holders(tree: &Tree, method: RateMethod, amount: f64) -> Holders {
+fn places(tree: &Tree, method: RateMethod, amount: f64) -> AmountsByPlace {
     match method {
-        RateMethod::Locks => Holders::of(tree, &locks::without_idle_threads(tree), amount, None),
-        RateMethod::Shares | RateMethod::Waits => Holders::of(tree, tree.self_values(), amount, None),
+        RateMethod::Locks => AmountsByPlace::from_tree(tree, &locks::without_idle_threads(tree), amount, None),
+        RateMethod::Shares | RateMethod::Waits => AmountsByPlace::from_tree(tree, tree.self_values(), amount, None),
     }
 }

@@ -1,4 +1,4 @@
-//! A summary of one tree: the shares of its functions, of their own code and of their calls.
+//! A summary of one tree: the shares of its functions, of their self values and of their calls.
 
 use flamestore_compare::{StackSet, sample_value};
 use flamestore_flamegraph::Tree;
@@ -27,12 +27,12 @@ impl Key {
     pub(crate) fn of(set: &StackSet) -> Key {
         match set {
             StackSet::Total(function) => Key::total(function),
-            StackSet::Own(function) => Key::total(function).own(),
+            StackSet::SelfValue(function) => Key::total(function).self_value(),
             StackSet::Call(caller, callee) => Key::total(caller).call(Key::total(callee)),
         }
     }
 
-    fn own(self) -> Key {
+    fn self_value(self) -> Key {
         Key(self.0 | 1)
     }
 
@@ -44,7 +44,7 @@ impl Key {
         self.0 & 3 == 0
     }
 
-    pub(crate) fn is_own(self) -> bool {
+    pub(crate) fn is_self_value(self) -> bool {
         self.0 & 3 == 1
     }
 }
@@ -69,28 +69,28 @@ impl Cell {
         let mut keys = vec![None; tree.name_count()];
         let mut key_of =
             |node: usize| *keys[names[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)));
-        let mut own: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
-        own[0] = 0.0;
+        let mut self_values: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
+        self_values[0] = 0.0;
         if !skipped.is_empty() {
             let mut is_skipped = vec![false; parents.len()];
             for node in 1..parents.len() {
                 let (parent, function) = (parents[node] as usize, key_of(node));
                 let keys = [function, key_of(parent).call(function)];
                 is_skipped[node] = is_skipped[parent] || keys.iter().any(|key| skipped.contains(key));
-                if is_skipped[node] || skipped.contains(&function.own()) {
-                    own[node] = 0.0;
+                if is_skipped[node] || skipped.contains(&function.self_value()) {
+                    self_values[node] = 0.0;
                 }
             }
         }
-        let (totals, walk) = walk(tree, &own);
+        let (totals, walk) = walk(tree, &self_values);
         let total = totals[0];
 
         // By name: the sum with callees, the self value, and one of its nodes.
         let mut functions = vec![(Counted::default(), 0.0, 0); tree.name_count()];
         for (position, (node, size)) in walk.iter().copied().enumerate() {
-            let (sum, own_sum, example) = &mut functions[names[node] as usize];
+            let (sum, self_sum, example) = &mut functions[names[node] as usize];
             sum.add(totals[node], position, size);
-            (*own_sum, *example) = (*own_sum + own[node], node);
+            (*self_sum, *example) = (*self_sum + self_values[node], node);
         }
         // No call is larger than its callee.
         let mut calls: HashMap<[u32; 2], (Counted, usize)> = HashMap::with_capacity(walk.len().min(USUAL_KEYS));
@@ -104,11 +104,11 @@ impl Cell {
         }
 
         let mut shares: Vec<(Key, f64)> = Vec::new();
-        for (Counted { sum, .. }, own_sum, node) in
+        for (Counted { sum, .. }, self_sum, node) in
             functions.into_iter().filter(|(with_callees, ..)| is_large(with_callees.sum))
         {
             shares.push((key_of(node), sum / total));
-            shares.extend(is_large(own_sum).then(|| (key_of(node).own(), own_sum / total)));
+            shares.extend(is_large(self_sum).then(|| (key_of(node).self_value(), self_sum / total)));
         }
         for (Counted { sum, .. }, node) in calls.into_values().filter(|(call, _)| is_large(call.sum)) {
             shares.push((key_of(parents[node] as usize).call(key_of(node)), sum / total));
@@ -162,9 +162,9 @@ impl Counted {
 
 /// Returns the total of each node, and the nodes that have one in the order of a depth-first walk, each with the size of its
 /// subtree. The root and truncated nodes are left out.
-fn walk(tree: &Tree, own: &[f64]) -> (Vec<f64>, Vec<(usize, usize)>) {
+fn walk(tree: &Tree, self_values: &[f64]) -> (Vec<f64>, Vec<(usize, usize)>) {
     let parents = tree.parents();
-    let (mut totals, mut sizes) = (own.to_vec(), vec![0; parents.len()]);
+    let (mut totals, mut sizes) = (self_values.to_vec(), vec![0; parents.len()]);
     for node in (1..parents.len()).rev() {
         let parent = parents[node] as usize;
         totals[parent] += totals[node];
@@ -209,7 +209,7 @@ mod tests {
         }
         let (tree, [a, b, c]) = (merger.finish(), ["a", "b", "c"].map(Key::total));
         let eighths =
-            |cell: &Cell| [a, b, c, a.own(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total);
+            |cell: &Cell| [a, b, c, a.self_value(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total);
         assert_eq!(eighths(&Cell::without(&tree, &[], 1.0)), [7.0, 5.0, 3.0, 1.0, 4.0, 4.0]);
         assert_eq!(eighths(&Cell::without(&tree, &[a.call(b)], 1.0)), [3.0, 1.0, 3.0, 1.0, 0.0, 0.0]);
     }

@@ -13,10 +13,10 @@ use flamestore_model::frame::RuntimeWork;
 
 use crate::ShareEstimate;
 use crate::affected::affected_part;
+use crate::cause_site::{Site, callers_of_new_code, compiling, lost_share};
 use crate::cell::{Cell, Key};
 use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
-use crate::place::{Place, callers_of_new_code, compiling, lost_share};
 use crate::reader::Reader;
 use crate::statistics::{MIN_DIFFERENCES, Share, excess_variance, variance_within};
 use crate::window::Window;
@@ -82,8 +82,8 @@ pub(crate) struct Suspect {
     pub(crate) change: f64,
     /// The part of the second side that the change is.
     pub(crate) part: f64,
-    pub(crate) place: Place,
-    /// The change that the caller of `place` has at least, by its own growth or by that of the causes below it.
+    pub(crate) site: Site,
+    /// The change that the caller of `site` has at least, by its own growth or by that of the causes below it.
     /// 0 if that caller is too large to tell.
     pub(crate) caller_change: f64,
     /// The shares of the whole function. The first includes the work that it has replaced.
@@ -214,10 +214,10 @@ impl Trial {
     /// A single process can have a function that takes more than in others, by its JIT compiler or its garbage collector.
     /// `jump` is the largest such difference between the old ones, if they have shown that. It does not explain new code.
     fn exceeds_processes(&self, jump: Option<f64>, instances: f64) -> bool {
-        let Suspect { affected, part, caller_change, ref place, .. } = self.suspect;
+        let Suspect { affected, part, caller_change, ref site, .. } = self.suspect;
         let of_one = match jump {
             Some(0.0) => 0.0,
-            Some(jump) if place.new_share < part / 2.0 => PROCESS_CHANGE.max(JUMP_MARGIN * jump),
+            Some(jump) if site.new_share < part / 2.0 => PROCESS_CHANGE.max(JUMP_MARGIN * jump),
             _ => PROCESS_CHANGE,
         };
         self.extent.max(caller_change) / affected >= of_one / (instances * affected).max(1.0).sqrt()
@@ -268,12 +268,12 @@ impl Contrast {
             }
             for (Trial { suspect, function, .. }, Located { inner, site, .. }) in trials.iter_mut().zip(all) {
                 // A function that only calls the runtime more often can have other growth by chance.
-                if suspect.place.work.is_none() {
+                if suspect.site.work.is_none() {
                     if let Some(inner) = inner {
                         *function = vec![Key::total(&inner)];
                         suspect.function = inner;
                     }
-                    suspect.place = Place::of(trees, &suspect.function, site);
+                    suspect.site = Site::of(trees, &suspect.function, site);
                 }
                 if let Some(key) = this.small_caller(suspect) {
                     let Sides { before, after } = this.shares(&[key]);
@@ -302,7 +302,7 @@ impl Contrast {
         this.add_up_by_caller(&mut trials);
         for trial in trials {
             // Work of the runtime is an effect, so its cause may still be missing.
-            let is_effect = |other: &Suspect| other.place.work.is_some() && trial.suspect.place.work.is_none();
+            let is_effect = |other: &Suspect| other.site.work.is_some() && trial.suspect.site.work.is_none();
             if !trial.exceeds_processes(jump, instances) || (trial.is_fallback && !this.suspects.iter().all(is_effect))
             {
                 continue;
@@ -325,7 +325,7 @@ impl Contrast {
 
     /// Returns the caller of a suspect, if the first side has it and it is small enough to tell about its callees.
     fn small_caller(&self, suspect: &Suspect) -> Option<Key> {
-        let key = Key::total(suspect.place.caller.as_deref()?);
+        let key = Key::total(suspect.site.caller.as_deref()?);
         let share = self.cells.before.share(&[key]).value;
         (share > 0.0 && share < MAX_CALLER_SHARE).then_some(key)
     }
@@ -420,7 +420,7 @@ impl Contrast {
     /// Where a caller has lost code, or all functions have changed, a cause may be old work under another name. It is new
     /// work only if that caller has grown too, beyond sampling and by more than the other functions scatter.
     fn is_new_work(&self, suspect: &Suspect, trees: Sides<&Tree>, explanation: &Explanation) -> bool {
-        let Some(caller) = &suspect.place.caller else { return true };
+        let Some(caller) = &suspect.site.caller else { return true };
         let keys = [Key::total(caller)];
         let Sides { before: old, after: new } = self.shares(&keys);
         let scatter = self.scatter_beside(&keys, trees, explanation);
@@ -453,14 +453,14 @@ impl Contrast {
         let after = Share { value: (before.value + change) / (1.0 + change), samples: self.cells.after.samples };
         let shares = self.shares(&function).map(|share| share.estimate(0.0));
         let part = change * scale * totals.before / totals.after;
-        let place = Place { work: called_work(cause), ..Place::default() };
+        let site = Site { work: called_work(cause), ..Site::default() };
         let suspect = Suspect {
             function: cause.names.after.clone(),
             keys,
             levels,
             change,
             part,
-            place,
+            site,
             caller_change: 0.0,
             shares,
             affected: 1.0,
@@ -500,7 +500,7 @@ impl Contrast {
     fn concentration(&self, tree: &Tree, keys: &[Key]) -> f64 {
         let all = &self.cells.before;
         let rest = Cell::without(tree, keys, 1.0);
-        let leaves = all.shares().filter(|(key, _)| key.is_own());
+        let leaves = all.shares().filter(|(key, _)| key.is_self_value());
         let values = leaves.map(|(key, share)| share * all.total - rest.share(&[key]).value * rest.total);
         (values.map(|value| value * value).sum::<f64>() / (all.total - rest.total).max(1.0).powi(2)).min(1.0)
     }
@@ -559,11 +559,11 @@ fn common_shares(left: &Cell, right: &Cell, is_wanted: fn(Key) -> bool) -> Vec<[
     pairs
 }
 
-/// Returns the relative variance of the changes of the functions in two cells. The own code of functions varies more
-/// than their totals, and counts by the concentration of the tested stacks.
+/// Returns the relative variance of the changes of the functions in two cells. The self values of functions vary more
+/// than their totals, and count by the concentration of the tested stacks.
 fn scatter(cells: &Sides<Cell>, concentration: f64) -> f64 {
     let variance = |is_wanted: fn(Key) -> bool| excess_variance(common_shares(&cells.before, &cells.after, is_wanted));
-    variance(Key::is_total).max(variance(Key::is_own) * concentration)
+    variance(Key::is_total).max(variance(Key::is_self_value) * concentration)
 }
 
 fn with_usual_parts<'a>(side: &Cell, instances: &'a [Arc<Cell>]) -> Vec<(&'a Cell, f64)> {
@@ -573,8 +573,8 @@ fn with_usual_parts<'a>(side: &Cell, instances: &'a [Arc<Cell>]) -> Vec<(&'a Cel
 /// Returns how much of an instance is the usual work of its side. Work that only some instances have, such as the job of a
 /// leader, lowers the shares of all other functions there.
 fn usual_part(side: &Cell, instance: &Cell) -> f64 {
-    let mut pairs = common_shares(side, instance, Key::is_own);
-    let ratio = |[usual, own]: &[Share; 2]| own.value / usual.value;
+    let mut pairs = common_shares(side, instance, Key::is_self_value);
+    let ratio = |[usual, share]: &[Share; 2]| share.value / usual.value;
     pairs.sort_by(|a, b| ratio(a).total_cmp(&ratio(b)));
     // The median by cost, because a single handler can have most of the functions.
     let mut remaining = pairs.iter().map(|[usual, _]| usual.value).sum::<f64>() / 2.0;

@@ -123,9 +123,9 @@ impl Detected {
         };
         Detected {
             function: suspect.function.to_string(),
-            caller: suspect.place.caller.clone(),
-            call: suspect.place.call.clone(),
-            work: suspect.place.work,
+            caller: suspect.site.caller.clone(),
+            call: suspect.site.call.clone(),
+            work: suspect.site.work,
             since_ms,
             before: suspect.shares.before,
             after: suspect.shares.after,

@@ -2,8 +2,8 @@
 
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::leaks::{Leak, Process, Reading};
-use crate::levels::Levels;
+use crate::leaks::{Leak, LeakReading, Process};
+use crate::levels::GaugeReadings;
 use crate::lives::Instance;
 
 /// This many of the steepest instances are read, and at most as many of the others.
@@ -13,7 +13,7 @@ const MIN_AFFECTED: f64 = 0.1;
 /// A share above this can hardly grow, so the bytes of such a function are compared.
 const DOMINANT_SHARE: f64 = 0.5;
 
-pub(crate) struct Extent {
+pub(crate) struct AffectedInstances {
     /// The part of the instances of the same run.
     pub(crate) part: f64,
     /// Empty unless the leak is confined to a few of them.
@@ -25,7 +25,7 @@ pub(crate) async fn extent<H: History>(
     ranked: &[Instance],
     process: &Process,
     leak: &Leak,
-) -> Result<Extent, H::Error> {
+) -> Result<AffectedInstances, H::Error> {
     let peers = peers(ranked, process, leak);
     let (steepest, others) = peers.split_at(peers.len().min(READ_INSTANCES));
     let mut names: Vec<String> = Vec::new();
@@ -43,11 +43,11 @@ pub(crate) async fn extent<H: History>(
     }
     let part = (1.0 + names.len() as f64 + further) / (1 + peers.len()) as f64;
     if names.len() == steepest.len() || further > 0.0 {
-        return Ok(Extent { part, names: Vec::new() });
+        return Ok(AffectedInstances { part, names: Vec::new() });
     }
     names.extend(process.life.scope.instance.clone());
     names.sort();
-    Ok(Extent { part, names })
+    Ok(AffectedInstances { part, names })
 }
 
 /// Returns the other instances that ran for at least half of the time of a leak, each during that time.
@@ -70,12 +70,13 @@ async fn has_leak<H: History>(
     leak: &Leak,
 ) -> Result<bool, H::Error> {
     let Some(timeline) = Fleet::read(history, scope).await? else { return Ok(false) };
-    let thirds = Levels::read_parts(history, process.common_caller.as_deref(), &timeline, &scope.parts(3)).await?;
-    let readings: Vec<Reading> = thirds.0.iter().map(|level| Reading::of(level, &leak.function)).collect();
+    let thirds =
+        GaugeReadings::read_parts(history, process.common_caller.as_deref(), &timeline, &scope.parts(3)).await?;
+    let readings: Vec<LeakReading> = thirds.0.iter().map(|level| LeakReading::of(level, &leak.function)).collect();
     Ok(readings.windows(2).any(|pair| has_gained(&pair[0], &pair[1], leak)))
 }
 
-fn has_gained(earlier: &Reading, later: &Reading, Leak { before, after, .. }: &Leak) -> bool {
+fn has_gained(earlier: &LeakReading, later: &LeakReading, Leak { before, after, .. }: &Leak) -> bool {
     let is_dominant = earlier.share().max(before.share()) > DOMINANT_SHARE;
     let has_more_share = later.share() - earlier.share() >= MIN_AFFECTED * (after.share() - before.share());
     later.held - earlier.held >= MIN_AFFECTED * (after.held - before.held) && (is_dominant || has_more_share)

@@ -8,11 +8,11 @@ use crate::ShareEstimate;
 use crate::cell::Key;
 use crate::deploys::start_of;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
-use crate::extent::{Extent, extent};
+use crate::extent::{AffectedInstances, extent};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope};
-use crate::leaks::{Leak, Process, Reading, leaking};
-use crate::levels::Levels;
+use crate::leaks::{Leak, LeakReading, Process, leaking};
+use crate::levels::GaugeReadings;
 use crate::lives::{Demands, MIN_LIFE_MS, Ranker};
 use crate::onset::{Onset, onset};
 use crate::reader::Reader;
@@ -77,7 +77,7 @@ async fn drop_those_of_load<H: History>(
     let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
     let brief = leaks.iter().copied().find(|(process, _)| process.life.scope.length() + HOUR_MS < whole.length());
     if let Some((process, _)) = brief {
-        let service = Levels::read(history, process.common_caller.as_deref(), fleet, &whole).await?;
+        let service = GaugeReadings::read(history, process.common_caller.as_deref(), fleet, &whole).await?;
         leaks.retain(|(_, leak)| !leak.is_given_back(&service));
     }
     Ok(())
@@ -170,7 +170,7 @@ async fn describe<H: History>(
     fleet: &Fleet,
     run: &Run,
     leak: &Leak,
-    extent: Extent,
+    extent: AffectedInstances,
 ) -> Result<Detected, H::Error> {
     let before = share_of(reader, leak, &leak.before).await?;
     let after = share_of(reader, leak, &leak.after).await?;
@@ -204,7 +204,7 @@ async fn describe<H: History>(
 async fn share_of<H: History>(
     reader: &mut Reader<'_, H>,
     leak: &Leak,
-    side: &Reading,
+    side: &LeakReading,
 ) -> Result<ShareEstimate, H::Error> {
     let estimate = reader.cell(&side.scope).await?.share(&[Key::total(&leak.function)]).estimate(0.0);
     let largest_error = estimate.share.max(1.0 - estimate.share);

@@ -8,10 +8,10 @@ use flamestore_report::growth::{GrowthReport, GrowthRow};
 use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::holders::Holders;
 use crate::leaks::{Process, leaking};
-use crate::levels::Levels;
+use crate::levels::GaugeReadings;
 use crate::lives::{Demands, Instance, Ranker};
+use crate::places::AmountsByPlace;
 use crate::ramp::Trend;
 
 /// The end of a long range that is read again if the whole shows no growth.
@@ -19,7 +19,7 @@ const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
 
-/// A holder in the processes that have it at their end.
+/// A place in the processes that have it at their end.
 #[derive(Default)]
 struct Course {
     trend: Trend,
@@ -80,14 +80,14 @@ async fn report_of<H: History>(
     Ok(summarise(&ranked, &processes, rows))
 }
 
-fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &Levels) {
+fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &GaugeReadings) {
     let Some(last) = levels.0.last() else { return };
-    for function in last.holders.functions() {
+    for function in last.places.functions() {
         let course = courses.entry(function.to_owned()).or_default();
         course.trend.add(Trend::of(levels.of(function).into_iter()));
         course.processes += 1;
-        course.latest_level = last.holders.amount(function);
-        course.call = last.holders.neighbour(function, &Holders::default()).call;
+        course.latest_level = last.places.amount(function);
+        course.call = last.places.neighbour(function, &AmountsByPlace::default()).call;
     }
 }
 

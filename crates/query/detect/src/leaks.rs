@@ -3,9 +3,9 @@
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::holders::Neighbour;
-use crate::levels::{Level, Levels};
-use crate::lives::{Demands, Life, MIN_FAST_LIFE_MS, MIN_LIFE_MS, Ranker, ends, fast_growth};
+use crate::levels::{GaugeReading, GaugeReadings};
+use crate::lives::{Demands, MIN_FAST_LIFE_MS, MIN_LIFE_MS, ProcessLifetime, Ranker, ends, fast_growth};
+use crate::places::Neighbour;
 use crate::ramp::{Ramp, gives_back};
 use crate::spread::{MOST, common_caller};
 use crate::statistics::median;
@@ -18,12 +18,12 @@ const SAMPLE_BYTES: f64 = (512 << 10) as f64;
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
 const MIN_FLAT_CELLS: usize = 3;
-/// A holder with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at times.
+/// A place with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at times.
 const MIN_PART: f64 = 0.1;
 
 /// A life whose stacks were read.
 pub(crate) struct Process {
-    pub(crate) life: Life,
+    pub(crate) life: ProcessLifetime,
     /// This function holds all stacks that pass through it.
     pub(crate) common_caller: Option<String>,
     pub(crate) leaks: Vec<Leak>,
@@ -31,25 +31,25 @@ pub(crate) struct Process {
     pub(crate) parts: Vec<String>,
 }
 
-/// A holder that keeps growing in a life.
+/// A place that keeps growing in a life.
 pub(crate) struct Leak {
     pub(crate) function: String,
     pub(crate) neighbour: Neighbour,
     pub(crate) ramp: Ramp,
-    pub(crate) before: Reading,
-    pub(crate) after: Reading,
+    pub(crate) before: LeakReading,
+    pub(crate) after: LeakReading,
 }
 
-/// The levels of a holder and of its process in one cell.
-pub(crate) struct Reading {
+/// The levels of a place and of its process in one cell.
+pub(crate) struct LeakReading {
     pub(crate) scope: HistoryScope,
     pub(crate) held: f64,
     pub(crate) total: f64,
 }
 
-impl Reading {
-    pub(crate) fn of(level: &Level, function: &str) -> Reading {
-        Reading { scope: level.scope.clone(), held: level.holders.amount(function), total: level.value }
+impl LeakReading {
+    pub(crate) fn of(level: &GaugeReading, function: &str) -> LeakReading {
+        LeakReading { scope: level.scope.clone(), held: level.places.amount(function), total: level.value }
     }
 
     pub(crate) fn share(&self) -> f64 {
@@ -61,9 +61,9 @@ impl Process {
     /// Also returns the levels of the whole life. Returns `None` if it has too few profiles.
     pub(crate) async fn read<H: History>(
         ranker: &Ranker<'_, H>,
-        life: Life,
-    ) -> Result<Option<(Process, Levels)>, H::Error> {
-        let mut whole = Levels::read(ranker.history, None, &life.timeline, &life.scope).await?;
+        life: ProcessLifetime,
+    ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
+        let mut whole = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
         if !Ramp::has_enough(whole.0.len()) {
             return Ok(None);
         }
@@ -76,17 +76,17 @@ impl Process {
             let scopes = [whole.0[0].scope.clone(), last.scope.clone()];
             let caller = common_caller(ranker.history, scopes, ranker.demands.min_growth / 2.0).await?;
             // Leaks in several own functions say more than the framework above them.
-            let has_own_holder = leaks.iter().any(|leak| last.holders.is_own_code(&leak.function));
-            candidate = caller.filter(|it| it.is_own || !has_own_holder).map(|it| it.function);
+            let has_own_place = leaks.iter().any(|leak| last.places.is_own_code(&leak.function));
+            candidate = caller.filter(|it| it.is_own || !has_own_place).map(|it| it.function);
         }
         let mut parts = Vec::new();
         let mut common_caller = None;
         if let Some(caller) = candidate {
-            let joined = Levels::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
+            let joined = GaugeReadings::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
             let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
             if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
                 parts.extend(leaks.into_iter().map(|leak| leak.function));
-                parts.extend(joined_holders(&whole, &joined, MIN_PART * spread.ramp.growth()));
+                parts.extend(joined_places(&whole, &joined, MIN_PART * spread.ramp.growth()));
                 parts.retain(|part| found.iter().all(|leak| leak.function != *part));
                 leaks = found;
                 whole = joined;
@@ -98,19 +98,19 @@ impl Process {
 }
 
 impl Leak {
-    pub(crate) fn is_given_back(&self, levels: &Levels) -> bool {
+    pub(crate) fn is_given_back(&self, levels: &GaugeReadings) -> bool {
         gives_back(&levels.of(&self.function), self.ramp.growth())
     }
 }
 
-/// Returns the holders that have gained an amount, and that a common caller has taken over.
-fn joined_holders(apart: &Levels, joined: &Levels, min_gain: f64) -> Vec<String> {
+/// Returns the places that have gained an amount, and that a common caller has taken over.
+fn joined_places(apart: &GaugeReadings, joined: &GaugeReadings, min_gain: f64) -> Vec<String> {
     let ([first, .., last], [.., last_joined]) = (&apart.0[..], &joined.0[..]) else { return Vec::new() };
     let is_part = |function: &&str| {
-        let held = last.holders.amount(function);
-        held - first.holders.amount(function) >= min_gain && last_joined.holders.amount(function) < held / 2.0
+        let held = last.places.amount(function);
+        held - first.places.amount(function) >= min_gain && last_joined.places.amount(function) < held / 2.0
     };
-    last.holders.functions().filter(is_part).map(str::to_owned).collect()
+    last.places.functions().filter(is_part).map(str::to_owned).collect()
 }
 
 /// Returns the processes in which a function leaks, each with that leak.
@@ -128,8 +128,8 @@ pub(crate) fn leaking<'p>(processes: &'p [Process], function: &str) -> Vec<(&'p 
 async fn leaks_of_life<H: History>(
     ranker: &Ranker<'_, H>,
     common_caller: Option<&str>,
-    life: &Life,
-    whole: &Levels,
+    life: &ProcessLifetime,
+    whole: &GaugeReadings,
 ) -> Result<Vec<Leak>, H::Error> {
     let mut leaks = leaks_in(whole, ranker.measure, ranker.demands);
     let recent = ending_high(whole, ranker.demands);
@@ -137,7 +137,7 @@ async fn leaks_of_life<H: History>(
         if !leaks.is_empty() || recent.is_empty() {
             break;
         }
-        let end = Levels::read(ranker.history, common_caller, &life.timeline, &scope).await?;
+        let end = GaugeReadings::read(ranker.history, common_caller, &life.timeline, &scope).await?;
         leaks = leaks_in(&end, ranker.measure, ranker.demands);
         leaks.retain(|leak| {
             leak.ramp.first_cell >= MIN_FLAT_CELLS && recent.contains(&leak.function) && !leak.is_given_back(whole)
@@ -146,11 +146,11 @@ async fn leaks_of_life<H: History>(
     Ok(leaks)
 }
 
-fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
+fn leaks_in(levels: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
     let Some(last) = levels.0.last() else { return Vec::new() };
     let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| SAMPLE_BYTES / bytes);
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
-    let large: Vec<&str> = last.holders.functions().filter(|it| last.holders.amount(it) >= min_held).collect();
+    let large: Vec<&str> = last.places.functions().filter(|it| last.places.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.
     let mut other_leaks = large.clone();
     // Rising load looks like several slow leaks. That is too little for an alert, or if hardly anything has stayed.
@@ -177,10 +177,10 @@ fn leaks_in(levels: &Levels, measure: ValueMeaning, demands: Demands) -> Vec<Lea
         if is_large && (!demands.is_for_alerts || outgrows(&ramp, &rest, demands)) {
             leaks.push(Leak {
                 function: function.to_owned(),
-                neighbour: last.holders.neighbour(function, &first.holders),
+                neighbour: last.places.neighbour(function, &first.places),
                 ramp,
-                before: Reading::of(first, function),
-                after: Reading::of(last, function),
+                before: LeakReading::of(first, function),
+                after: LeakReading::of(last, function),
             });
         }
     }
@@ -207,17 +207,17 @@ fn has_few_samples(points: &[(f64, f64)]) -> bool {
     growth.powi(2) < MIN_SAMPLES * squares && steps.iter().all(|step| *step > -mean / 2.0)
 }
 
-fn grows_steadily(levels: &Levels, function: &str) -> bool {
+fn grows_steadily(levels: &GaugeReadings, function: &str) -> bool {
     let points = levels.of(function);
     let constant_load = vec![1.0; points.len()];
     Ramp::fit(&points, &constant_load).is_some()
 }
 
-fn doubles(levels: &Levels, function: &str) -> bool {
+fn doubles(levels: &GaugeReadings, function: &str) -> bool {
     matches!(levels.of(function)[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
 }
 
-/// Returns whether a holder grows faster than the rest of its process, or doubles while it is nearly all of that.
+/// Returns whether a place grows faster than the rest of its process, or doubles while it is nearly all of that.
 fn outgrows(ramp: &Ramp, rest: &[f64], demands: Demands) -> bool {
     let level_from = |at: usize| median(rest[at..at + 3].iter().copied()).unwrap_or(0.0);
     let early = level_from(ramp.first_cell);
@@ -226,14 +226,14 @@ fn outgrows(ramp: &Ramp, rest: &[f64], demands: Demands) -> bool {
     is_alone || (ramp.base + ramp.growth()) * early >= MIN_OUTGROWTH * ramp.base * late.max(early)
 }
 
-/// Returns the holders that end clearly above all their levels in the first two thirds.
-fn ending_high(levels: &Levels, demands: Demands) -> Vec<String> {
+/// Returns the places that end clearly above all their levels in the first two thirds.
+fn ending_high(levels: &GaugeReadings, demands: Demands) -> Vec<String> {
     let Some(last) = levels.0.last() else { return Vec::new() };
     let earlier = &levels.0[..levels.0.len() * 2 / 3];
     let mut found = Vec::new();
-    for function in last.holders.functions() {
-        let highest = earlier.iter().map(|level| level.holders.amount(function)).fold(0.0, f64::max);
-        if last.holders.amount(function) - highest >= demands.min_growth / 2.0 * last.value {
+    for function in last.places.functions() {
+        let highest = earlier.iter().map(|level| level.places.amount(function)).fold(0.0, f64::max);
+        if last.places.amount(function) - highest >= demands.min_growth / 2.0 * last.value {
             found.push(function.to_owned());
         }
     }

@@ -6,17 +6,18 @@
 //! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
-//! - `place` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
+//! - `cause_site` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
 //! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
 //! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
 //!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
-//! - `amounts` finds places that wait much longer, short episodes and a slow creep. `holders` names its places and those of leaks.
+//! - `amounts` finds places that wait much longer, short episodes and a slow creep. `places` divides its amounts and those of leaks.
 //! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
 
 mod affected;
 mod allocations;
 mod amounts;
 mod canary;
+mod cause_site;
 mod cell;
 mod contrast;
 mod course;
@@ -28,12 +29,11 @@ mod grid;
 mod growth;
 mod growth_report;
 mod history;
-mod holders;
 mod leaks;
 mod levels;
 mod lives;
 mod onset;
-mod place;
+mod places;
 mod ramp;
 mod reader;
 mod recheck;

@@ -63,7 +63,7 @@ pub(crate) struct Instance {
 
 /// The time of an instance between two restarts.
 #[derive(Debug, Clone)]
-pub(crate) struct Life {
+pub(crate) struct ProcessLifetime {
     pub(crate) run: usize,
     pub(crate) scope: HistoryScope,
     pub(crate) timeline: Arc<Fleet>,
@@ -134,8 +134,8 @@ impl<H: History> Ranker<'_, H> {
     }
 
     /// Returns the lives of the steepest instance at each time of each run, and of a few more, by their start.
-    pub(crate) async fn choose(&self, ranked: &[Instance]) -> Result<Vec<Life>, H::Error> {
-        let mut lives: Vec<Life> = Vec::new();
+    pub(crate) async fn choose(&self, ranked: &[Instance]) -> Result<Vec<ProcessLifetime>, H::Error> {
+        let mut lives: Vec<ProcessLifetime> = Vec::new();
         let mut further = self.admitted(ranked);
         for run in self.latest_runs() {
             for instance in self.cover(ranked, run) {
@@ -156,7 +156,7 @@ impl<H: History> Ranker<'_, H> {
     }
 
     /// Returns a process that ran just before another one, up to the start of that.
-    pub(crate) async fn previous(&self, life: &Life) -> Result<Option<Life>, H::Error> {
+    pub(crate) async fn previous(&self, life: &ProcessLifetime) -> Result<Option<ProcessLifetime>, H::Error> {
         let tracer =
             Ranker { history: self.history, measure: self.measure, fleet: self.fleet, demands: Demands::TRACE };
         let mut run = life.run;
@@ -245,7 +245,7 @@ impl<H: History> Ranker<'_, H> {
     }
 
     /// Returns the lives of an instance, the latest first. Its timeline is read again in finer steps.
-    async fn lives_of(&self, instance: &Instance) -> Result<Vec<Life>, H::Error> {
+    async fn lives_of(&self, instance: &Instance) -> Result<Vec<ProcessLifetime>, H::Error> {
         let Some(timeline) = Fleet::read(self.history, &instance.scope).await? else { return Ok(Vec::new()) };
         let timeline = Arc::new(timeline);
         let start_ms = instance.scope.from_ms.max(timeline.whole.from_ms);
@@ -254,7 +254,7 @@ impl<H: History> Ranker<'_, H> {
             let rise = Rise::of(&timeline, &scope, self.measure);
             if self.demands.admits(&scope, rise) {
                 let follows_fall = scope.from_ms > start_ms;
-                lives.push(Life {
+                lives.push(ProcessLifetime {
                     run: instance.run,
                     scope,
                     timeline: timeline.clone(),

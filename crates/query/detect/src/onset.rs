@@ -8,8 +8,8 @@ use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::history::History;
 use crate::leaks::Leak;
-use crate::levels::Levels;
-use crate::lives::Life;
+use crate::levels::GaugeReadings;
+use crate::lives::ProcessLifetime;
 use crate::statistics::median;
 
 /// The minimum time that one fit reads, and the maximum number of fits.
@@ -40,7 +40,7 @@ pub(crate) enum Onset {
 pub(crate) async fn onset<H: History>(
     history: &H,
     common_caller: Option<&str>,
-    life: &Life,
+    life: &ProcessLifetime,
     leak: &Leak,
     around_ms: i64,
 ) -> Result<Option<Onset>, H::Error> {
@@ -49,7 +49,7 @@ pub(crate) async fn onset<H: History>(
     let mut from_ms = (around_ms - length / 2).min(scope.until_ms - length).max(scope.from_ms);
     for _ in 0..MAX_WINDOWS {
         let window = scope.during(from_ms, scope.until_ms.min(from_ms + length));
-        let levels = Levels::read(history, common_caller, &life.timeline, &window).await?;
+        let levels = GaugeReadings::read(history, common_caller, &life.timeline, &window).await?;
         match fit(&levels.of(&leak.function), &levels.without(&[leak.function.as_str()]), leak.ramp.slope) {
             Some(Onset::Earlier) if from_ms > scope.from_ms => growing_ms = Some(from_ms),
             Some(Onset::Absent) | None if growing_ms.is_some() => return Ok(growing_ms.map(Onset::At)),

@@ -51,9 +51,9 @@ pub async fn recheck<H: History>(
         let has_replaced = fleet.continues_after(fleet.whole.from_ms);
         return Ok(if has_replaced { Recheck::Ended } else { Recheck::Unknown });
     }
-    let own = running.iter().find(|run| is_version(run, &known.version));
+    let of_version = running.iter().find(|run| is_version(run, &known.version));
     let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
-    let Some(run) = own.or(newest) else { return Ok(Recheck::Unknown) };
+    let Some(run) = of_version.or(newest) else { return Ok(Recheck::Unknown) };
     if let Some(waiting) = known.waiting {
         // A finding without a version can be in another run than the newest.
         let found_in = running.iter().copied().find(|run| is_version(run, &known.regressed.version)).unwrap_or(*run);
@@ -64,7 +64,7 @@ pub async fn recheck<H: History>(
         let cost = |run: &&Run| fleet.load(run, recent.from_ms, until_ms).per_instance();
         let old = running.iter().find(|run| is_version(run, &known.previous_version));
         let is_slower =
-            own.zip(old).is_some_and(|(new, old)| cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old));
+            of_version.zip(old).is_some_and(|(new, old)| cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old));
         return Ok(if is_slower { Recheck::Holds } else { Recheck::Ended });
     }
     // Version 0.2 has stored findings about single lines, whose shares are not those of their functions.
@@ -84,13 +84,13 @@ pub async fn recheck<H: History>(
     let progress = (share.value - known.before.share) / rise;
     let is_same_code = known.regressed.version.as_deref().unwrap_or("") == run.version;
     let is_below = Share { value: known.after.share, samples: cell.samples }.score(share, 0.0) < -4.0;
-    Ok(if progress >= 0.5 || (own.is_some() && known.kind == DetectedKind::Growth) {
+    Ok(if progress >= 0.5 || (of_version.is_some() && known.kind == DetectedKind::Growth) {
         Recheck::Holds
     } else if known.kind == DetectedKind::Growth {
         // A restart frees the memory and fixes nothing. Only the full analysis can tell.
         Recheck::Unknown
     } else if is_same_code && rise < MIN_CLEAR_RISE * known.before.share {
-        if own.is_some() { Recheck::Holds } else { Recheck::Unknown }
+        if of_version.is_some() { Recheck::Holds } else { Recheck::Unknown }
     } else if progress < 0.35 && is_below {
         Recheck::Ended
     } else {

@@ -1,4 +1,4 @@
-//! Finds the common caller of a growth that is spread over many holders.
+//! Finds the common caller of a growth that is spread over many places.
 
 use std::cmp::Reverse;
 

@@ -6,14 +6,14 @@ use serde::{Deserialize, Serialize};
 
 /// `from ≤ t < until`, in nanoseconds since the epoch.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub(super) struct Extent {
+pub(super) struct NanosRange {
     pub(super) from: i64,
     pub(super) until: i64,
 }
 
-impl Extent {
+impl NanosRange {
     pub(super) fn of(range: TimeRange) -> Self {
-        Extent { from: range.from_nanos, until: range.to_nanos.saturating_add(1) }
+        NanosRange { from: range.from_nanos, until: range.to_nanos.saturating_add(1) }
     }
 
     pub(super) fn nanos(self) -> i64 {
@@ -29,19 +29,19 @@ impl Extent {
     }
 
     /// The time that both have. `None` if there is none.
-    pub(super) fn cut(self, other: Extent) -> Option<Extent> {
-        let common = Extent { from: self.from.max(other.from), until: self.until.min(other.until) };
+    pub(super) fn cut(self, other: NanosRange) -> Option<NanosRange> {
+        let common = NanosRange { from: self.from.max(other.from), until: self.until.min(other.until) };
         (common.from < common.until).then_some(common)
     }
 
     /// The parts of this extent that are in `union`, a result of [`unite`].
-    pub(super) fn within(self, union: &[Extent]) -> impl Iterator<Item = Extent> {
+    pub(super) fn within(self, union: &[NanosRange]) -> impl Iterator<Item = NanosRange> {
         union[union.partition_point(|other| other.until <= self.from)..].iter().map_while(move |other| self.cut(*other))
     }
 }
 
 /// Sorts extents, and joins those that touch or overlap.
-pub(super) fn unite(extents: &mut Vec<Extent>) {
+pub(super) fn unite(extents: &mut Vec<NanosRange>) {
     extents.sort_unstable();
     extents.dedup_by(|next, last| {
         let touches = next.from <= last.until;
@@ -53,7 +53,7 @@ pub(super) fn unite(extents: &mut Vec<Extent>) {
 }
 
 /// Adds an extent to a list, which is [united](unite) whenever it would grow.
-pub(super) fn cover(covered: &mut Vec<Extent>, extent: Extent) {
+pub(super) fn cover(covered: &mut Vec<NanosRange>, extent: NanosRange) {
     if let Some(last) = covered.last_mut().filter(|last| last.until == extent.from) {
         last.until = extent.until;
         return;
@@ -67,10 +67,10 @@ pub(super) fn cover(covered: &mut Vec<Extent>, extent: Extent) {
 
 /// The time in which a selection has data.
 #[derive(Debug, Clone, Default)]
-pub struct CoveredTime(Vec<Extent>);
+pub struct CoveredTime(Vec<NanosRange>);
 
 impl CoveredTime {
-    pub(super) fn of(mut extents: Vec<Extent>) -> Self {
+    pub(super) fn of(mut extents: Vec<NanosRange>) -> Self {
         unite(&mut extents);
         CoveredTime(extents)
     }
@@ -87,7 +87,7 @@ impl CoveredTime {
     }
 
     pub fn seconds_within(&self, range: TimeRange) -> f64 {
-        Extent::of(range).within(&self.0).map(Extent::seconds).sum()
+        NanosRange::of(range).within(&self.0).map(NanosRange::seconds).sum()
     }
 
     pub fn seconds(&self) -> f64 {
@@ -98,13 +98,13 @@ impl CoveredTime {
 /// A range in steps of equal length. The last step ends with the range.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(super) struct Steps {
-    pub(super) range: Extent,
+    pub(super) range: NanosRange,
     nanos: i64,
 }
 
 impl Steps {
     /// Without a length, the range is one step.
-    pub(super) fn new(range: Extent, step_ms: Option<i64>) -> Self {
+    pub(super) fn new(range: NanosRange, step_ms: Option<i64>) -> Self {
         Steps { range, nanos: step_ms.map_or(i64::MAX, |ms| ms.max(1).saturating_mul(MILLISECOND_NANOS)) }
     }
 
@@ -127,15 +127,15 @@ impl Steps {
     }
 
     /// The step of a time in the range, with its extent.
-    pub(super) fn around(self, time: i64) -> (usize, Extent) {
+    pub(super) fn around(self, time: i64) -> (usize, NanosRange) {
         let index = self.index_of(time);
-        (index, Extent { from: self.start_of(index), until: self.start_of(index + 1) })
+        (index, NanosRange { from: self.start_of(index), until: self.start_of(index + 1) })
     }
 
     /// The steps that an extent in the range overlaps, each with the seconds of the overlap.
-    pub(super) fn overlaps(self, extent: Extent) -> impl Iterator<Item = (usize, f64)> {
+    pub(super) fn overlaps(self, extent: NanosRange) -> impl Iterator<Item = (usize, f64)> {
         (self.index_of(extent.from)..=self.index_of(extent.until.saturating_sub(1))).filter_map(move |index| {
-            let step = Extent { from: self.start_of(index), until: self.start_of(index + 1) };
+            let step = NanosRange { from: self.start_of(index), until: self.start_of(index + 1) };
             Some((index, step.cut(extent)?.seconds()))
         })
     }

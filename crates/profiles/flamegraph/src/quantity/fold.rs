@@ -6,7 +6,7 @@ use flamestore_model::time::MINUTE_NANOS;
 use flamestore_model::{Fault, ProfileId, TimeRange};
 
 use super::QuantityKind;
-use super::extent::Extent;
+use super::extent::NanosRange;
 use super::instance::Instance;
 use super::presence::MAX_GAP;
 use super::rows::{HeldSeries, InstanceRows, ProfileRows, Row};
@@ -117,7 +117,7 @@ impl Fold {
         let until = until.saturating_sub(until.rem_euclid(MINUTE_NANOS));
         if until.saturating_sub(open.rest.from_nanos) >= MAX_GAP {
             open.prepare(unread_from);
-            let window = Extent { from: open.rest.from_nanos, until };
+            let window = NanosRange { from: open.rest.from_nanos, until };
             add_window(&mut open.rows, window, self.options, &mut self.mark_finder, sum)?;
             open.rest.from_nanos = until;
         }
@@ -133,7 +133,7 @@ impl Fold {
         let rows = std::mem::take(&mut open.rows);
         let has_all_rows = open.rest == self.options.window;
         for mut rows in if has_all_rows { rows.into_connected() } else { vec![rows] } {
-            add_window(&mut rows, Extent::of(open.rest), self.options, &mut self.mark_finder, sum)?;
+            add_window(&mut rows, NanosRange::of(open.rest), self.options, &mut self.mark_finder, sum)?;
         }
         Ok(())
     }
@@ -155,7 +155,7 @@ impl OpenInstance {
 
 fn add_window(
     rows: &mut InstanceRows,
-    window: Extent,
+    window: NanosRange,
     options: FoldOptions,
     mark_finder: &mut MarkFinder,
     sum: &mut dyn InstanceSum,

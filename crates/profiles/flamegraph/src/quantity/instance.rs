@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use flamestore_model::Note;
 use flamestore_model::senders::{MarkFinder, Timing};
 
-use super::extent::Extent;
+use super::extent::NanosRange;
 use super::fold::FoldOptions;
 use super::presence::Presence;
 use super::readings::{self, Reading};
@@ -17,7 +17,7 @@ const NONE: u32 = u32::MAX;
 
 pub struct Instance<'a> {
     rows: &'a InstanceRows,
-    pub(super) window: Extent,
+    pub(super) window: NanosRange,
     /// Those in the window and around it, sorted by their start.
     pub(super) readings: Vec<Reading>,
     /// The index of the reading of each profile.
@@ -46,12 +46,12 @@ impl<'a> Instance<'a> {
     /// The rows of each series must be sorted. Returns `None` if none is selected, or if the window is empty.
     pub(super) fn of(
         rows: &'a mut InstanceRows,
-        window: Extent,
+        window: NanosRange,
         options: FoldOptions,
         mark_finder: &mut MarkFinder,
     ) -> Option<Self> {
         let timing = Timing::of(&rows.selected().find(|series| !series.rows.is_empty())?.labels);
-        let range = Extent::of(options.range);
+        let range = NanosRange::of(options.range);
         let window = window.cut(range)?;
         let mut readings = readings::of_instance(rows, options.kind, timing, options.ends_now.then_some(range.until));
         let mut reading_of = vec![NONE; rows.profiles.all.len()];

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use flamestore_model::marks::Marks;
 use flamestore_model::{Labels, TimeRange};
 
-use super::extent::{Extent, cover, unite};
+use super::extent::{NanosRange, cover, unite};
 use super::instance::Instance;
 use super::weights::{TOLERATED_IN_HOURS, TreePlan, Weights};
 use crate::group::LabelList;
@@ -33,16 +33,16 @@ pub struct LoadSum {
     bucket_nanos: i64,
     weights: Weights,
     /// The time in which any instance ran.
-    covered: Vec<Extent>,
+    covered: Vec<NanosRange>,
     /// Those that ran in the window, each with its gaps.
-    instances: Vec<(InstanceLoad, Vec<Extent>)>,
+    instances: Vec<(InstanceLoad, Vec<NanosRange>)>,
     /// The gaps of those that did not.
-    other_gaps: Vec<Extent>,
+    other_gaps: Vec<NanosRange>,
 }
 
 impl LoadSum {
     pub fn new(window: TimeRange, bucket_nanos: i64) -> Self {
-        let weights = Weights::new(Extent::of(window));
+        let weights = Weights::new(NanosRange::of(window));
         LoadSum { bucket_nanos, weights, covered: Vec::new(), instances: Vec::new(), other_gaps: Vec::new() }
     }
 
@@ -111,9 +111,9 @@ struct Rows {
 
 impl Rows {
     /// Divides the covered time at the ends of buckets.
-    fn new(covered: &[Extent], bucket_nanos: i64) -> Self {
+    fn new(covered: &[NanosRange], bucket_nanos: i64) -> Self {
         let mut rows = Vec::new();
-        for Extent { mut from, until } in covered.iter().copied() {
+        for NanosRange { mut from, until } in covered.iter().copied() {
             while from < until {
                 let end = until.min(from - from.rem_euclid(bucket_nanos) + bucket_nanos);
                 rows.push(LoadRow { from_nanos: from, until_nanos: end, ..LoadRow::default() });
@@ -147,15 +147,15 @@ impl Rows {
         if own.from_nanos == own.until_nanos {
             self.counting(own.from_nanos).add(own);
         } else {
-            self.spread(Extent { from: own.from_nanos, until: own.until_nanos }, |row, _| row.add(own));
+            self.spread(NanosRange { from: own.from_nanos, until: own.until_nanos }, |row, _| row.add(own));
         }
     }
 
     /// Calls `add` with each row that an extent overlaps, and the seconds of the overlap.
-    fn spread(&mut self, extent: Extent, mut add: impl FnMut(&mut LoadRow, f64)) {
+    fn spread(&mut self, extent: NanosRange, mut add: impl FnMut(&mut LoadRow, f64)) {
         let first = self.rows.partition_point(|row| row.until_nanos <= extent.from);
         for row in self.rows[first..].iter_mut().take_while(|row| row.from_nanos < extent.until) {
-            if let Some(overlap) = extent.cut(Extent { from: row.from_nanos, until: row.until_nanos }) {
+            if let Some(overlap) = extent.cut(NanosRange { from: row.from_nanos, until: row.until_nanos }) {
                 add(row, overlap.seconds());
             }
         }

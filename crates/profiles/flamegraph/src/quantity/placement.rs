@@ -1,6 +1,6 @@
 //! Places the readings of an instance in the steps of a range, once for all its groups.
 
-use super::extent::{Extent, Steps};
+use super::extent::{NanosRange, Steps};
 use super::instance::Instance;
 
 /// The time of a reading within the window.
@@ -25,11 +25,11 @@ pub(super) fn place(instance: &Instance<'_>, steps: Steps) -> Vec<Placement> {
             (step, around) = steps.around(extent.from);
         }
         placement.step = step as u32;
-        placement.seconds = extent.cut(around).map_or(0.0, Extent::seconds);
+        placement.seconds = extent.cut(around).map_or(0.0, NanosRange::seconds);
         if extent.until > around.until {
             (step, around) = steps.around(extent.until - 1);
             placement.more_steps = step as u32 - placement.step;
-            placement.last_seconds = extent.cut(around).map_or(0.0, Extent::seconds);
+            placement.last_seconds = extent.cut(around).map_or(0.0, NanosRange::seconds);
         }
     }
     all

@@ -5,7 +5,7 @@ use flamestore_model::senders::Timing;
 use flamestore_model::time::SECOND_NANOS;
 
 use super::QuantityKind;
-use super::extent::{Extent, cover};
+use super::extent::{NanosRange, cover};
 use super::readings::{Reading, continued_until};
 
 /// An instance without profiles for longer than this has stopped: 15 minutes, with some delay.
@@ -17,18 +17,18 @@ const STEADY: i64 = 300 * SECOND_NANOS;
 #[derive(Debug, Default)]
 pub(super) struct Presence {
     /// The time of its profiles and its idle time, each with a number of instances.
-    pub(super) running: Vec<(Extent, f64)>,
+    pub(super) running: Vec<(NanosRange, f64)>,
     /// The union of these times, sorted. An overlap from jitter is no second process, but its amount needs covered time.
-    pub(super) covered: Vec<Extent>,
+    pub(super) covered: Vec<NanosRange>,
     /// Its gaps that are no idle time. They count only while another instance of the service has data.
-    pub(super) missing: Vec<Extent>,
+    pub(super) missing: Vec<NanosRange>,
 }
 
 impl Presence {
     pub(super) fn of(readings: &[Reading], kind: QuantityKind, timing: Timing) -> Presence {
         let mut presence = Presence::default();
         // The time without a gap that ends with the readings so far.
-        let mut run = None::<Extent>;
+        let mut run = None::<NanosRange>;
         for (at, reading) in readings.iter().enumerate() {
             let from = reading.extent.from;
             let until = continued_until(readings, at);
@@ -36,9 +36,11 @@ impl Presence {
                 cover(&mut presence.covered, ended);
                 presence.add_gap(kind, timing, ended, reading);
             }
-            presence.add_running(Extent { from, until }, f64::from(reading.instances));
+            presence.add_running(NanosRange { from, until }, f64::from(reading.instances));
             let end = until.max(reading.extent.until);
-            run = Some(run.map_or(Extent { from, until: end }, |run| Extent { until: run.until.max(end), ..run }));
+            run = Some(
+                run.map_or(NanosRange { from, until: end }, |run| NanosRange { until: run.until.max(end), ..run }),
+            );
         }
         if let Some(last) = run {
             cover(&mut presence.covered, last);
@@ -46,7 +48,7 @@ impl Presence {
         presence
     }
 
-    pub(super) fn within(self, window: Extent) -> Presence {
+    pub(super) fn within(self, window: NanosRange) -> Presence {
         Presence {
             running: self
                 .running
@@ -58,18 +60,18 @@ impl Presence {
         }
     }
 
-    fn add_running(&mut self, extent: Extent, instances: f64) {
+    fn add_running(&mut self, extent: NanosRange, instances: f64) {
         match self.running.last_mut() {
             Some((last, count)) if last.until == extent.from && *count == instances => last.until = extent.until,
             _ => self.running.push((extent, instances)),
         }
     }
 
-    fn add_gap(&mut self, kind: QuantityKind, timing: Timing, before: Extent, next: &Reading) {
+    fn add_gap(&mut self, kind: QuantityKind, timing: Timing, before: NanosRange, next: &Reading) {
         if next.time.saturating_sub(before.until) > MAX_GAP {
             return;
         }
-        let gap = Extent { from: before.until, until: next.extent.from };
+        let gap = NanosRange { from: before.until, until: next.extent.from };
         let may_be_idle = timing.is_silent_when_idle || next.is_sampled || before.nanos() < STEADY;
         // A process holds memory also while it is idle.
         if kind == QuantityKind::Rate && may_be_idle {

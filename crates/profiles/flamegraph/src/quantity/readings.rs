@@ -12,7 +12,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
 use super::QuantityKind;
-use super::extent::Extent;
+use super::extent::NanosRange;
 use super::presence::MAX_GAP;
 use super::rows::{InstanceRows, Profile};
 use super::schedule::{MAX_INTERVAL, NEIGHBOURHOOD, Schedule};
@@ -49,7 +49,7 @@ pub(super) struct Reading {
     /// The stored time of the profile.
     pub(super) time: i64,
     /// The time that the profile stands for. Never empty.
-    pub(super) extent: Extent,
+    pub(super) extent: NanosRange,
     /// A stored value times this factor is the rate or the level.
     pub(super) factor: f64,
     /// The part of its amount that is no estimate.
@@ -63,7 +63,7 @@ pub(super) struct Reading {
 
 impl Reading {
     /// Whether a range has a part of its amount, or its stored time.
-    pub(super) fn is_in(&self, range: Extent) -> bool {
+    pub(super) fn is_in(&self, range: NanosRange) -> bool {
         range.contains(self.time) || self.extent.cut(range).is_some()
     }
 }
@@ -139,7 +139,7 @@ pub(super) fn of_instance(
 /// of its end.
 #[inline]
 pub(super) fn continued_until(readings: &[Reading], at: usize) -> i64 {
-    let Extent { until, .. } = readings[at].extent;
+    let NanosRange { until, .. } = readings[at].extent;
     let nearer = |a: &Reading, b: &Reading| std::cmp::min_by_key(a.extent.from, b.extent.from, |it| it.abs_diff(until));
     let nearest = match &readings[at + 1..] {
         [] => return until,
@@ -197,7 +197,7 @@ impl Rules<'_> {
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
         };
-        let extent = Extent { from, until: from.saturating_add(length.min(LONGEST_PROFILE_NANOS)) };
+        let extent = NanosRange { from, until: from.saturating_add(length.min(LONGEST_PROFILE_NANOS)) };
         // A longer profile keeps its amount and its cost for each instance.
         let compression = if self.kind == QuantityKind::Rate { length as f64 / extent.nanos() as f64 } else { 1.0 };
         Reading {
@@ -234,7 +234,7 @@ impl Rules<'_> {
     }
 
     /// A file that was just uploaded can have the time of its upload as its start.
-    fn before_present(&self, extent: Extent, duration: Option<i64>, schedule: Schedule<'_>) -> Extent {
+    fn before_present(&self, extent: NanosRange, duration: Option<i64>, schedule: Schedule<'_>) -> NanosRange {
         let Some(present) = self.present else { return extent };
         if self.kind == QuantityKind::Level || !extent.contains(present) {
             return extent;
@@ -243,7 +243,7 @@ impl Rules<'_> {
             Some(nanos) => nanos >= extent.nanos(),
             None => schedule.usual_interval().is_none(),
         };
-        if is_over { Extent { from: present - extent.nanos(), until: present } } else { extent }
+        if is_over { NanosRange { from: present - extent.nanos(), until: present } } else { extent }
     }
 
     /// The length of time that a profile stands for. Sampling leaves no plan, but the distances are multiples of the interval.

@@ -9,7 +9,7 @@ use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
 
 use super::catalog::SeriesCatalog;
-use super::extent::{CoveredTime, Extent, Steps, cover, unite};
+use super::extent::{CoveredTime, NanosRange, Steps, cover, unite};
 use super::fold::{FoldOptions, InstanceSum};
 use super::instance::{Instance, SeriesGroup};
 use super::placement::{Placement, place};
@@ -50,7 +50,7 @@ pub struct QuantitySum {
 /// A gap is missing data only while another instance of its service has some, so it waits for all instances.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct ServiceGaps {
-    covered: Vec<Extent>,
+    covered: Vec<NanosRange>,
     instances: Vec<InstanceGaps>,
     #[serde(default)]
     profilers: Profilers,
@@ -59,8 +59,8 @@ struct ServiceGaps {
 /// Finds out whether an eBPF profiler has run beside another profiler of a service.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Profilers {
-    ebpf: Vec<Extent>,
-    others: Vec<Extent>,
+    ebpf: Vec<NanosRange>,
+    others: Vec<NanosRange>,
     /// The indexes in [`QuantitySum::groups`] that have profiles of eBPF.
     ebpf_groups: BTreeSet<usize>,
 }
@@ -86,7 +86,7 @@ impl Profilers {
 struct InstanceGaps {
     /// Indexes in [`QuantitySum::groups`].
     groups: Vec<usize>,
-    missing: Vec<Extent>,
+    missing: Vec<NanosRange>,
 }
 
 impl InstanceSum for QuantitySum {
@@ -122,7 +122,7 @@ impl InstanceSum for QuantitySum {
 impl QuantitySum {
     /// The caller must limit the number of steps. `max_bytes` limits the memory of the groups.
     pub fn new(kind: QuantityKind, range: TimeRange, options: QuantityOptions, max_bytes: usize) -> Self {
-        let steps = Steps::new(Extent::of(range), options.step_ms);
+        let steps = Steps::new(NanosRange::of(range), options.step_ms);
         let total = Totals::new(steps, options.exemplars);
         QuantitySum {
             kind,
@@ -200,13 +200,13 @@ impl QuantitySum {
     /// # Errors
     /// The groups need more memory than allowed.
     pub fn add_sections(&mut self, window: TimeRange, sections: &[SectionLoad]) -> Result<(), Fault> {
-        let Some(window) = Extent::of(window).cut(self.steps.range) else { return Ok(()) };
+        let Some(window) = NanosRange::of(window).cut(self.steps.range) else { return Ok(()) };
         let all = || sections.iter().flat_map(|section| &section.rows);
         if !all().any(LoadRow::is_gap) {
             return sections.iter().try_for_each(|section| self.add_loads(window, section, &section.rows));
         }
         let with_data = all().filter(|load| !load.is_gap() && load.from_nanos < load.until_nanos);
-        let mut covered = with_data.map(|load| Extent { from: load.from_nanos, until: load.until_nanos }).collect();
+        let mut covered = with_data.map(|load| NanosRange { from: load.from_nanos, until: load.until_nanos }).collect();
         unite(&mut covered);
         for section in sections {
             self.add_loads(window, section, &with_gaps_within(&section.rows, &covered))?;
@@ -214,10 +214,10 @@ impl QuantitySum {
         Ok(())
     }
 
-    fn add_loads(&mut self, window: Extent, section: &SectionLoad, loads: &[LoadRow]) -> Result<(), Fault> {
+    fn add_loads(&mut self, window: NanosRange, section: &SectionLoad, loads: &[LoadRow]) -> Result<(), Fault> {
         // Most loads are much shorter than a step.
         let mut joined = Vec::new();
-        let mut step = None::<Extent>;
+        let mut step = None::<NanosRange>;
         for load in loads {
             let fits = step.is_some_and(|step| step.contains(load.from_nanos) && load.until_nanos <= step.until);
             load.append_to(&mut joined, fits);
@@ -332,7 +332,7 @@ impl QuantitySum {
 
     /// Returns the time with data for each value of a label of [`QuantityOptions::group_by`].
     pub fn covered_by(&self, label: &str) -> BTreeMap<String, CoveredTime> {
-        let mut extents = BTreeMap::<&str, Vec<Extent>>::new();
+        let mut extents = BTreeMap::<&str, Vec<NanosRange>>::new();
         for (labels, number) in &self.numbers {
             let value = labels.iter().find(|(name, _)| name == label).map_or("", |(_, value)| value);
             extents.entry(value).or_default().extend(self.groups[*number].covered());
@@ -377,14 +377,14 @@ impl QuantitySum {
 }
 
 /// Cuts the gaps of a section to the time in which any selected instance of its service has data.
-fn with_gaps_within(loads: &[LoadRow], covered: &[Extent]) -> Vec<LoadRow> {
+fn with_gaps_within(loads: &[LoadRow], covered: &[NanosRange]) -> Vec<LoadRow> {
     let mut found = Vec::with_capacity(loads.len());
     for load in loads {
         if !load.is_gap() {
             found.push(*load);
             continue;
         }
-        let gap = Extent { from: load.from_nanos, until: load.until_nanos };
+        let gap = NanosRange { from: load.from_nanos, until: load.until_nanos };
         found.extend(gap.within(covered).map(|part| LoadRow {
             from_nanos: part.from,
             until_nanos: part.until,

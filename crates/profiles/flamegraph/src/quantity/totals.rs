@@ -4,7 +4,7 @@ use flamestore_model::marks::Marks;
 use flamestore_model::time::MILLISECOND_NANOS;
 use serde::{Deserialize, Serialize};
 
-use super::extent::{Extent, Steps, cover, unite};
+use super::extent::{NanosRange, Steps, cover, unite};
 use super::instance::{Instance, Part};
 use super::placement::Placement;
 use super::presence::Presence;
@@ -43,7 +43,7 @@ pub(super) struct Totals {
     /// The exemplar of each step with its amount. Empty if none are requested.
     exemplars: Vec<Option<(f64, StepExemplar)>>,
     /// The time in which any instance ran.
-    covered: Vec<Extent>,
+    covered: Vec<NanosRange>,
     /// The part of the amounts that was not measured.
     #[serde(default)]
     estimated: f64,
@@ -77,7 +77,7 @@ impl Totals {
         !self.covered.is_empty()
     }
 
-    pub(super) fn covered(&self) -> &[Extent] {
+    pub(super) fn covered(&self) -> &[NanosRange] {
         &self.covered
     }
 
@@ -143,15 +143,15 @@ impl Totals {
     }
 
     /// Adds a time in which an instance lacks data while another one of its service has some.
-    pub(super) fn add_missing(&mut self, gap: Extent) {
+    pub(super) fn add_missing(&mut self, gap: NanosRange) {
         for (step, seconds) in self.steps.overlaps(gap) {
             self.cells[step].alive += seconds;
         }
     }
 
-    pub(super) fn add_loads(&mut self, window: Extent, loads: &[LoadRow], marks: Marks) {
+    pub(super) fn add_loads(&mut self, window: NanosRange, loads: &[LoadRow], marks: Marks) {
         for load in loads {
-            let whole = Extent { from: load.from_nanos, until: load.until_nanos };
+            let whole = NanosRange { from: load.from_nanos, until: load.until_nanos };
             if window.contains(whole.from) {
                 self.sum += load.total as f64;
                 self.profiles += load.profiles;

@@ -13,7 +13,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
-use super::extent::Extent;
+use super::extent::NanosRange;
 use super::instance::{Instance, Part, SeriesGroup};
 use super::schedule::MAX_INTERVAL;
 use crate::group::{LabelList, common, key_of};
@@ -52,7 +52,7 @@ struct SeriesWeights {
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Weights {
-    range: Extent,
+    range: NanosRange,
     /// The time of the profiles that are kept one by one because they may straddle the end of the range.
     outer_from: i64,
     /// The time of the first profile that does so.
@@ -70,7 +70,7 @@ pub(super) struct Weights {
 }
 
 impl Weights {
-    pub(super) fn new(range: Extent) -> Self {
+    pub(super) fn new(range: NanosRange) -> Self {
         Weights {
             range,
             outer_from: range.until.saturating_sub(MAX_INTERVAL).max(range.from),
@@ -111,7 +111,7 @@ impl Weights {
             if !instance.contains(time.clamp(range.from, range.until - 1)) {
                 continue;
             }
-            let weight = reading.factor * reading.extent.cut(range).map_or(0.0, Extent::seconds);
+            let weight = reading.factor * reading.extent.cut(range).map_or(0.0, NanosRange::seconds);
             let times = TimeRange { from_nanos: time, to_nanos: time };
             if weight > 0.0 {
                 self.times = Some(self.times.map_or(times, |known| known.span(times)));

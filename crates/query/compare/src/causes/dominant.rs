@@ -28,18 +28,18 @@ impl Search<'_> {
         if !self.noise.is_waiting() {
             return false;
         }
-        let all = self.own.clone();
+        let all = self.self_values.clone();
         let mut background = Sums::ZERO;
         for node in (0..all.len()).filter(|node| self.locator.owner(*node).is_none()) {
-            background += std::mem::take(&mut self.own[node]);
+            background += std::mem::take(&mut self.self_values[node]);
         }
-        let sums = std::mem::replace(&mut self.sums, self.layout.sums(self.keys, self.stacks, &self.own));
+        let sums = std::mem::replace(&mut self.sums, self.layout.sums(self.keys, self.stacks, &self.self_values));
         let is_large = self.change_of(self.whole()).abs() >= MIN_PART_OF_PLACES * self.change_of(background).abs();
         if self.whole().before > 0.0 && is_large && self.remove_dominant() {
             self.background += background.before;
             return true;
         }
-        self.own = all;
+        self.self_values = all;
         self.sums = sums;
         false
     }
@@ -64,8 +64,8 @@ impl Search<'_> {
         }
         // The smaller function goes first, so that a caller does not take the stacks of its callee.
         dominant.sort_by(|a, b| self.totals[*a as usize].size().total_cmp(&self.totals[*b as usize].size()));
-        self.own[ROOT as usize] += constant;
-        self.sums = self.layout.sums(self.keys, self.stacks, &self.own);
+        self.self_values[ROOT as usize] += constant;
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
         for function in dominant {
             self.remove(candidate(self, function), &[]);
         }
@@ -77,7 +77,7 @@ impl Search<'_> {
         let whole = self.whole();
         let change = self.change_of(whole) / whole.before;
         let has_followed = |stack: &&Sums| self.change_of(**stack) / change >= MIN_FOLLOWED * stack.before;
-        let steady = whole.before - self.own.iter().filter(has_followed).map(|stack| stack.before).sum::<f64>();
+        let steady = whole.before - self.self_values.iter().filter(has_followed).map(|stack| stack.before).sum::<f64>();
         let is_too_little = steady <= whole.before / 2.0 || steady < MIN_STEADY_SAMPLES * self.noise.weight;
         change.abs() > self.noise.of_cost.max(STEADY_COST) && is_too_little
     }
@@ -111,7 +111,7 @@ impl Search<'_> {
                 CodeKind::StandardLibrary if outer != ROOT => outer,
                 _ => function,
             };
-            held[self.locator.owner(node).unwrap_or(holders[node]) as usize] += self.own[node];
+            held[self.locator.owner(node).unwrap_or(holders[node]) as usize] += self.self_values[node];
         }
         held
     }

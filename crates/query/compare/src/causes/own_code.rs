@@ -36,7 +36,7 @@ impl Search<'_> {
         if is_of_all_requests && !self.has_unmoved_own_code(best, &members) {
             return Lead::AllRequests(members);
         }
-        let includes = |node: usize| members[node] && self.own[node] != Sums::ZERO;
+        let includes = |node: usize| members[node] && self.self_values[node] != Sums::ZERO;
         let changed = Changed { function: Sides::both(key.function()), includes: &includes, scale: best.scale() };
         let own = match self.locator.innermost(&changed) {
             Some(inner) => self.in_place_of(best, inner),
@@ -53,11 +53,11 @@ impl Search<'_> {
     fn has_unmoved_own_code(&self, best: Candidate, members: &[bool]) -> bool {
         let mut unmoved = Sums::ZERO;
         let mut within = BTreeMap::new();
-        for (node, stored) in self.stacks.own.iter().enumerate() {
+        for (node, stored) in self.stacks.self_values.iter().enumerate() {
             match self.locator.owner(node) {
                 // An earlier round may have removed a handler that kept its cost, as if it had shrunk.
                 Some(owner) if members[node] => *within.entry(owner).or_insert(Sums::ZERO) += Sums::of(*stored),
-                Some(_) => unmoved += self.own[node],
+                Some(_) => unmoved += self.self_values[node],
                 None => {}
             }
         }

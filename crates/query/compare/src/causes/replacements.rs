@@ -22,8 +22,8 @@ struct Owned<'a> {
 impl Owned<'_> {
     /// Returns whether two findings are in separate own functions. Neither is new or gone, so none has replaced the other.
     fn is_beside(&self, other: &Owned<'_>) -> bool {
-        self.lasting_owner.zip(other.lasting_owner).is_some_and(|(own, others)| {
-            self.finding.part_within(others).is_none() && other.finding.part_within(own).is_none()
+        self.lasting_owner.zip(other.lasting_owner).is_some_and(|(owner, other_owner)| {
+            self.finding.part_within(other_owner).is_none() && other.finding.part_within(owner).is_none()
         })
     }
 }

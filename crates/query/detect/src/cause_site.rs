@@ -9,7 +9,7 @@ use flamestore_model::frame::RuntimeWork;
 use foldhash::HashSet;
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Place {
+pub(crate) struct Site {
     /// The nearest own code above most of the growth, unless the function is own code itself. If there is none, and the
     /// library of the function or of its direct caller is unknown, it is that caller.
     pub(crate) caller: Option<String>,
@@ -21,13 +21,13 @@ pub(crate) struct Place {
     pub(crate) new_share: f64,
 }
 
-impl Place {
-    pub(crate) fn of(trees: Sides<&Tree>, function: &str, site: CauseSite<Arc<str>>) -> Place {
+impl Site {
+    pub(crate) fn of(trees: Sides<&Tree>, function: &str, site: CauseSite<Arc<str>>) -> Site {
         let itself = is_own_code(trees.after, function);
         let needs_caller = itself != Some(true) && site.work.is_none();
         let parent =
             site.parent.filter(|parent| needs_caller && itself.and(is_own_code(trees.after, parent)).is_none());
-        Place {
+        Site {
             caller: site.caller.or(parent).map(|name| name.to_string()),
             call: site.call.map(|name| name.to_string()),
             work: site.work,

@@ -1,4 +1,4 @@
-//! Divides memory or waiting among its holders. The holder of a stack is its innermost own function, or else its last one.
+//! Divides memory or waiting among its places. The place of a stack is its innermost own function, or else its last one.
 //! For a parked goroutine, it is then the first one.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,10 +7,10 @@ use flamestore_compare::{CallSite, call_sites};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::is_parking;
 
-/// Smaller shares count as 0, which bounds the number of holders.
+/// Smaller shares count as 0, which bounds the number of places.
 const MIN_SHARE: f64 = 0.000_2;
 
-/// The function beside a holder in a stack.
+/// The function beside a place in a stack.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Neighbour {
     /// The library function that own code calls.
@@ -21,16 +21,16 @@ pub(crate) struct Neighbour {
 
 /// The amounts of one instance.
 #[derive(Debug, Default)]
-pub(crate) struct Holders {
+pub(crate) struct AmountsByPlace {
     amounts: BTreeMap<String, BTreeMap<Neighbour, f64>>,
-    /// The holders that are own code.
+    /// The places that are own code.
     own_code: BTreeSet<String>,
 }
 
-impl Holders {
+impl AmountsByPlace {
     /// `values` are the self values that count, and `amount` is that of the whole tree. A common caller holds all
     /// stacks that pass through it.
-    pub(crate) fn of(tree: &Tree, values: &[i64], amount: f64, common_caller: Option<&str>) -> Holders {
+    pub(crate) fn from_tree(tree: &Tree, values: &[i64], amount: f64, common_caller: Option<&str>) -> AmountsByPlace {
         let sites = call_sites(tree);
         let total = tree.total().max(1) as f64;
         let name = |node: u32| (node != 0).then(|| tree.name_of(node));
@@ -59,15 +59,15 @@ impl Holders {
             let share: &mut f64 = shares.entry(key).or_default();
             *share += *value as f64 / total;
         }
-        let mut holders = Holders::default();
+        let mut places = AmountsByPlace::default();
         for ((function, call, caller), share) in shares {
             if share >= MIN_SHARE {
                 let neighbour = Neighbour { call: call.map(str::to_owned), caller: caller.map(str::to_owned) };
-                holders.amounts.entry(function.to_owned()).or_default().insert(neighbour, share * amount);
-                holders.own_code.extend(own_code.take(function).map(str::to_owned));
+                places.amounts.entry(function.to_owned()).or_default().insert(neighbour, share * amount);
+                places.own_code.extend(own_code.take(function).map(str::to_owned));
             }
         }
-        holders
+        places
     }
 
     pub(crate) fn functions(&self) -> impl Iterator<Item = &str> {
@@ -87,7 +87,7 @@ impl Holders {
     }
 
     /// Returns the neighbour that has most of the gain of a function since an earlier time, if one has.
-    pub(crate) fn neighbour(&self, function: &str, earlier: &Holders) -> Neighbour {
+    pub(crate) fn neighbour(&self, function: &str, earlier: &AmountsByPlace) -> Neighbour {
         let gain = self.amount(function) - earlier.amount(function);
         for (neighbour, amount) in self.amounts.get(function).into_iter().flatten() {
             let before = earlier.amounts.get(function).and_then(|parts| parts.get(neighbour)).copied().unwrap_or(0.0);
