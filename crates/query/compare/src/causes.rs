@@ -43,7 +43,7 @@ const MIN_CANCELLED: f64 = 0.75;
 /// The number of functions of a change whose self values are compared for that.
 const MAX_LEAVES: usize = 64;
 /// A caller with more of the baseline says too little about a change of its callees.
-const MAX_CALLER_SHARE: f64 = 0.5;
+pub const MAX_CALLER_SHARE: f64 = 0.5;
 /// The length of [`Causes::grown`].
 const MAX_GROWN: usize = 8;
 /// The number of callers that are searched for one that both sides have.

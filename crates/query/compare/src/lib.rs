@@ -27,10 +27,11 @@ mod spread;
 mod stacks;
 
 pub use call_sites::{CallSite, CallTree, call_sites};
+pub use causes::MAX_CALLER_SHARE;
 pub use comparer::{Comparer, Located};
 pub use comparison::Comparison;
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
-pub use sample_weight::sample_value;
+pub use sample_weight::{HEAP_SAMPLE_BYTES, sample_value};
 pub use setting::{Runs, Setting};
 pub use sides::{Side, Sides};

@@ -23,7 +23,7 @@ const TYPICAL_FREEDOM: f64 = 4.0;
 const MAX_RIGHT_DISPERSION: f64 = 3.0;
 /// Compilers and runtimes make processes of equal code differ by less than this part of the baseline.
 pub(crate) const LARGE_CHANGE: f64 = 0.05;
-/// A large growth by this factor is no variation between equal instances, even if only one of them has it.
+/// A large growth by this factor is neither scatter nor a variation between equal instances, even if only one of them has it.
 const GROSS_GROWTH: f64 = 3.0;
 /// Beside a baseline that hardly varies, the cost of one new instance may still be off by this part.
 const COST_NOISE_OF_NEW_INSTANCE: f64 = 0.4;
@@ -292,10 +292,10 @@ impl Noise {
         let share_before = set.before / (set.before + rest.before) + RARE_SHARE;
         let share_after = set.after / (set.after + rest.after) + RARE_SHARE;
         let balance = 2.0 * (share_before * share_after).sqrt() / (share_before + share_after);
-        let of_stacks = balance * variance * share * (1.0 - share) / sampling;
-        let share = set.size() / self.whole.sum();
         let after = set.after * rest.before / rest.after;
         let is_gross = after >= GROSS_GROWTH * set.before && after - set.before >= LARGE_CHANGE * self.whole.before;
+        let of_stacks = if is_gross { 0.0 } else { balance * variance * share * (1.0 - share) / sampling };
+        let share = set.size() / self.whole.sum();
         let of_times = self.splits.by_time.excess(key, share, self.weight, self.whole, is_gross);
         let of_instances = self.splits.by_instance.excess(key, share, self.weight, self.whole, is_gross);
         // Each estimate contains much of the others, so they are not added.

@@ -9,9 +9,10 @@ const MIN_STACKS: usize = 100;
 /// The usual sampling period in seconds, and the range of periods that profilers use.
 const USUAL_PERIOD: f64 = 0.01;
 const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
-/// The shortest and the usual distance between two samples of a heap.
+/// The shortest distance between two samples of a heap.
 const MIN_HEAP_SAMPLE_BYTES: f64 = (32 << 10) as f64;
-const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
+/// The default distance in Go, Python and Node.js. Stored profiles do not have it.
+pub const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
 
 /// A summary of the self values of one tree.
 #[derive(Debug)]

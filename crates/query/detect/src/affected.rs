@@ -1,12 +1,10 @@
 //! Counts the instances that have a change.
 
 use crate::contrast::Suspect;
-use crate::statistics::Share;
+use crate::statistics::{LIKELY_SCORE, Share};
 
 /// An instance is near the old level if it has at most this part of the rise of the changed ones.
 const MAX_PROGRESS: f64 = 0.25;
-/// The standard deviations by which it must be below these.
-const MIN_SCORE: f64 = 3.0;
 
 /// Returns the part of some instances that has the change of a suspect. `variance` is the relative one between equal instances.
 ///
@@ -16,7 +14,7 @@ pub(crate) fn affected_part(suspect: &Suspect, instances: &[Share], variance: f6
     let new = Share::pooled(changed.copied());
     let old = suspect.levels.before;
     let is_unaffected = |share: &&Share| {
-        share.value - old < MAX_PROGRESS * (new.value - old) && new.score(**share, variance) < -MIN_SCORE
+        share.value - old < MAX_PROGRESS * (new.value - old) && new.score(**share, variance) < -LIKELY_SCORE
     };
     // If none of them has changed, one that was not read has.
     let unaffected = if new.samples > 0.0 { instances.iter().filter(is_unaffected).count() } else { instances.len() };

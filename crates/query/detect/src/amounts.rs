@@ -5,8 +5,10 @@
 
 pub(crate) mod creep;
 pub(crate) mod episodes;
+mod idle;
 pub(crate) mod locks;
 
+use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::Waiting;
@@ -17,6 +19,7 @@ use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::places::AmountsByPlace;
 use crate::reader::{Reader, by_function};
+use crate::statistics::CERTAIN_SCORE;
 
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
 const MIN_WAIT_FACTOR: f64 = 5.0;
@@ -24,9 +27,8 @@ const MIN_WAIT_FACTOR: f64 = 5.0;
 const LASTING_MS: i64 = 8 * MINUTE_MS;
 /// A finding has ended if less than this part of its rise is left.
 const BACK: f64 = 0.25;
-/// A share must rise by this many standard deviations of sampling, and its amount by this factor. Otherwise the rest has fallen.
-const MIN_SHARE_SCORE: f64 = 5.0;
-const MIN_FACTOR_BEHIND_SHARE: f64 = 1.5;
+/// An amount has risen if it has grown by this factor. A total or a cell has more than the place that may be the cause.
+const MIN_RISE_FACTOR: f64 = 1.5;
 /// The part of one thread by which the waiting of idle ones can differ from their number.
 const MAX_WORK_OF_IDLE_THREADS: f64 = 0.03;
 
@@ -47,6 +49,21 @@ pub(crate) struct Rise<'a> {
 struct Demand {
     factor: f64,
     added: f64,
+}
+
+/// The additional amount of an instance, and the amount that it would have without that.
+struct Increase {
+    added: f64,
+    baseline: f64,
+}
+
+impl Increase {
+    /// Returns `None` if the share has risen only because the rest has fallen.
+    fn of_share(shares: Sides<f64>, totals: Sides<f64>) -> Option<Increase> {
+        let added = totals.after * (shares.after - shares.before) / (1.0 - shares.before);
+        let has_risen = shares.after * totals.after >= MIN_RISE_FACTOR * shares.before * totals.before;
+        has_risen.then_some(Increase { added, baseline: totals.after - added })
+    }
 }
 
 pub(crate) fn sufficiency(fleet: &Fleet) -> Sufficiency {
@@ -101,6 +118,7 @@ async fn causes<H: History>(
     let old_total =
         fleet.load(rise.replaced.unwrap_or(rise.run), rise.before.from_ms, rise.before.until_ms).per_instance();
     let new_total = fleet.load(rise.run, rise.after.from_ms, rise.after.until_ms).per_instance();
+    let totals = Sides { before: old_total, after: new_total };
     let old = places(&old_tree, method, if is_of_shares { 1.0 } else { old_total });
     let new = places(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
     // A rollout may have gone on since the rise.
@@ -123,13 +141,13 @@ async fn causes<H: History>(
         }
         let old_share = old_cell.share(&[Key::total(function)]);
         let new_share = new_cell.share(&[Key::total(function)]);
-        let is_clear = old_share.score(new_share, 0.0) >= MIN_SHARE_SCORE
-            && after * new_total >= MIN_FACTOR_BEHIND_SHARE * before * old_total;
-        if is_of_shares && !is_clear {
-            continue;
-        }
-        let added = if is_of_shares { new_total * (after - before) / (1.0 - before) } else { after - before };
-        let baseline = if is_of_shares { new_total - added } else { old_total };
+        let amounts = Sides { before, after };
+        let increase = match method {
+            RateMethod::Shares if old_share.score(new_share, 0.0) < CERTAIN_SCORE => None,
+            RateMethod::Shares => Increase::of_share(amounts, totals),
+            RateMethod::Locks | RateMethod::Waits => Some(Increase { added: after - before, baseline: totals.before }),
+        };
+        let Some(Increase { added, baseline }) = increase else { continue };
         let neighbour = new.neighbour(function, &old);
         found.push(Detected {
             kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
@@ -173,8 +191,10 @@ fn is_renamed(old: &AmountsByPlace, new: &AmountsByPlace, function: &str) -> boo
 }
 
 fn places(tree: &Tree, method: RateMethod, amount: f64) -> AmountsByPlace {
-    match method {
-        RateMethod::Locks => AmountsByPlace::from_tree(tree, &locks::without_idle_threads(tree), amount, None),
-        RateMethod::Shares | RateMethod::Waits => AmountsByPlace::from_tree(tree, tree.self_values(), amount, None),
-    }
+    let values = match method {
+        RateMethod::Shares => tree.self_values().to_vec(),
+        RateMethod::Locks => idle::without_parked_threads(tree),
+        RateMethod::Waits => idle::without_idle_workers(tree),
+    };
+    AmountsByPlace::from_tree(tree, &values, amount, None)
 }

@@ -10,11 +10,10 @@ use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
+use crate::statistics::CLEAR_SCORE;
 
 /// Machines and processes of equal code differ by less.
 pub(crate) const MIN_CHANGE: f64 = 0.2;
-/// The change has at least this many standard deviations of the old instances.
-const MIN_SCORE: f64 = 4.0;
 /// The relative deviation between instances that is assumed even if none is measured.
 const MIN_DEVIATION: f64 = 0.03;
 /// The time that both versions must share after the first minutes of the new one.
@@ -68,7 +67,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     let variance = ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling;
     let error = (variance * (1.0 / before.instances() + 1.0 / news.len().max(1) as f64)).sqrt();
     let [baseline, regressed] = sides;
-    Ok((change.ln_1p() >= MIN_SCORE * error).then(|| Detected {
+    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| Detected {
         kind: DetectedKind::Deploy,
         function: ALL_FUNCTIONS.to_owned(),
         version: new.name(),

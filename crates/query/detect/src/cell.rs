@@ -7,8 +7,8 @@ use xxhash_rust::xxh3::xxh3_64;
 
 use crate::statistics::Share;
 
-/// Smaller shares count as 0.
-const MIN_SHARE: f64 = 0.000_2;
+/// Smaller shares count as 0, which bounds the number of keys and places.
+pub(crate) const MIN_SHARE: f64 = 0.000_2;
 /// A cell keeps this many of its largest keys.
 const USUAL_KEYS: usize = 3_000;
 /// Deep stacks have more large keys than that. Those with this share can be regressions, so they stay, up to a maximum.

@@ -6,7 +6,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_compare::{CauseStacks, Comparer, Explanation, Located, Setting, Side, Sides, StackSet};
+use flamestore_compare::{
+    CauseStacks, Comparer, Explanation, Located, MAX_CALLER_SHARE, Setting, Side, Sides, StackSet,
+};
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::RuntimeWork;
@@ -18,22 +20,16 @@ use crate::cell::{Cell, Key};
 use crate::grid::Grid;
 use crate::history::{History, ValueMeaning};
 use crate::reader::Reader;
-use crate::statistics::{MIN_DIFFERENCES, Share, excess_variance, variance_within};
+use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, MIN_DIFFERENCES, Share, excess_variance, variance_within};
 use crate::window::Window;
 
 /// A regression makes an instance more expensive by at least this part.
 pub(crate) const MIN_CHANGE: f64 = 0.007;
-/// A regression has at least this many standard deviations.
-const MIN_SCORE: f64 = 5.0;
-/// Few functions call new code, so their growth needs fewer standard deviations of sampling.
-const MIN_SCORE_IF_REWRITTEN: f64 = 3.0;
 /// If a caller has lost code with this part of the change of a cause, it must grow by this many standard deviations of sampling.
 const MIN_LOST: f64 = 0.25;
 const MIN_CALLER_SCORE: f64 = 2.0;
 /// Unchanged code scatters by less than this relative deviation. Another runtime or compiler can do more.
 const GROSS_SCATTER: f64 = 0.15;
-/// A caller with a larger share says too little about a change of its callees.
-const MAX_CALLER_SHARE: f64 = 0.5;
 /// The relative deviation that is assumed even if none is measured.
 pub(crate) const MIN_DEVIATION: f64 = 0.012;
 /// Single functions differ between builds by more than the scatter shows. Below this change, the assumed deviation is
@@ -207,7 +203,7 @@ struct Trial {
 impl Trial {
     fn stands(&self) -> bool {
         let assumed = if self.suspect.change < SMALL_CHANGE { MIN_DEVIATION_IF_SMALL } else { MIN_DEVIATION };
-        let variance = (self.variance + assumed.powi(2)) * (MIN_SCORE / self.min_score).powi(2);
+        let variance = (self.variance + assumed.powi(2)) * (CERTAIN_SCORE / self.min_score).powi(2);
         self.shares.before.score(self.shares.after, variance) >= self.min_score
     }
 
@@ -403,7 +399,8 @@ impl Contrast {
         // One that has more than doubled may only be named in more stacks.
         let is_rewritten =
             change >= SMALL_CHANGE && part <= new_share && (change..MAX_CALLER_SHARE).contains(&levels.before);
-        is_rewritten.then_some(Trial { is_fallback: true, min_score: MIN_SCORE_IF_REWRITTEN, ..trial })
+        // Few functions call new code, so their growth needs fewer standard deviations of sampling.
+        is_rewritten.then_some(Trial { is_fallback: true, min_score: LIKELY_SCORE, ..trial })
     }
 
     /// Returns the relative variance of some stacks by the scatter of the other ones.
@@ -481,7 +478,7 @@ impl Contrast {
             function,
             replaced,
             is_fallback: false,
-            min_score: MIN_SCORE,
+            min_score: CERTAIN_SCORE,
             shares: Sides { before, after },
             variance: 0.0,
         })
@@ -597,7 +594,7 @@ fn largest_jump(instances: &[Arc<Cell>]) -> Option<f64> {
             let by_value = |a: &Share, b: &Share| a.value.total_cmp(&b.value);
             let low = shares.clone().min_by(by_value).unwrap_or_default();
             let high = shares.max_by(by_value).unwrap_or_default();
-            let is_jump = high.value >= GROSS_RATIO * low.value && low.score(high, 0.0) >= MIN_SCORE;
+            let is_jump = high.value >= GROSS_RATIO * low.value && low.score(high, 0.0) >= CERTAIN_SCORE;
             if is_jump { high.value - low.value } else { 0.0 }
         },
     );

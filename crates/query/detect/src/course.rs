@@ -12,8 +12,8 @@ use crate::statistics::median;
 
 /// A rise that is over sooner is a spike or a job, unless a rollback ends it.
 pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;
-/// The precision of the times.
-const PRECISION_MS: i64 = 5 * MINUTE_MS;
+/// The precision of the times. The sides of a step leave out this much around it.
+pub(crate) const PRECISION_MS: i64 = 5 * MINUTE_MS;
 /// The number of parts that each round of the search reads.
 const PARTS: i64 = 6;
 /// A share is back if it has less than this part of the rise.

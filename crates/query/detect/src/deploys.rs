@@ -12,8 +12,8 @@ use crate::fleet::{Fleet, Run};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::Share;
-use crate::window::Windows;
+use crate::statistics::{LIKELY_SCORE, Share};
+use crate::window::{SHORTEST_SIDE_MS, Windows};
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -24,8 +24,6 @@ const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
 const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
-/// The time before a deploy in which the old instances must have had work that a new one takes over.
-const FORMER_MS: i64 = 30 * MINUTE_MS;
 
 /// The contrast between two runs of a fleet.
 #[derive(Debug)]
@@ -152,7 +150,7 @@ async fn is_restored_by_rollback<H: History>(
     let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
         return Ok(false);
     };
-    let cell = reader.cell(&earlier.scope(earlier.until_ms - FORMER_MS, earlier.until_ms)).await?;
+    let cell = reader.cell(&earlier.scope(earlier.until_ms - SHORTEST_SIDE_MS, earlier.until_ms)).await?;
     Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
@@ -167,13 +165,13 @@ async fn is_taken_over<H: History>(
     if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }
-    let former = old.scope(start_ms - FORMER_MS, start_ms).parts(SLICES);
+    let former = old.scope(start_ms - SHORTEST_SIDE_MS, start_ms).parts(SLICES);
     let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
-        [fleet.load(old, start_ms - FORMER_MS, start_ms), before.load, after.load].map(|load| load.mean());
+        [fleet.load(old, start_ms - SHORTEST_SIDE_MS, start_ms), before.load, after.load].map(|load| load.mean());
     let now = deploy.contrast.cells.before.share(&suspect.keys);
     let had_it = |then: Share| {
-        let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > 3.0;
+        let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > LIKELY_SCORE;
         is_given_up && then.value * former_rate - now.value * old_rate >= 0.8 * suspect.rise() * new_rate
     };
     let cells = reader.cells(former).await?;
@@ -194,8 +192,8 @@ async fn belongs_to_version<H: History>(
         return Ok(false);
     }
     let Sides { before: low, after: high } = deploy.contrast.shares(&suspect.keys);
-    let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -3.0;
-    let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > 3.0;
+    let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -LIKELY_SCORE;
+    let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > LIKELY_SCORE;
     let last_ms = before.scope.until_ms;
     let mut scopes = vec![
         old.scope(new.from_ms.min(last_ms - MIN_AGE_MS), last_ms),

@@ -31,22 +31,25 @@ pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
 
-#[derive(Debug, Clone, PartialEq)]
+#[derive(Debug, Clone, Default, PartialEq)]
 pub struct Detection {
     /// The most expensive one is first.
     pub regressions: Vec<Detected>,
     /// Large changes that are too young, too short or too gradual to be regressions.
     pub notices: Vec<Detected>,
     pub sufficiency: Sufficiency,
+    /// Only the clearest of many episodes were examined.
+    pub has_more_episodes: bool,
     /// The end of the newest data.
     pub last_data_ms: Option<i64>,
 }
 
 /// Whether the absence of regressions means something.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Sufficiency {
     Enough,
+    #[default]
     NoData,
     /// There is no baseline yet.
     TooShort,
@@ -97,6 +100,9 @@ pub struct Detected {
     /// A sudden fall of the level was taken for a restart. It is not stored.
     #[serde(skip)]
     pub assumes_restart: bool,
+    /// It has grown over days.
+    #[serde(skip)]
+    pub is_gradual: bool,
     /// Set for waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
@@ -139,6 +145,21 @@ impl Detected {
         }
     }
 
+    /// Returns the own code that has the change, if there is some.
+    pub fn place(&self) -> &str {
+        self.caller.as_ref().unwrap_or(&self.function)
+    }
+
+    /// Returns the part of its later amount that the function would have without the change.
+    pub fn old_part(&self) -> f64 {
+        let odds = |share: f64| share / (1.0 - share);
+        match (self.waiting, self.kind) {
+            (Some(waiting), _) => waiting.before / waiting.after,
+            (None, DetectedKind::Growth) => self.before.share / (self.before.share + self.change),
+            (None, DetectedKind::Deploy | DetectedKind::Step) => odds(self.before.share) / odds(self.after.share),
+        }
+    }
+
     /// Compilers work more in young processes, and their results differ a little between processes.
     fn is_lasting_compilation(&self) -> bool {
         self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= MAX_WARM_UP_MS
@@ -175,17 +196,15 @@ pub async fn detect<H: History>(
     }
     let last_data_ms = fleet.as_ref().map(|fleet| fleet.whole.until_ms);
     let Some(fleet) = fleet.filter(|fleet| fleet.whole.until_ms > from_ms) else {
-        let sufficiency = Sufficiency::NoData;
-        return Ok(Detection { regressions: Vec::new(), notices: Vec::new(), sufficiency, last_data_ms });
+        return Ok(Detection { last_data_ms, ..Detection::default() });
     };
     let mut reader = Reader::new(history, measure, max_bytes);
-    let mut notices = Vec::new();
-    let (found, sufficiency) = match (measure.quantity, measure.method) {
+    let Detection { regressions, notices, sufficiency, .. } = match (measure.quantity, measure.method) {
         (QuantityKind::Level, _) => growth::regressions(&mut reader, &fleet).await?,
-        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, from_ms, &mut notices).await?,
+        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, from_ms).await?,
         (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => of_waiting(&mut reader, &fleet, from_ms).await?,
     };
-    let [regressions, notices] = [distinct(found), notices].map(|mut all| {
+    let [regressions, notices] = [distinct(regressions), notices].map(|mut all| {
         all.retain(|one| measure.min_change == 0.0 || one.change >= measure.min_change);
         all.retain(|one| one.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));
         all.sort_by(|a, b| b.cost.total_cmp(&a.cost));
@@ -193,14 +212,14 @@ pub async fn detect<H: History>(
     });
     let regressions = with_effects(regressions);
     let sufficiency = if regressions.is_empty() { sufficiency } else { Sufficiency::Enough };
-    Ok(Detection { regressions, notices, sufficiency, last_data_ms })
+    Ok(Detection { regressions, notices, sufficiency, has_more_episodes: reader.has_more_episodes, last_data_ms })
 }
 
 async fn of_waiting<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     from_ms: i64,
-) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
+) -> Result<Detection, H::Error> {
     let grid;
     let rises = if reader.measure.method == RateMethod::Locks {
         locks::rises(fleet, reader.measure)
@@ -208,7 +227,8 @@ async fn of_waiting<H: History>(
         grid = Grid::read(reader, fleet).await?;
         Episodes::new(fleet, &grid, reader.measure).rises(reader, from_ms, |_| false).await?
     };
-    Ok((amounts::findings(reader, fleet, rises).await?, amounts::sufficiency(fleet)))
+    let regressions = amounts::findings(reader, fleet, rises).await?;
+    Ok(Detection { regressions, sufficiency: amounts::sufficiency(fleet), ..Detection::default() })
 }
 
 /// Returns the young and the short episodes, and a slow creep, unless they are among some regressions.
@@ -229,29 +249,24 @@ async fn notices_of_shares<H: History>(
     let mut gradual = amounts::findings(reader, fleet, Vec::from_iter(creep::rise(fleet, grid))).await?;
     let open = || regressions.iter().filter(|one| one.ended_ms.is_none());
     gradual.retain(|one| {
-        let of_place = open().filter(|other| *other.caller.as_ref().unwrap_or(&other.function) == one.function);
+        let of_place = open().filter(|other| other.place() == one.function);
         of_place.map(|other| other.cost).sum::<f64>() < one.cost / 2.0
     });
-    found.append(&mut gradual);
+    found.extend(gradual.into_iter().map(|one| Detected { is_gradual: true, ..one }));
     Ok(found)
 }
 
-async fn of_shares<H: History>(
-    reader: &mut Reader<'_, H>,
-    fleet: &Fleet,
-    from_ms: i64,
-    notices: &mut Vec<Detected>,
-) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
+async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_ms: i64) -> Result<Detection, H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
     if fleet.runs.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
-        return Ok((Vec::new(), Sufficiency::TooShort));
+        return Ok(Detection { sufficiency: Sufficiency::TooShort, ..Detection::default() });
     }
     let grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
     let deploys = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
-    *notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await?;
+    let notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await?;
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);
@@ -264,7 +279,7 @@ async fn of_shares<H: History>(
     } else {
         Sufficiency::Enough
     };
-    Ok((found, sufficiency))
+    Ok(Detection { regressions: found, notices, sufficiency, ..Detection::default() })
 }
 
 /// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays.

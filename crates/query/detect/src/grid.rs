@@ -49,6 +49,11 @@ pub(crate) fn divide(scope: &HistoryScope, step_ms: i64) -> Vec<HistoryScope> {
     starts.map(|start| scope.during(start.max(scope.from_ms), (start + step_ms).min(scope.until_ms))).collect()
 }
 
+/// Returns how much earlier or later than on the day before a daily job can seem to start.
+pub(crate) fn daily_reach_ms(step_ms: i64) -> i64 {
+    step_ms.max(HOUR_MS) * 3 / 2
+}
+
 impl Grid {
     pub(crate) async fn read<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Grid, H::Error> {
         let whole = HistoryScope::all(fleet.whole.from_ms, fleet.whole.until_ms);
@@ -147,7 +152,7 @@ impl Trace {
 
     /// Returns whether the share also rose at about this time of the day before or after, and was low again between.
     pub(crate) fn rises_daily(&self, time_ms: i64, rise: f64) -> bool {
-        let reach = self.step_ms.max(HOUR_MS) * 3 / 2;
+        let reach = daily_reach_ms(self.step_ms);
         let values = |from_ms: i64, until_ms: i64| self.within(from_ms, until_ms).iter().map(|point| point.share.value);
         [time_ms - DAY_MS, time_ms + DAY_MS].into_iter().any(|other_ms| {
             let low = values(other_ms - reach - self.step_ms, other_ms).reduce(f64::min);

@@ -7,7 +7,7 @@ use flamestore_model::time::HOUR_MS;
 use crate::ShareEstimate;
 use crate::cell::Key;
 use crate::deploys::start_of;
-use crate::detection::{Detected, DetectedKind, Sufficiency};
+use crate::detection::{Detected, DetectedKind, Detection, Sufficiency};
 use crate::extent::{AffectedInstances, extent};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope};
@@ -20,10 +20,7 @@ use crate::reader::Reader;
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
 
-pub(crate) async fn regressions<H: History>(
-    reader: &mut Reader<'_, H>,
-    fleet: &Fleet,
-) -> Result<(Vec<Detected>, Sufficiency), H::Error> {
+pub(crate) async fn regressions<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Detection, H::Error> {
     let history = reader.history;
     let ranker = Ranker { history, measure: reader.measure, fleet, demands: Demands::FINDING };
     let ranked = ranker.rank().await?;
@@ -59,7 +56,8 @@ pub(crate) async fn regressions<H: History>(
         }
         found.push(detected);
     }
-    Ok((found, if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough }))
+    let sufficiency = if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough };
+    Ok(Detection { regressions: found, sufficiency, ..Detection::default() })
 }
 
 /// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.

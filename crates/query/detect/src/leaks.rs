@@ -2,6 +2,8 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
+use flamestore_compare::HEAP_SAMPLE_BYTES;
+
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::levels::{GaugeReading, GaugeReadings};
 use crate::lives::{Demands, MIN_FAST_LIFE_MS, MIN_LIFE_MS, ProcessLifetime, Ranker, ends, fast_growth};
@@ -12,8 +14,6 @@ use crate::statistics::median;
 
 /// A leak has grown by this many samples. A few long-lived objects can arrive evenly by chance.
 const MIN_SAMPLES: f64 = 20.0;
-/// The default distance between two samples of a heap in Go, Python and Node.js. Stored profiles do not have it.
-const SAMPLE_BYTES: f64 = (512 << 10) as f64;
 /// A function grows faster than the rest of its process by at least this factor. Load makes all of them grow.
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
@@ -148,7 +148,7 @@ async fn leaks_of_life<H: History>(
 
 fn leaks_in(levels: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
     let Some(last) = levels.0.last() else { return Vec::new() };
-    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| SAMPLE_BYTES / bytes);
+    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| HEAP_SAMPLE_BYTES / bytes);
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
     let large: Vec<&str> = last.places.functions().filter(|it| last.places.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.

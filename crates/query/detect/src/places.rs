@@ -1,4 +1,4 @@
-//! Divides memory or waiting among its places. The place of a stack is its innermost own function, or else its last one.
+//! Divides an amount among the places of a program. The place of a stack is its innermost own function, or else its last one.
 //! For a parked goroutine, it is then the first one.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -7,8 +7,7 @@ use flamestore_compare::{CallSite, call_sites};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::is_parking;
 
-/// Smaller shares count as 0, which bounds the number of places.
-const MIN_SHARE: f64 = 0.000_2;
+use crate::cell::MIN_SHARE;
 
 /// The function beside a place in a stack.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]

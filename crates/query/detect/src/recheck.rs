@@ -12,11 +12,11 @@ use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::lives::MIN_LIFE_MS;
 use crate::reader::{cell_of, cells_of};
-use crate::statistics::Share;
+use crate::screen::WINDOW_MS;
+use crate::statistics::{CLEAR_SCORE, Share};
 use crate::{amounts, canary};
 
-/// The time that is read, and at least that of some profiles: two show that a version has ended, and the last can be missing.
-const RECENT_MS: i64 = 15 * MINUTE_MS;
+/// A recheck reads at least this many profiles: two show that a version has ended, and the last can be missing.
 const RECENT_PROFILES: i64 = 4;
 /// A fast growth has ended if it stands still for this long.
 const STILL_MS: i64 = 40 * MINUTE_MS;
@@ -38,9 +38,9 @@ pub async fn recheck<H: History>(
     known: &Detected,
     until_ms: i64,
 ) -> Result<Recheck, H::Error> {
-    let mut recent = HistoryScope::all(until_ms - RECENT_MS, until_ms);
+    let mut recent = HistoryScope::all(until_ms - WINDOW_MS, until_ms);
     let Some(mut fleet) = Fleet::read(history, &recent).await? else { return Ok(Recheck::Unknown) };
-    if RECENT_PROFILES * fleet.profile_ms > RECENT_MS {
+    if RECENT_PROFILES * fleet.profile_ms > WINDOW_MS {
         recent.from_ms = until_ms - RECENT_PROFILES * fleet.profile_ms;
         fleet = Fleet::read(history, &recent).await?.unwrap_or(fleet);
     }
@@ -83,7 +83,7 @@ pub async fn recheck<H: History>(
     let rise = known.after.share - known.before.share;
     let progress = (share.value - known.before.share) / rise;
     let is_same_code = known.regressed.version.as_deref().unwrap_or("") == run.version;
-    let is_below = Share { value: known.after.share, samples: cell.samples }.score(share, 0.0) < -4.0;
+    let is_below = Share { value: known.after.share, samples: cell.samples }.score(share, 0.0) < -CLEAR_SCORE;
     Ok(if progress >= 0.5 || (of_version.is_some() && known.kind == DetectedKind::Growth) {
         Recheck::Holds
     } else if known.kind == DetectedKind::Growth {

@@ -12,7 +12,7 @@ use crate::fleet::{Fleet, floor_to};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning, VersionSeries, highest};
 use crate::lives::fast_growth;
 use crate::reader::{cell_of, cells_of};
-use crate::statistics::Share;
+use crate::statistics::{CLEAR_SCORE, Share};
 use crate::{canary, deploys, steps};
 
 /// A comparison of a new version with the old one.
@@ -33,13 +33,12 @@ const LOOKS: [Look; 5] = [
 const MAX_VERSIONS: usize = 16;
 const MAX_FUNCTIONS: usize = 128;
 /// The shares are read for at least this time, and at most for an hour.
-const WINDOW_MS: i64 = 15 * MINUTE_MS;
+pub(crate) const WINDOW_MS: i64 = 15 * MINUTE_MS;
 /// A rise must last for this many windows. Shorter ones are spikes.
 const LASTING_WINDOWS: u8 = 4;
 /// The weight of a window in the usual share and its deviation.
 const WEIGHT: f64 = 0.125;
-/// A rise counts if it has this many standard deviations, with at least this relative one.
-const MIN_SCORE: f64 = 4.0;
+/// The relative deviation that is assumed even if none is measured.
 const MIN_DEVIATION: f64 = 0.02;
 /// A level is analysed when it has grown by this factor.
 const GROWTH: f64 = 1.1;
@@ -210,6 +209,12 @@ impl Screen {
         Ok(is_slower)
     }
 
+    /// Returns `None` unless about an interval has passed since the last tree.
+    fn end_of_due_window(&self, until_ms: i64, interval_ms: i64) -> Option<i64> {
+        let until_ms = floor_to(until_ms, MINUTE_MS);
+        (until_ms - self.read_ms >= interval_ms - MINUTE_MS).then_some(until_ms)
+    }
+
     /// Returns whether a function has been above its usual share for long enough.
     async fn look_at_shares<H: History>(
         &mut self,
@@ -217,11 +222,11 @@ impl Screen {
         measure: ValueMeaning,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
-        let until_ms = floor_to(until_ms, MINUTE_MS);
-        if until_ms - self.read_ms < WINDOW_MS - MINUTE_MS {
-            return Ok(false);
-        }
-        let scope = HistoryScope::all(self.read_ms.max(until_ms - HOUR_MS), until_ms);
+        // A measure in which only large changes count needs few samples, so one window of each hour is enough.
+        let (interval_ms, longest_ms) =
+            if measure.min_change > 0.0 { (HOUR_MS, WINDOW_MS) } else { (WINDOW_MS, HOUR_MS) };
+        let Some(until_ms) = self.end_of_due_window(until_ms, interval_ms) else { return Ok(false) };
+        let scope = HistoryScope::all(self.read_ms.max(until_ms - longest_ms), until_ms);
         let hours = scope.length() as f64 / HOUR_MS as f64;
         let cell = cell_of(history, measure, scope).await?;
         self.read_ms = until_ms;
@@ -248,8 +253,8 @@ impl Screen {
             let usual = f64::from(usual) * UNIT;
             let deviation = f64::from(deviation) * UNIT;
             let old = Share { value: usual, samples: cell.samples / WEIGHT };
-            let is_above = share - usual >= (MIN_SCORE * deviation).max(MIN_CHANGE)
-                && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= MIN_SCORE;
+            let is_above = share - usual >= (CLEAR_SCORE * deviation).max(MIN_CHANGE)
+                && old.score(cell.share(&[key]), MIN_DEVIATION.powi(2)) >= CLEAR_SCORE;
             if is_above && above + 1 < LASTING_WINDOWS {
                 // The first window can have too little of an episode for its analysis.
                 risen.extend((above < 2 && share - usual >= episodes::MIN_SHARE).then_some(key));
@@ -283,10 +288,7 @@ impl Screen {
         fleet: &Fleet,
         until_ms: i64,
     ) -> Result<bool, H::Error> {
-        let until_ms = floor_to(until_ms, MINUTE_MS);
-        if until_ms - self.read_ms < WINDOW_MS - MINUTE_MS {
-            return Ok(false);
-        }
+        let Some(until_ms) = self.end_of_due_window(until_ms, WINDOW_MS) else { return Ok(false) };
         let cell = cell_of(history, measure, HistoryScope::all(until_ms - WINDOW_MS, until_ms)).await?;
         let total = fleet.load(&fleet.whole, until_ms - WINDOW_MS, until_ms).per_instance();
         let old_total = self.waiting as f64;
@@ -389,5 +391,5 @@ fn may_be_fast(fleet: &Fleet, measure: ValueMeaning) -> bool {
 fn has_risen(before: &Cell, after: &Cell, key: Key, change: f64) -> bool {
     let old = before.share(&[key]);
     let new = after.share(&[key]);
-    new.value - old.value >= change * (1.0 - new.value) && old.score(new, MIN_DEVIATION.powi(2)) >= MIN_SCORE
+    new.value - old.value >= change * (1.0 - new.value) && old.score(new, MIN_DEVIATION.powi(2)) >= CLEAR_SCORE
 }

@@ -2,6 +2,11 @@
 
 use flamestore_report::regressions::ShareEstimate;
 
+/// The standard deviations of a difference that is likely, of one that is clear, and of one that is certain enough for a finding
+/// about one of thousands of functions.
+pub(crate) const LIKELY_SCORE: f64 = 3.0;
+pub(crate) const CLEAR_SCORE: f64 = 4.0;
+pub(crate) const CERTAIN_SCORE: f64 = 5.0;
 /// The quantile at which variances are measured, and its value for χ² with one degree of freedom. It is more precise
 /// than the median, and it still ignores a quarter of the values.
 const QUANTILE: f64 = 0.75;

@@ -5,29 +5,26 @@ use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
 use crate::cell::Key;
 use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
-use crate::course::{MIN_DURATION_MS, follows_dip, locate, recovery};
+use crate::course::{MIN_DURATION_MS, PRECISION_MS, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
 use crate::detection::Detected;
 use crate::fleet::{Fleet, Run};
 use crate::grid::{Grid, Point, Trace};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::Share;
+use crate::statistics::{CLEAR_SCORE, Share};
 use crate::window::Windows;
 
-/// A rise in the grid is examined if it has this many standard deviations.
-const MIN_SCORE: f64 = 4.0;
-/// Maximum numbers of rises that are located, and of times that are compared.
+/// Maximum number of rises that are located.
 const MAX_LOCATED: usize = 40;
-const MAX_COMPARED: usize = 12;
+/// Maximum number of times without a deploy at which a search compares two sides.
+pub(crate) const MAX_COMPARED: usize = 12;
 /// A renamed package gives each of its functions a rise, so further ones within the same cells are located last.
 const MAX_LOCATED_TOGETHER: usize = 8;
 /// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
 const MAX_WIDE_SAMPLES: f64 = 20_000.0;
 /// A rise that still holds is a regression at this age. Before, it may be a spike.
 pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
-/// The sides leave out this time around the step, because it is not exact and a change needs time to spread.
-const MARGIN_MS: i64 = 5 * MINUTE_MS;
 
 /// A rise of a key within some cells.
 #[derive(Debug)]
@@ -71,8 +68,10 @@ pub(crate) async fn regressions<H: History>(
         }
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
         let Some(run) = run_around(windows.fleet, time_ms) else { continue };
-        let sides =
-            Sides { before: windows.at(run, time_ms - MARGIN_MS, -1), after: windows.at(run, time_ms + MARGIN_MS, 1) };
+        let sides = Sides {
+            before: windows.at(run, time_ms - PRECISION_MS, -1),
+            after: windows.at(run, time_ms + PRECISION_MS, 1),
+        };
         if compared.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
@@ -106,7 +105,7 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
             let after = &points[first + between..(first + between + width).min(points.len())];
             let (low, high) = (pooled(before), pooled(after));
             let size = high.value - low.value;
-            if size < 0.8 * MIN_CHANGE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < MIN_SCORE {
+            if size < 0.8 * MIN_CHANGE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < CLEAR_SCORE {
                 continue;
             }
             let lag_ms = (width.min(2) + between) as f64 * trace.step_ms as f64;
@@ -117,7 +116,8 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
             let later = trace.median(after[0].from_ms, after[0].from_ms + length).unwrap_or(high.value);
             let time_ms = points[first].from_ms;
             let earlier = trace.median(time_ms - length, time_ms).unwrap_or(low.value);
-            if score >= MIN_SCORE && later - earlier.max(low.value) >= 0.5 * size && !trace.rises_daily(time_ms, size) {
+            if score >= CLEAR_SCORE && later - earlier.max(low.value) >= 0.5 * size && !trace.rises_daily(time_ms, size)
+            {
                 all.push(Rise { key, scope, levels: [low.value, high.value], score });
             }
         }
@@ -135,10 +135,10 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
 
 /// Returns the run with the most data on both sides of a time, or of the gap that ends at it.
 fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
-    let last_ms = fleet.last_before(time_ms - MARGIN_MS)?;
+    let last_ms = fleet.last_before(time_ms - PRECISION_MS)?;
     let size = |run: &&Run| {
-        let before = fleet.load(run, last_ms + MARGIN_MS - MIN_DURATION_MS, last_ms);
-        before.profiled.min(fleet.load(run, time_ms + MARGIN_MS, time_ms + MIN_DURATION_MS).profiled)
+        let before = fleet.load(run, last_ms + PRECISION_MS - MIN_DURATION_MS, last_ms);
+        before.profiled.min(fleet.load(run, time_ms + PRECISION_MS, time_ms + MIN_DURATION_MS).profiled)
     };
     fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
@@ -162,7 +162,7 @@ async fn confirm<H: History>(
     }
     // A service that pauses each night can have other work in the morning than in the evening.
     let follows_pause =
-        fleet.last_before(since_ms - MARGIN_MS).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION_MS);
+        fleet.last_before(since_ms - PRECISION_MS).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION_MS);
     let day_before = trace.median(since_ms - DAY_MS, since_ms - DAY_MS + MIN_DURATION_MS.max(grid.step_ms));
     if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > 0.4) {
         return Ok(None);

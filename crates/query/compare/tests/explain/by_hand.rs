@@ -449,3 +449,13 @@ fn more_profiles_of_the_same_sampled_objects_do_not_reduce_the_noise_of_a_heap()
     // 1.96 · √(2/90) is 29 %.
     assert_eq!([[90, 105], [90, 140]].map(verdict), [Conclusion::Unchanged, Conclusion::Changed]);
 }
+
+#[test]
+fn a_gross_growth_is_no_scatter() {
+    let stacks = |is_later: bool| {
+        let samples = |n: usize| if is_later && n.is_multiple_of(2) { 400 } else { 100 };
+        Vec::from_iter((0..40).map(|n| format!("main;f{n} {}", samples(n)))).join(", ")
+    };
+    let comparison = compare(&(stacks(false) + ", main;fetch 500"), &(stacks(true) + ", main;fetch 10000"));
+    assert_eq!(row(&comparison, "fetch").kind, RowKind::Slower);
+}

@@ -7,12 +7,14 @@ use std::sync::Arc;
 
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
-use super::{BACK, Demand, LASTING_MS, MIN_WAIT_FACTOR, Rise};
+use super::{BACK, Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
 use crate::cell::{Cell, Key};
 use crate::fleet::{Fleet, Run, usual_length};
-use crate::grid::{Grid, divide};
+use crate::grid::{Grid, daily_reach_ms, divide};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::reader::Reader;
+use crate::steps::MAX_COMPARED;
+use crate::window::SHORTEST_SIDE_MS;
 
 /// Longer waiting adds at least this many threads to an instance.
 const MIN_THREADS: f64 = 0.1;
@@ -20,20 +22,14 @@ const MIN_THREADS: f64 = 0.1;
 pub(crate) const MIN_SHARE: f64 = 0.1;
 const MIN_SHARE_FACTOR: f64 = 3.0;
 const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
-/// A function has more than its place, and a cell can have only a part of an episode. So smaller factors select the times.
+/// A function has more than its place, so a smaller factor selects the times.
 pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;
-const MIN_FACTOR_OF_CELL: f64 = 1.5;
-/// Maximum numbers of cells whose parts are read, and of the parts of one read.
-const MAX_SUSPECTS: usize = 6;
+/// Maximum number of the parts of one read.
 const MAX_PARTS: i64 = 30;
 /// An episode can start this long before the cell that shows it.
 const EARLIER_MS: i64 = 10 * MINUTE_MS;
 /// A rise within this time after the start of a version belongs to it.
 const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
-/// The second side is at most this long.
-const LONGEST_SIDE_MS: i64 = 30 * MINUTE_MS;
-/// A daily job can start this much earlier or later.
-const DAILY_REACH_MS: i64 = 90 * MINUTE_MS;
 
 type TimedCell = (HistoryScope, Arc<Cell>);
 
@@ -87,8 +83,11 @@ impl<'a> Episodes<'a> {
         suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
-        for suspect in suspects.iter().take(MAX_SUSPECTS) {
-            rises.extend(self.rise(reader, suspect).await?);
+        for (examined, suspect) in (1..=MAX_COMPARED).zip(&suspects) {
+            let rise = self.rise(reader, suspect).await?;
+            // The suspects after one without an episode are even weaker.
+            reader.has_more_episodes = examined == MAX_COMPARED && examined < suspects.len() && rise.is_some();
+            rises.extend(rise);
         }
         rises.retain(|rise| !self.is_of_shares || rise.replaced.is_none());
         Ok(rises)
@@ -116,7 +115,7 @@ impl<'a> Episodes<'a> {
             Suspect { cell: at, key, usual, value: share * total }
         };
         let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
-        all.filter(|it| it.value >= MIN_FACTOR_OF_CELL * it.usual && it.value - it.usual >= min_added)
+        all.filter(|it| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added)
             .max_by(|a, b| a.weight().total_cmp(&b.weight()))
     }
 
@@ -132,7 +131,7 @@ impl<'a> Episodes<'a> {
         let starts = (0..cells.len()).filter(|at| is_high(&cells[*at]) && (*at == 0 || !is_high(&cells[at - 1])));
         let time_ms = cells[suspect.cell].0.from_ms;
         let distances: Vec<i64> = starts.map(|at| time_ms - cells[at].0.from_ms).collect();
-        let is_daily = |distance: &i64| (distance.abs() - DAY_MS).abs() <= DAILY_REACH_MS.max(self.grid.step_ms);
+        let is_daily = |distance: &i64| (distance.abs() - DAY_MS).abs() <= daily_reach_ms(self.grid.step_ms);
         distances.iter().any(is_daily)
             || distances.iter().filter(|distance| (1..DAY_MS).contains(*distance)).count() >= 2
     }
@@ -163,7 +162,7 @@ impl<'a> Episodes<'a> {
         let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
         let since_ms = parts[at].0.from_ms;
         let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;
-        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + LONGEST_SIDE_MS);
+        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SHORTEST_SIDE_MS);
         let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
         let baseline_ms = parts[at - 1].0.from_ms;

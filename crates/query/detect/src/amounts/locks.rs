@@ -3,26 +3,22 @@
 //! One lock is often the whole profile, so shares show nothing. The search compares the waiting threads of an instance.
 //! The totals give the times, and only these are read as trees.
 
-use flamestore_flamegraph::Tree;
 use flamestore_model::time::{DAY_MS, HOUR_MS};
 
-use super::{BACK, Demand, LASTING_MS, MIN_WAIT_FACTOR, Rise};
+use super::{BACK, Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
 use crate::fleet::{Fleet, Run};
 use crate::history::{LoadPoint, ValueMeaning, highest};
 use crate::statistics::quantile;
+use crate::steps::MAX_COMPARED;
 
 /// A rise adds at least this many waiting threads to an instance.
 const MIN_THREADS: f64 = 0.05;
-/// The stacks are read if the total rises by this factor.
-const MIN_TOTAL_FACTOR: f64 = 1.5;
-/// Maximum number of rises whose stacks are read. The largest ones are kept.
-const MAX_RISES: usize = 12;
 
-/// Returns the lasting rises of the total of an instance.
+/// Returns the largest lasting rises of the total of an instance.
 pub(crate) fn rises(fleet: &Fleet, measure: ValueMeaning) -> Vec<Rise<'_>> {
     let mut rises: Vec<Rise<'_>> = fleet.runs.iter().flat_map(|run| rises_of(fleet, run, measure)).collect();
     rises.sort_by(|a, b| b.demand.added.total_cmp(&a.demand.added));
-    rises.truncate(MAX_RISES);
+    rises.truncate(MAX_COMPARED);
     rises
 }
 
@@ -35,7 +31,7 @@ pub(crate) fn lasting_total(fleet: &Fleet) -> f64 {
 
 /// Returns the total from which an instance waits clearly longer than usual.
 pub(crate) fn raised(usual: f64, measure: ValueMeaning) -> f64 {
-    (MIN_TOTAL_FACTOR * usual).max(usual + min_amount(measure))
+    (MIN_RISE_FACTOR * usual).max(usual + min_amount(measure))
 }
 
 fn min_amount(measure: ValueMeaning) -> f64 {
@@ -89,19 +85,4 @@ fn end_of(fleet: &Fleet, from_ms: i64, limit: f64) -> Option<i64> {
     let points = highest(fleet.runs.iter().flat_map(|run| between(&run.points, from_ms, i64::MAX)));
     let mut windows = points.windows((LASTING_MS / fleet.step_ms).max(1) as usize);
     windows.find(|window| window.iter().all(|point| point.value < limit)).map(|window| window[0].time_ms)
-}
-
-/// Returns the self values of a tree. A JVM also parks idle threads, and only those that acquire a lock count.
-pub(super) fn without_idle_threads(tree: &Tree) -> Vec<i64> {
-    let mut values = tree.self_values().to_vec();
-    let mut acquires = vec![false; values.len()];
-    for (node, value) in values.iter_mut().enumerate().skip(1) {
-        let name = tree.name_of(node as u32);
-        let is_lock = ["Lock.lock", "Lock.tryLock", "StampedLock."].iter().any(|method| name.contains(method));
-        acquires[node] = is_lock || acquires[tree.parents()[node] as usize];
-        if name.contains("Unsafe.park") && !acquires[node] {
-            *value = 0;
-        }
-    }
-    values
 }
