@@ -9,28 +9,32 @@ mod id;
 mod quota;
 mod rendered;
 
+use std::collections::HashSet;
 use std::sync::Arc;
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flamestore_analysis::QueryLimits;
+use flamestore_analysis::lines::LineReport;
 use flamestore_clock::{Clock, Rng};
-use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff};
+use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, ListedOrigin};
 use flamestore_limits::Overrides;
 use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
+use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, FaultId, Kind, TenantId};
 use flamestore_objstore::document::EditLocks;
 use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
+use flamestore_proto::querier::v1::FunctionOrigin;
 use flamestore_rpc::{request_budget, to_status};
 use flamestore_tasks::blocking;
 use futures::TryStreamExt;
 use serde::{Deserialize, Serialize};
 use tonic::{Request, Response, Status};
 
-use crate::adhoc::file::{DeclaredUnit, Opened};
+use crate::adhoc::file::{DeclaredUnit, Opened, Wanted};
 pub use crate::adhoc::http::routes;
 use crate::adhoc::quota::Usage;
 use crate::grpc::functions;
@@ -142,8 +146,9 @@ impl AdHocRpc {
         let id = id::make(now_ms, self.parts.rng.next_u128(), &stored.name);
         // A file that cannot be displayed is not stored.
         let (declared_bytes, same) = (file::declared_bytes(&file), stored.clone());
-        let open =
-            move |cap| file::open(&same.name, &file, None, cap).and_then(|opened| render(opened, max_nodes, None));
+        let open = move |cap| {
+            file::open(&same.name, &file, Wanted::default(), cap).and_then(|opened| render(opened, max_nodes, None))
+        };
         let shown = read(request_budget, declared_bytes, open).await?;
         let same = stored.clone();
         let object = blocking(move || serde_json::to_vec(&*same)).await?;
@@ -167,9 +172,16 @@ impl AdHocRpc {
         let (name, uploaded_at) = (stored.name.clone(), stored.uploaded_at_ms);
         let file = Arc::new(stored).file(request_budget).await?;
         let (declared_bytes, of_file) = (file::declared_bytes(&file), name.clone());
+        let prefixes = self.parts.overrides.of(tenant).own_code.clone();
         let open = move |cap| {
-            let opened = file::open(&of_file, &file, request.profile_type.as_deref(), cap)?;
-            render(opened, max_nodes, max_functions)
+            let wanted = Wanted {
+                profile_type: request.profile_type.as_deref(),
+                own_code: request.origins.then_some(OwnCode { prefixes: &prefixes, service: "" }),
+                has_lines: !request.lines_of.is_empty(),
+            };
+            let opened = file::open(&of_file, &file, wanted, cap)?;
+            let lines = if wanted.has_lines { json(&line_report(&opened, &request.lines_of))? } else { String::new() };
+            Ok(wire::AdHocProfilesGetResponse { lines, ..render(opened, max_nodes, max_functions)? })
         };
         let shown = read(request_budget, declared_bytes, open).await?;
         Ok(wire::AdHocProfilesGetResponse { id: request.id, name, uploaded_at, ..shown })
@@ -204,8 +216,12 @@ impl AdHocRpc {
         let (left, right) = (Arc::new(left), Arc::new(right));
         let (left_file, right_file) = (left.file(request_budget).await?, right.file(request_budget).await?);
         let declared_bytes = file::declared_bytes(&left_file) + file::declared_bytes(&right_file);
+        let prefixes = self.parts.overrides.of(tenant).own_code.clone();
         let compare = move |cap| {
-            let of = |stored: &Stored, file: &Bytes, wanted: Option<&str>| file::open(&stored.name, file, wanted, cap);
+            let own_code = request.origins.then_some(OwnCode { prefixes: &prefixes, service: "" });
+            let of = |stored: &Stored, file: &Bytes, profile_type: Option<&str>| {
+                file::open(&stored.name, file, Wanted { profile_type, own_code, has_lines: false }, cap)
+            };
             let (first_left, first_right) = (of(&left, &left_file, None)?, of(&right, &right_file, None)?);
             let both_nameless = first_left.unit == DeclaredUnit::Nothing && first_right.unit == DeclaredUnit::Nothing;
             let common = first_left.types.iter().filter(|t| both_nameless || first_right.types.contains(t));
@@ -219,11 +235,13 @@ impl AdHocRpc {
             let right = of(&right, &right_file, Some(&wanted))?;
             let diff = Diff::new(&left.tree, &right.tree, max_nodes);
             let metadata = metadata(&left, "double");
-            let flamebearer_profile = json(&Rendered::double(diff, metadata))?;
             let table = max_functions
                 .map(|rows| FunctionTableDiff::of(FunctionTable::of(&left.tree), FunctionTable::of(&right.tree), rows));
+            let of_table = table.iter().flat_map(|table| &table.rows).map(|row| &row.name);
+            let origins = shown_origins([right.origins, left.origins].concat(), diff.names.iter().chain(of_table));
+            let flamebearer_profile = json(&Rendered::double(diff, metadata))?;
             let functions = table.map(functions::table_diff);
-            Ok(wire::AdHocProfilesDiffResponse { profile_types, flamebearer_profile, functions })
+            Ok(wire::AdHocProfilesDiffResponse { profile_types, flamebearer_profile, functions, origins })
         };
         read(request_budget, declared_bytes, compare).await
     }
@@ -266,20 +284,33 @@ fn render(
     max_nodes: usize,
     max_functions: Option<usize>,
 ) -> Result<wire::AdHocProfilesGetResponse, Fault> {
-    let functions = max_functions.map(|rows| {
+    let table = max_functions.map(|rows| {
         let mut table = FunctionTable::of(&opened.tree);
         table.truncate(rows);
-        functions::table(table)
+        table
     });
     opened.tree.truncate(max_nodes);
     let metadata = metadata(&opened, "single");
+    let graph = opened.tree.flamegraph();
+    let of_table = table.iter().flat_map(|table| &table.rows).map(|row| &row.name);
     Ok(wire::AdHocProfilesGetResponse {
-        flamebearer_profile: json(&Rendered::single(opened.tree.flamegraph(), metadata))?,
+        origins: shown_origins(opened.origins, graph.names.iter().chain(of_table)),
+        flamebearer_profile: json(&Rendered::single(graph, metadata))?,
         profile_type: opened.types.get(opened.chosen).cloned().unwrap_or_default(),
         profile_types: opened.types,
-        functions,
+        functions: table.map(functions::table),
         ..Default::default()
     })
+}
+
+fn shown_origins<'a>(origins: Vec<ListedOrigin>, names: impl Iterator<Item = &'a String>) -> Vec<FunctionOrigin> {
+    let shown: HashSet<&String> = names.collect();
+    origins.into_iter().filter(|origin| shown.contains(&origin.name)).map(functions::origin).collect()
+}
+
+fn line_report(opened: &Opened, function: &str) -> LineReport {
+    let unit = if let DeclaredUnit::Unit(unit) = &opened.unit { unit } else { "samples" };
+    LineReport::from_profile(&opened.with_lines, function, unit)
 }
 
 fn metadata(opened: &Opened, format: &'static str) -> Metadata {
@@ -291,8 +322,8 @@ fn metadata(opened: &Opened, format: &'static str) -> Metadata {
     }
 }
 
-fn json(rendered: &Rendered) -> Result<String, Fault> {
-    serde_json::to_string(rendered).map_err(|e| Fault::internal("cannot encode the response").caused_by(e))
+fn json(answer: &impl Serialize) -> Result<String, Fault> {
+    serde_json::to_string(answer).map_err(|e| Fault::internal("cannot encode the response").caused_by(e))
 }
 
 #[tonic::async_trait]
@@ -359,13 +390,32 @@ mod tests {
         let request = wire::AdHocProfilesDiffRequest {
             left_id: first.id,
             right_id: second.id,
-            profile_type: None,
-            max_nodes: None,
             max_functions: Some(10),
+            ..Default::default()
         };
         let diff = service.diff(&tenant, request, &RequestBudget::default()).await.unwrap();
         assert!(diff.flamebearer_profile.contains(r#""leftTicks":3"#), "{}", diff.flamebearer_profile);
         assert_eq!(diff.functions.unwrap().total_functions, 3);
+    }
+
+    #[tokio::test]
+    async fn a_file_has_origins_and_lines_like_a_service() {
+        let service = service();
+        let tenant = TenantId::parse("a").unwrap();
+        let budget = RequestBudget::default();
+        let stacks = "price (/app/shop.py:7);dumps (/venv/site-packages/yaml/dump.py:3) 3\nprice (/app/shop.py:9) 2\n";
+        let id = service.upload(&tenant, file("x", stacks), &budget).await.unwrap().id;
+        let lines_of = "price (/app/shop.py)".to_owned();
+        let request = wire::AdHocProfilesGetRequest { id, origins: true, lines_of, ..Default::default() };
+        let shown = service.get(&tenant, request, &budget).await.unwrap();
+        let mut kinds = Vec::from_iter(shown.origins.iter().map(|origin| (&origin.name[..5], &*origin.kind)));
+        kinds.sort_unstable();
+        assert_eq!(kinds, [("dumps", "dependency"), ("price", "own"), ("price", "own")]);
+        let lines: serde_json::Value = serde_json::from_str(&shown.lines).unwrap();
+        assert_eq!(
+            lines["builds"][0]["files"][0]["lines"],
+            serde_json::json!([{"line": 7, "self": 0, "total": 3}, {"line": 9, "self": 2, "total": 2}])
+        );
     }
 
     #[tokio::test]
@@ -387,7 +437,7 @@ mod tests {
         let budget = RequestBudget::default();
         let id = service.upload(&tenant, file("x", "a 3\nb;log 2\nc;log 2\n"), &budget).await.unwrap().id;
         let request =
-            wire::AdHocProfilesGetRequest { id, profile_type: None, max_nodes: Some(1), max_functions: Some(10) };
+            wire::AdHocProfilesGetRequest { id, max_nodes: Some(1), max_functions: Some(10), ..Default::default() };
         let table = service.get(&tenant, request, &budget).await.unwrap().functions.unwrap();
         assert_eq!((&*table.functions[0].name, table.functions[0].self_), ("log", 4));
     }

@@ -4,7 +4,7 @@ mod builds;
 
 use std::cmp::Reverse;
 
-use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines};
+use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines, ProfileMerge};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
@@ -139,11 +139,33 @@ impl Session {
             found.truncate(MAX_BUILDS);
         }
         for (labels, binary) in found {
-            report.has_lines |= binary.has_line_numbers();
-            let build = Build::new(&report, &labels, binary, &self.limits.source_hosts);
-            report.builds.push(build);
+            report.add(&labels, binary, &self.limits.source_hosts);
         }
         Ok(report)
+    }
+}
+
+impl LineReport {
+    /// Returns the report of a profile without labels, such as an uploaded file.
+    pub fn from_profile(profile: &ProfileMerge, function: &str, unit: &str) -> LineReport {
+        let binaries = profile.lines(function);
+        let mut report = LineReport {
+            function: function.to_owned(),
+            unit: unit.to_owned(),
+            total: profile.total(),
+            omitted_builds: binaries.len().saturating_sub(MAX_BUILDS),
+            ..LineReport::default()
+        };
+        for binary in binaries.into_iter().take(MAX_BUILDS) {
+            report.add(&Labels::default(), binary, &SourceHosts::default());
+        }
+        report
+    }
+
+    fn add(&mut self, labels: &Labels, binary: BinaryLines, hosts: &SourceHosts) {
+        self.has_lines |= binary.has_line_numbers();
+        let build = Build::new(self, labels, binary, hosts);
+        self.builds.push(build);
     }
 }
 

@@ -1,11 +1,12 @@
 //! Reads an uploaded file: a rendered flame graph in JSON, or any format that can be pushed.
 
 use bytes::Bytes;
-use flamestore_flamegraph::{Tree, TreeMerger};
+use flamestore_flamegraph::{ListedOrigin, ProfileMerge, Tree, TreeMerger};
 use flamestore_formats::Format;
+use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, StackFilter};
 use flamestore_pprof::{NormalizeOptions, Profile, normalize};
-use flamestore_stacks::Interner;
+use flamestore_stacks::{Interner, Symbols};
 
 use crate::adhoc::rendered::{self, Shown};
 
@@ -20,6 +21,16 @@ pub(crate) fn declared_bytes(file: &[u8]) -> usize {
     flamestore_pprof::declared_bytes(file)
 }
 
+/// The parts of a file that a request needs.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Wanted<'a> {
+    /// One of its types. The default is the most useful.
+    pub(crate) profile_type: Option<&'a str>,
+    /// The rules of the tenant, if the origins of the frames are needed.
+    pub(crate) own_code: Option<OwnCode<'a>>,
+    pub(crate) has_lines: bool,
+}
+
 /// An uploaded file, with the merged stacks of one of its value types.
 #[derive(Debug)]
 pub(crate) struct Opened {
@@ -29,6 +40,9 @@ pub(crate) struct Opened {
     pub(crate) chosen: usize,
     pub(crate) tree: Tree,
     pub(crate) unit: DeclaredUnit,
+    /// These two are empty unless they are [`Wanted`].
+    pub(crate) origins: Vec<ListedOrigin>,
+    pub(crate) with_lines: ProfileMerge,
 }
 
 /// The unit of the values, as far as the file declares it.
@@ -44,16 +58,16 @@ pub(crate) enum DeclaredUnit {
     },
 }
 
-/// Opens a file that inflates to at most `max_bytes`. `wanted` selects one of its types; the default is the most useful.
+/// Opens a file that inflates to at most `max_bytes`.
 ///
 /// # Errors
 /// `Invalid` or `Unprocessable` if the format is unknown or the file is malformed.
-pub(crate) fn open(name: &str, file: &Bytes, wanted: Option<&str>, max_bytes: usize) -> Result<Opened, Fault> {
+pub(crate) fn open(name: &str, file: &Bytes, wanted: Wanted<'_>, max_bytes: usize) -> Result<Opened, Fault> {
     let text = flamestore_formats::to_utf8(file, max_bytes)?;
     if let Ok(text) = std::str::from_utf8(&text)
         && rendered::is_rendered(text)
     {
-        return of_rendered(name, text).map_err(|fault| fault.at(name));
+        return of_rendered(name, text, wanted).map_err(|fault| fault.at(name));
     }
     let contents = flamestore_formats::file::open(name, file, max_bytes).map_err(|fault| fault.at(name))?;
     let types: Vec<String> = contents
@@ -62,7 +76,7 @@ pub(crate) fn open(name: &str, file: &Bytes, wanted: Option<&str>, max_bytes: us
         .map(|value| if value.name.is_empty() { name.to_owned() } else { value.name.clone() })
         .collect();
     let chosen =
-        wanted.and_then(|wanted| types.iter().position(|t| t == wanted)).unwrap_or_else(|| contents.default_value());
+        types.iter().position(|one| Some(&**one) == wanted.profile_type).unwrap_or_else(|| contents.default_value());
     let value = contents.values.get(chosen).cloned().unwrap_or_default();
     let unit = match (value.name.is_empty(), value.unit) {
         (true, _) => DeclaredUnit::Nothing,
@@ -73,24 +87,44 @@ pub(crate) fn open(name: &str, file: &Bytes, wanted: Option<&str>, max_bytes: us
         (false, unit) => DeclaredUnit::Unit(unit),
     };
     let mut merger = TreeMerger::default();
+    let mut with_lines = ProfileMerge::default();
+    let all = StackFilter::default();
     for (index, profile) in contents.profiles.into_iter().enumerate() {
         let columns: Vec<usize> =
             value.columns.iter().filter(|(of, _)| *of == index).map(|(_, column)| *column).collect();
         if !columns.is_empty() {
-            add(profile, &columns, &mut merger)?;
+            sum_by_stack(profile, &columns, |symbols, sums| {
+                if wanted.has_lines {
+                    with_lines.add(symbols, sums.clone(), &all);
+                }
+                match wanted.own_code {
+                    Some(own) => merger.find_origins_and_add(symbols, own.service, &sums, &all),
+                    None => merger.add_stacks(symbols, sums, &all),
+                }
+            })?;
         }
     }
-    Ok(Opened { types, chosen, tree: merger.finish().into_shown(), unit })
+    let (tree, origins) = take_origins(merger.finish(), wanted);
+    Ok(Opened { types, chosen, tree: tree.into_shown(), unit, origins, with_lines })
 }
 
-fn of_rendered(name: &str, text: &str) -> Result<Opened, Fault> {
+fn take_origins(tree: Tree, wanted: Wanted<'_>) -> (Tree, Vec<ListedOrigin>) {
+    match wanted.own_code {
+        Some(own) => tree.with_listed_origins(own),
+        None => (tree, Vec::new()),
+    }
+}
+
+fn of_rendered(name: &str, text: &str, wanted: Wanted<'_>) -> Result<Opened, Fault> {
     let Shown { tree, name: of_values, units, sample_rate } = rendered::read(text)?;
     let types = vec![if of_values.is_empty() { name.to_owned() } else { of_values }];
-    Ok(Opened { types, chosen: 0, tree, unit: DeclaredUnit::Shown { units, sample_rate } })
+    let (tree, origins) = take_origins(tree, wanted);
+    let unit = DeclaredUnit::Shown { units, sample_rate };
+    Ok(Opened { types, chosen: 0, tree, unit, origins, with_lines: ProfileMerge::default() })
 }
 
-/// Adds the stacks of a profile. Their value is the sum of the selected columns.
-fn add(mut profile: Profile, columns: &[usize], merger: &mut TreeMerger) -> Result<(), Fault> {
+/// Calls `add` with the symbols of a profile, and with the sum of the selected columns for each stack.
+fn sum_by_stack(mut profile: Profile, columns: &[usize], add: impl FnOnce(&Symbols, Vec<i64>)) -> Result<(), Fault> {
     // The repaired file is not needed, because it is not written to the log.
     flamestore_pprof::repair(&mut profile, 0);
     let normalized = normalize(profile, &NormalizeOptions::default());
@@ -107,7 +141,7 @@ fn add(mut profile: Profile, columns: &[usize], merger: &mut TreeMerger) -> Resu
             }
         }
     }
-    merger.add_stacks(symbols, sums, &StackFilter::default());
+    add(symbols, sums);
     Ok(())
 }
 
@@ -118,7 +152,12 @@ mod tests {
     use super::*;
 
     fn open(name: &str, file: &[u8], wanted: Option<&str>, max_bytes: usize) -> Result<Opened, Fault> {
-        super::open(name, &Bytes::copy_from_slice(file), wanted, max_bytes)
+        super::open(
+            name,
+            &Bytes::copy_from_slice(file),
+            Wanted { profile_type: wanted, ..Wanted::default() },
+            max_bytes,
+        )
     }
 
     #[test]
