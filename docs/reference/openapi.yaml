@@ -1976,6 +1976,7 @@ components:
         lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }
         notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
         noticeServices: { type: array, items: { type: object }, description: "The entries of `services` for the further measures." }
+        otherTypes: { type: array, items: { type: object, properties: { service: { type: string }, profileType: { type: string } } }, description: "The measures that services send, and for which there is no search." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
     Regression:
       type: object
@@ -2002,7 +2003,7 @@ components:
         after: { $ref: "#/components/schemas/Share" }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
         costUnit: { type: string }
-        remedy: { type: string, description: "The title and the remedy of a rule of advice, if its work has most of the change." }
+        remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
         isNotice: { type: boolean, description: "Set in the list `notices`." }
         waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For waiting: the mean number of threads that wait in the function, in all affected instances." }
         call: { type: string, description: "The library function that the own code calls, if it has most of the change." }
@@ -2010,7 +2011,14 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if it is confined to a few." }
         growthPerHour: { type: number, description: "The memory growth per hour, for one instance." }
         instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }
-        summary: { type: string }
+        label: { type: object, properties: { name: { type: string }, value: { type: string } }, description: "The value of another label, such as a tenant, to which the change is confined." }
+        source: { type: object, properties: { file: { type: string }, line: { type: integer } }, description: "The line of own code that has most of the change." }
+        isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
+        topic: { type: string, enum: [slower, leak, lock, waiting, allocations], description: "This and the next three are missing if a version up to 0.5 has made the finding." }
+        size: { type: object, properties: { text: { type: string }, change: { type: number } }, description: "The one size of the finding. `change` is the increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function." }
+        headline: { type: string, description: "The service and the size." }
+        cause: { type: string, description: "The own code and its work." }
+        summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
         baseline: { $ref: "#/components/schemas/QueryWindow", description: "With `comparison`, the two sides for `/api/v1/compare`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
@@ -2215,12 +2223,14 @@ components:
         profileType: { type: string }
         maxNodes: { type: [string, integer], format: int64 }
         maxFunctions: { type: [string, integer], format: int64 }
+        origins: { type: boolean }
     adhocprofiles.v1.AdHocProfilesDiffResponse:
       type: object
       properties:
         profileTypes: { type: array, items: { type: string } }
         flamebearerProfile: { type: string }
         functions: { $ref: "#/components/schemas/querier.v1.FunctionTableDiff" }
+        origins: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionOrigin" } }
     adhocprofiles.v1.AdHocProfilesGetRequest:
       type: object
       properties:
@@ -2228,6 +2238,8 @@ components:
         profileType: { type: string }
         maxNodes: { type: [string, integer], format: int64 }
         maxFunctions: { type: [string, integer], format: int64 }
+        origins: { type: boolean }
+        linesOf: { type: string }
     adhocprofiles.v1.AdHocProfilesGetResponse:
       type: object
       properties:
@@ -2238,6 +2250,8 @@ components:
         profileTypes: { type: array, items: { type: string } }
         flamebearerProfile: { type: string }
         functions: { $ref: "#/components/schemas/querier.v1.FunctionTable" }
+        origins: { type: array, items: { $ref: "#/components/schemas/querier.v1.FunctionOrigin" } }
+        lines: { type: string }
     adhocprofiles.v1.AdHocProfilesListRequest:
       type: object
     adhocprofiles.v1.AdHocProfilesListResponse:

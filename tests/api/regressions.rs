@@ -54,11 +54,10 @@ fn regressions_of_a_deploy_and_of_a_change_are_found_and_load_is_none() {
         );
     }
     let text = |field: &str| deploy[field].as_str().unwrap();
-    assert!(
-        text("summary")
-            .starts_with(&format!("checkout 1.8.2: {CAUSE}, called by {CALLER}, takes 15 % of CPU instead of 6 %, ")),
-        "{deploy}"
-    );
+    assert_near(&deploy["size"]["change"], 0.1, 0.005);
+    let size = deploy["size"]["text"].as_str().unwrap();
+    let sentence = format!("checkout needs {size} since 1.8.2: {CALLER} spends it in {CAUSE} (");
+    assert!(size.ends_with(" % more CPU") && text("summary").starts_with(&sentence), "{deploy}");
     assert!(text("link").starts_with("https://profiles.example.org/regression?service=checkout&type="), "{deploy}");
     assert_eq!(deploy["baseline"]["query"], format!(r#"{CPU}{{service_name="checkout", version="1.8.1"}}"#));
     assert_eq!(
@@ -203,10 +202,8 @@ fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it
     };
     let (names, compiles) = found("compiles");
     assert_eq!(names, json!(["regexp.MustCompile", "main.validate", null]));
-    assert!(
-        compiles["remedy"].as_str().is_some_and(|it| it.starts_with("Compiles a regular expression")),
-        "{compiles}"
-    );
+    assert_eq!(compiles["cause"], "main.validate compiles a regular expression again and again in regexp.MustCompile");
+    assert!(compiles["remedy"].as_str().is_some_and(|it| it.starts_with("Compile ")), "{compiles}");
     assert_near(&compiles["cost"], 0.6, 0.01);
     assert_eq!(compiles["effects"][0]["work"], "garbage-collection");
     assert_near(&compiles["effects"][0]["cost"], 0.3, 0.01);
@@ -242,4 +239,60 @@ fn source_files_tell_the_own_code_if_names_do_not() {
     }
     let found = past.get(&client, "regressions", 200..END, "shop");
     assert_eq!(fields(&found["regressions"], &["function", "caller"]), json!([["Schema.check", "order"]]), "{found:#}");
+    assert_eq!(found["regressions"][0]["source"], json!({"file": own, "line": 2}));
+}
+
+#[test]
+fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    let stacks = |first: i64, checkout: i64| {
+        let handler = |line: i64| {
+            let route = "./node_modules/express/lib/layer.js:handle:5";
+            format!("{route};./server.js:(anonymous):{first};{route};./server.js:(anonymous):{}", first + line)
+        };
+        format!("{} 15000\n{} {checkout}\n./store.js:save:3 12000\n", handler(10), handler(20))
+    };
+    past.push_each(&client, "shop.cpu", "version=1", 90..150, |_| stacks(4, 3000));
+    past.push_each(&client, "shop.cpu", "version=2", 150..END, |_| stacks(6, 3900));
+    let found = &past.get(&client, "regressions", 120..END, "shop")["regressions"];
+    let expected = json!([["./server.js:(anonymous)", {"file": "./server.js", "line": 26}]]);
+    assert_eq!(fields(found, &["function", "source"]), expected, "{found:#}");
+    assert_eq!(found[0]["size"]["text"], "3.0 % more CPU");
+}
+
+#[test]
+fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods_have() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    let stacks = |export: i64| format!("main.serve;main.export {export}\nmain.serve;main.render 9000\n");
+    for (service, others) in [("confined", 1000), ("spread", 4000)] {
+        let name = format!("{service}.cpu");
+        for (tenant, export) in [("acme", 4000), ("bolt", others), ("core", others)] {
+            let labels = |version: u32| format!("pod={version}-#,version={version},hash=h{version},tenant={tenant}");
+            past.push_each(&client, &name, &labels(1), 120..180, |_| stacks(1000));
+            past.push_each(&client, &name, &labels(2), 180..END, |_| stacks(export));
+        }
+    }
+    let found = &past.get(&client, "regressions", 170..END, "")["regressions"];
+    let expected = json!([["spread", null], ["confined", {"name": "tenant", "value": "acme"}]]);
+    assert_eq!(fields(found, &["service", "label"]), expected, "{found:#}");
+}
+
+#[test]
+fn a_measure_without_a_search_is_named() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    past.push(&client, "app", "", 220..END, USUAL);
+    let mut writer = PprofWriter::new();
+    writer.sample_type("exception", "count");
+    writer.period("exception", "count", 1);
+    let main = writer.frame("main");
+    writer.sample(&[main], &[5], &[]);
+    let from = past.time_ms(225) / 1000;
+    let path = format!("/ingest?name=app&format=pprof&from={from}&until={}", from + 60);
+    assert_eq!(client.post(&path, "", &[], &writer.finish()).expect("an answer").0, 200);
+    let report = past.get(&client, "regressions", 200..END, "");
+    let [other] = &report["otherTypes"].as_array().unwrap()[..] else { panic!("{report:#}") };
+    assert!(other["profileType"].as_str().unwrap().contains(":exception:count:"), "{other}");
 }

@@ -31,7 +31,7 @@ pub async fn regressions(
     request: &RegressionRequest,
 ) -> Result<RegressionReport, Fault> {
     let deadline = deadline(context);
-    let subjects = caller.subjects(request).await?;
+    let (subjects, other_types) = caller.subjects(request).await?;
     // Locks and further measures come last. Beside other types, only their own entries say that they are incomplete.
     let has_only_locks = subjects.iter().all(|it| it.is_further_measure || is_lock_time(&it.profile_type));
     let mut ordered: Vec<_> = subjects.iter().enumerate().collect();
@@ -47,7 +47,8 @@ pub async fn regressions(
         });
     }
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
-    let mut report = RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, ..Default::default() };
+    let mut report =
+        RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, other_types, ..Default::default() };
     while let Some((subject, examined)) = results.next().await {
         let is_required = !subject.is_further_measure && (has_only_locks || !is_lock_time(&subject.profile_type));
         let skipped = |reason: String| RegressionReport {
@@ -68,10 +69,9 @@ pub async fn regressions(
     report.partial |= caller.report.lacks_data();
     report.remove_echoes();
     report.sort();
-    for list in [&mut report.regressions, &mut report.notices] {
-        add_links(context, caller, request, list);
-        mark_accepted(context, caller, list).await;
-    }
+    add_links(context, caller, request, &mut report.regressions);
+    add_links(context, caller, request, &mut report.notices);
+    mark_accepted(context, caller, &mut report).await;
     Ok(report)
 }
 
@@ -141,8 +141,8 @@ fn tenant_parameter(context: &Context, caller: &Caller) -> Option<(&'static str,
 }
 
 /// Marks the open regressions that users have accepted. They stay open if the stored state cannot be read.
-async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Regression]) {
-    if regressions.iter().all(|regression| regression.state != RegressionState::Open) {
+async fn mark_accepted(context: &Context, caller: &Caller, report: &mut RegressionReport) {
+    if report.regressions.iter().chain(&report.notices).all(|regression| regression.state != RegressionState::Open) {
         return;
     }
     for tenant in &caller.limits.tenants() {
@@ -150,6 +150,7 @@ async fn mark_accepted(context: &Context, caller: &Caller, regressions: &mut [Re
             tracing::warn!(%tenant, %fault, "cannot read the accepted regressions");
             Vec::new()
         });
-        apply_acceptance(&stored, regressions);
+        apply_acceptance(&stored, &mut report.regressions);
+        apply_acceptance(&stored, &mut report.notices);
     }
 }

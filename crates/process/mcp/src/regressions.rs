@@ -48,6 +48,7 @@ impl Toolbox {
                 "type",
                 "service",
                 "version",
+                "size",
                 "function",
             ]),
             rows: report.regressions.iter().take(arguments.max_rows()).map(row).collect(),
@@ -59,6 +60,7 @@ impl Toolbox {
              with callees."
         )];
         notes.extend(checks(&report));
+        notes.extend(report.other_measures().map(|others| arguments.shown(&others)));
         let Some(first) = report.regressions.first() else {
             notes.push(LIMITS_OF_SEARCH.to_owned());
             let next = arguments.only(&["service", "labels"]).with_period(period);
@@ -69,6 +71,7 @@ impl Toolbox {
         // The link only adds to the answer, so a failure leaves it out.
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
+        notes.extend(first.cause_and_line().map(|cause| format!("Cause of the first: {}", arguments.shown(&cause))));
         notes.extend(first.remedy.iter().map(|remedy| format!("Advice for the first: {remedy}")));
         if first.function != ALL_FUNCTIONS {
             notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));
@@ -125,6 +128,7 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         names::word(&sample_type(&regression.profile_type)),
         names::word(&regression.program_name()),
         names::list(regression.version.as_deref(), 1),
+        names::list(regression.size.as_ref().map(|size| &*size.text), 1),
         arguments.shown(&regression.function) + &arguments.shown(&regression.details()),
     ]
 }

@@ -30,7 +30,7 @@ use crate::select::CheckedSelect;
 use crate::session::{MAX_MERGES, Session};
 use crate::types::TypesRequest;
 use rules::{GARBAGE_COLLECTION, RULES, UNKNOWN_CODE, WITHOUT_CODE};
-pub(crate) use rules::{has_rules, remedy_of, rule_of};
+pub(crate) use rules::{Remedy, has_rules, remedy_of, rule_of};
 pub(crate) use stacks::amounts_by_rule;
 use stacks::{Slice, Waste, largest_own_code, lasting_waste};
 

@@ -118,10 +118,11 @@ impl Session {
             ranges: Sides { before, after },
             old_part: row.total.left.share / (row.total.left.share + row.change),
             has_endpoints: right.labels.has_endpoints,
+            other_labels: &[],
             instance_label: right.labels.instance.as_deref(),
             instances: Sides { before: left.by_instances_of(right), after: right.by_instances_of(right) },
         };
-        Confined { endpoint: row.endpoint, instances: row.instance_names } = self.confine(&grown).await?;
+        Confined { endpoint: row.endpoint, instances: row.instance_names, label: _ } = self.confine(&grown).await?;
         Ok(())
     }
 }

@@ -1,11 +1,13 @@
-//! Finds the endpoint and the instances to which the growth of a function is confined.
+//! Finds the endpoint, the instances and the value of another label to which the growth of a function is confined.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::{Side, Sides};
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
+use flamestore_model::senders::{PROCESS_LABELS, THREAD_LABELS};
 use flamestore_model::{Fault, FrameFilter, Kind, LabelSet, Labels, TimeRange, TreeQuery, value_of};
+use flamestore_report::regressions::ConfiningLabel;
 use flamestore_report::spans::SPAN_NAME;
 
 use crate::instances::splits_processes;
@@ -13,8 +15,12 @@ use crate::quantities::{finished, quantity_query, without_end};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
-/// An endpoint is named if it has this part of the growth.
-const MIN_ENDPOINT_PART: f64 = 0.9;
+/// An endpoint or another label value is named if it has this part of the growth.
+const MIN_VALUE_PART: f64 = 0.9;
+/// A label value that has more of the other work of its service confines nothing.
+const MAX_PART_OF_SERVICE: f64 = 0.75;
+/// Maximum number of other labels that are tested. Those with the fewest values are.
+const MAX_LABELS: usize = 8;
 /// An instance has the growth if it has this part of the largest one.
 const MIN_INSTANCE_PART: f64 = 0.25;
 /// More instances than this are not named.
@@ -28,6 +34,8 @@ pub(crate) struct Grown<'a> {
     /// The part of its later value that it would have without the growth.
     pub(crate) old_part: f64,
     pub(crate) has_endpoints: bool,
+    /// See [`other_labels`].
+    pub(crate) other_labels: &'a [String],
     /// `None` if no instances are to be named.
     pub(crate) instance_label: Option<&'a str>,
     /// The quantities of each side by that label, if they were read already.
@@ -38,13 +46,11 @@ pub(crate) struct Grown<'a> {
 pub(crate) struct Confined {
     pub(crate) endpoint: Option<String>,
     pub(crate) instances: Vec<String>,
+    pub(crate) label: Option<ConfiningLabel>,
 }
 
-/// A function on one side.
-struct Function {
-    by_endpoint: BTreeMap<String, f64>,
-    by_instance: BTreeMap<String, f64>,
-}
+/// The values of some stacks on one side, by some labels.
+struct Sums(BTreeMap<Labels, f64>);
 
 /// A function in an instance, or in all.
 #[derive(Clone, Copy)]
@@ -56,7 +62,7 @@ struct InstanceCost {
 impl Session {
     /// Reads the function once on each side. Finds nothing if a limit forbids that.
     pub(crate) async fn confine(&self, grown: &Grown<'_>) -> Result<Confined, Fault> {
-        if !grown.has_endpoints && grown.instance_label.is_none() {
+        if !grown.has_endpoints && grown.instance_label.is_none() && grown.other_labels.is_empty() {
             return Ok(Confined::default());
         }
         let read = async {
@@ -72,37 +78,55 @@ impl Session {
                 .before
                 .or(instances_before.as_ref())
                 .zip(grown.instances.after.or(instances_after.as_ref()));
-            let instances = all.map(|(before, after)| instances(&function, Sides { before, after }, grown.old_part));
-            Ok::<_, Fault>(Confined {
-                endpoint: endpoint(&function, grown.old_part),
-                instances: instances.unwrap_or_default(),
-            })
+            let instances = all.map(|(before, after)| instances(&function, Sides { before, after }, grown));
+            let instances = instances.unwrap_or_default();
+            // The labels of a few instances, such as their node, would only repeat their names.
+            let label = if instances.is_empty() { self.confining_label(grown, &function).await? } else { None };
+            let endpoint = value_with_growth(&function, SPAN_NAME, grown.old_part).map(str::to_owned);
+            Ok::<_, Fault>(Confined { endpoint, instances, label })
         };
         unless_refused("labels of a function", Box::pin(read).await)
     }
 
-    async fn function(&self, grown: &Grown<'_>, side: Side) -> Result<Function, Fault> {
-        let mut query = grown.wanted[side].over(without_end(grown.ranges[side]));
-        let mut patterns = query.stacks.frames.patterns().clone();
-        patterns.include.push(grown.function.to_owned());
-        query.stacks.frames = FrameFilter::new(patterns)?;
-        let group_by = BTreeSet::from_iter([SPAN_NAME].into_iter().chain(grown.instance_label).map(str::to_owned));
-        let query = Query::Points(TreeQuery { group_by: Some(Vec::from_iter(group_by)), joins_points: true, ..query });
+    async fn function(&self, grown: &Grown<'_>, side: Side) -> Result<Sums, Fault> {
+        let query = containing(grown.wanted[side].over(without_end(grown.ranges[side])), grown.function)?;
+        let others = grown.other_labels.iter().map(String::as_str);
+        self.sums_by(query, others.chain([SPAN_NAME]).chain(grown.instance_label)).await
+    }
+
+    async fn sums_by(&self, query: TreeQuery, labels: impl Iterator<Item = &str>) -> Result<Sums, Fault> {
+        let group_by = Vec::from_iter(BTreeSet::from_iter(labels.map(str::to_owned)));
+        let query = Query::Points(TreeQuery { group_by: Some(group_by), joins_points: true, ..query });
         let sums = self.fold(query, BTreeMap::<Labels, f64>::new(), |sums, part| {
             for series in part.points()?.value {
                 *sums.entry(series.labels).or_default() += series.points.iter().map(|it| it.total as f64).sum::<f64>();
             }
             Ok(())
         });
-        let sums = sums.await?;
-        let by = |label: &str| {
-            let mut by_value = BTreeMap::<String, f64>::new();
-            for (labels, sum) in &sums {
-                *by_value.entry(labels.get(label).unwrap_or_default().to_owned()).or_default() += sum;
-            }
-            by_value
-        };
-        Ok(Function { by_endpoint: by(SPAN_NAME), by_instance: grown.instance_label.map(by).unwrap_or_default() })
+        sums.await.map(Sums)
+    }
+
+    /// Of the label values that have the growth, returns the one with the least of the other work.
+    async fn confining_label(
+        &self,
+        grown: &Grown<'_>,
+        function: &Sides<Sums>,
+    ) -> Result<Option<ConfiningLabel>, Fault> {
+        let mut candidates = Vec::new();
+        for name in grown.other_labels {
+            candidates.extend(value_with_growth(function, name, grown.old_part).map(|value| (&**name, value)));
+        }
+        if candidates.is_empty() {
+            return Ok(None);
+        }
+        let whole = grown.wanted.after.over(without_end(grown.ranges.after));
+        let service = self.sums_by(whole, grown.other_labels.iter().map(String::as_str)).await?;
+        let other_work = service.total() - function.after.total();
+        let part =
+            |(name, value): &(&str, &str)| (service.of(name, value) - function.after.of(name, value)) / other_work;
+        candidates.retain(|candidate| other_work > 0.0 && part(candidate) <= MAX_PART_OF_SERVICE);
+        let narrowest = candidates.into_iter().min_by(|a, b| part(a).total_cmp(&part(b)));
+        Ok(narrowest.map(|(name, value)| ConfiningLabel { name: name.to_owned(), value: value.to_owned() }))
     }
 
     async fn unread_instances(&self, grown: &Grown<'_>, side: Side) -> Result<Option<Quantities>, Fault> {
@@ -114,52 +138,63 @@ impl Session {
     }
 }
 
-impl Function {
+impl Sums {
     fn total(&self) -> f64 {
-        self.by_endpoint.values().sum()
+        self.0.values().sum()
     }
 
-    fn share_of(&self, endpoint: &str) -> f64 {
-        self.by_endpoint.get(endpoint).map_or(0.0, |sum| sum / self.total().max(1.0))
+    /// The series without the label have the empty value.
+    fn by(&self, label: &str) -> BTreeMap<&str, f64> {
+        let mut by_value = BTreeMap::new();
+        for (labels, sum) in &self.0 {
+            *by_value.entry(labels.get(label).unwrap_or_default()).or_default() += sum;
+        }
+        by_value
+    }
+
+    fn of(&self, label: &str, value: &str) -> f64 {
+        self.by(label).get(value).copied().unwrap_or(0.0)
     }
 
     /// Returns its cost in the mean of the instances, and in each by its name.
-    fn costs<'a>(&self, all: &'a Quantities) -> (InstanceCost, Vec<(&'a str, InstanceCost)>) {
+    fn costs<'a>(&self, label: &str, all: &'a Quantities) -> (InstanceCost, Vec<(&'a str, InstanceCost)>) {
         let cost = |whole: &Summary, sum: f64| InstanceCost {
             per_instance: whole.per_instance * sum / whole.sum.max(1.0),
             profiled_seconds: whole.profiled_seconds,
         };
+        let by_instance = self.by(label);
         let of_groups = all.groups.iter().map(|group| {
             let name = group.labels.first().map_or("", |(_, value)| value);
-            (name, cost(&group.summary, self.by_instance.get(name).copied().unwrap_or(0.0)))
+            (name, cost(&group.summary, by_instance.get(name).copied().unwrap_or(0.0)))
         });
         (cost(&all.total.summary, self.total()), of_groups.collect())
     }
 }
 
-fn endpoint(Sides { before, after }: &Sides<Function>, old_part: f64) -> Option<String> {
-    let has_growth = |name: &&String| {
-        let part = (after.share_of(name) - before.share_of(name) * old_part) / (1.0 - old_part);
+/// Returns the value of a label that has the growth of the function.
+fn value_with_growth<'a>(Sides { before, after }: &'a Sides<Sums>, label: &str, old_part: f64) -> Option<&'a str> {
+    let old_sums = before.by(label);
+    let [old_total, new_total] = [before, after].map(|sums| sums.total().max(1.0));
+    let has_growth = |(value, sum): &(&str, f64)| {
+        let old_share = old_sums.get(value).map_or(0.0, |old| old / old_total);
+        let part = (sum / new_total - old_share * old_part) / (1.0 - old_part);
         // A part far above the whole comes from another mix of requests.
-        (MIN_ENDPOINT_PART..1.0 / MIN_ENDPOINT_PART).contains(&part)
+        (MIN_VALUE_PART..1.0 / MIN_VALUE_PART).contains(&part)
     };
-    let largest = after
-        .by_endpoint
-        .keys()
-        .filter(has_growth)
-        .max_by(|a, b| after.by_endpoint[*a].total_cmp(&after.by_endpoint[*b]));
-    largest.filter(|name| !name.is_empty()).cloned()
+    let (largest, _) = after.by(label).into_iter().filter(has_growth).max_by(|a, b| a.1.total_cmp(&b.1))?;
+    (!largest.is_empty()).then_some(largest)
 }
 
 /// Returns none unless the function has doubled in an instance, and most others lack its growth.
-fn instances(function: &Sides<Function>, all: Sides<&Quantities>, old_part: f64) -> Vec<String> {
+fn instances(function: &Sides<Sums>, all: Sides<&Quantities>, grown: &Grown<'_>) -> Vec<String> {
+    let label = grown.instance_label.unwrap_or_default();
     if splits_processes(all.after) {
         return Vec::new();
     }
-    let (mean, mut each) = function.after.costs(all.after);
-    let old_mean = old_part * mean.per_instance;
+    let (mean, mut each) = function.after.costs(label, all.after);
+    let old_mean = grown.old_part * mean.per_instance;
     // One instance, such as a leader, may always have had more than the others. A deploy gives it another name.
-    let old = old_mean * peak_to_mean(&function.before, all.before);
+    let old = old_mean * peak_to_mean(&function.before, label, all.before);
     let rise = |cost: &InstanceCost| cost.per_instance - old;
     let largest = each.iter().map(|(_, cost)| rise(cost)).fold(0.0, f64::max);
     let max_named = MAX_NAMED.min(each.len() / 2);
@@ -186,12 +221,39 @@ pub(crate) fn unless_refused<T: Default>(detail: &str, result: Result<T, Fault>)
 }
 
 /// Returns the ratio of the largest instance to the mean of all.
-fn peak_to_mean(function: &Function, all: &Quantities) -> f64 {
-    let (InstanceCost { per_instance: mean, .. }, each) = function.costs(all);
+fn peak_to_mean(function: &Sums, label: &str, all: &Quantities) -> f64 {
+    let (InstanceCost { per_instance: mean, .. }, each) = function.costs(label, all);
     let peak = each.iter().map(|(_, cost)| cost.per_instance).fold(mean, f64::max);
     if mean > 0.0 { peak / mean } else { 1.0 }
 }
 
 pub(crate) fn has_endpoints(series: &[LabelSet]) -> bool {
     series.iter().any(|labels| value_of(labels, SPAN_NAME).is_some())
+}
+
+/// Returns the labels that divide a service, and name neither its endpoints, its processes, its threads nor its versions.
+pub(crate) fn other_labels(series: &[LabelSet], version_labels: &[String]) -> Vec<String> {
+    let mut values: BTreeMap<&str, BTreeSet<&str>> = BTreeMap::new();
+    for label in series.iter().flatten() {
+        values.entry(&label.name).or_default().insert(&label.value);
+    }
+    values.retain(|name, values| {
+        let is_known = *name == SPAN_NAME
+            || name.starts_with("__")
+            || PROCESS_LABELS.contains(name)
+            || THREAD_LABELS.contains(name)
+            || version_labels.iter().any(|label| label == name);
+        !is_known && values.len() > 1
+    });
+    let mut names = Vec::from_iter(values.keys().copied());
+    names.sort_by_key(|name| values[name].len());
+    names.into_iter().take(MAX_LABELS).map(str::to_owned).collect()
+}
+
+/// Restricts a query to the stacks that contain a function.
+pub(crate) fn containing(mut query: TreeQuery, function: &str) -> Result<TreeQuery, Fault> {
+    let mut patterns = query.stacks.frames.patterns().clone();
+    patterns.include.push(function.to_owned());
+    query.stacks.frames = FrameFilter::new(patterns)?;
+    Ok(query)
 }

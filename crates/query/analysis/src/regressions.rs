@@ -4,13 +4,13 @@
 //! ordinary queries, and [`describe`] turns its results into the response. [`screen`] has the requests of the continuous
 //! evaluation. Nothing is kept between requests.
 
+mod changed_code;
 mod deploys;
 mod describe;
 mod digests;
 mod growth;
 mod history;
 mod rebuilds;
-mod remedy;
 mod screen;
 mod subjects;
 mod workloads;
@@ -25,6 +25,7 @@ use crate::session::Session;
 pub use growth::GrowthRequest;
 use history::StoredHistory;
 pub(crate) use history::version_label;
+use rebuilds::Described;
 pub use screen::{AnalyseRequest, Candidate, RECENT_MS, RecheckRequest, ScreenOutcome, ScreenRequest, ScreenState};
 pub use subjects::Subject;
 
@@ -58,10 +59,13 @@ pub struct DeploysRequest {
 }
 
 /// Returns the limits of a search that had enough data, if it has any.
-fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool) -> Option<String> {
+fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool, has_more_episodes: bool) -> Option<String> {
     let mut limits = Vec::new();
     if assumes_restart {
         limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
+    }
+    if has_more_episodes {
+        limits.push("only the clearest of many episodes are listed: use a shorter range");
     }
     if history.mixes_workloads {
         limits.push("its many workloads are examined together: select one by its label");
@@ -99,9 +103,10 @@ impl Session {
         };
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let selected = rebuilds.as_ref().filter(|images| is_selected(&history.version_label, &images.digests.tag));
-        let (mut found, sufficiency) = history.regressions(selected, from_ms, until_ms).await?;
+        let Described { mut found, sufficiency, has_more_episodes } =
+            history.regressions(selected, from_ms, until_ms).await?;
         found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
-        let limits = limits_of(&history, found.iter().any(|(detected, _)| detected.assumes_restart));
+        let limits = limits_of(&history, found.iter().any(|(detected, _)| detected.assumes_restart), has_more_episodes);
         let (notices, regressions): (Vec<Regression>, Vec<Regression>) =
             found.into_iter().map(|(_, regression)| regression).partition(|one| one.is_notice);
         let deploys =

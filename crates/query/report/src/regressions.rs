@@ -1,5 +1,7 @@
 //! The response of `/api/v1/regressions`. `docs/reference/openapi.yaml` describes its fields.
 
+mod words;
+
 use std::cmp::Ordering;
 
 use flamestore_model::ProfileType;
@@ -26,6 +28,9 @@ pub struct RegressionReport {
     /// The profile types that can only have notices.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notice_services: Vec<ServiceCheck>,
+    /// The measures that services send, and for which there is no search.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub other_types: Vec<OtherType>,
     pub deploys: Vec<DeployMark>,
     /// Whether regressions may be missing because data could not be read, or because the time ran out.
     pub partial: bool,
@@ -188,7 +193,27 @@ pub struct Regression {
     /// Empty unless it is confined to a few instances.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
-    /// One sentence for people.
+    /// Set if the change is confined to one value of another label, such as a tenant.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub label: Option<ConfiningLabel>,
+    /// The line of own code that has most of the change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<SourcePosition>,
+    /// The change took days, so `since_ms` is only the end of its baseline.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_gradual: bool,
+    /// This and the next three are missing if a version up to 0.5 has made the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub topic: Option<Topic>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub size: Option<Size>,
+    /// The service and the size, such as `catalog needs 76 % more CPU since 1.1`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub headline: Option<String>,
+    /// The own code and its work, such as `main.save spends it in xml.Encode`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cause: Option<String>,
+    /// One sentence for people, with the headline, the cause, the cost and the time.
     pub summary: String,
     /// The advice for well-known waste, if that has most of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -196,6 +221,47 @@ pub struct Regression {
     pub baseline: QueryWindow,
     pub comparison: QueryWindow,
     pub link: String,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Topic {
+    Slower,
+    Leak,
+    Lock,
+    Waiting,
+    Allocations,
+}
+
+/// The one size of a finding, which every page, command and alert repeats.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Size {
+    /// Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`.
+    pub text: String,
+    /// The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function.
+    /// Missing for a leak, and for waiting that is new.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub change: Option<f64>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ConfiningLabel {
+    pub name: String,
+    pub value: String,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SourcePosition {
+    /// The path in the profiles.
+    pub file: String,
+    pub line: i64,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct OtherType {
+    pub service: String,
+    pub profile_type: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]

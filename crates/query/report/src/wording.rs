@@ -2,15 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use chrono::DateTime;
 use flamestore_model::meaning::Meaning;
-use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
 use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::{Labels, ProfileType};
 
-use crate::regressions::{
-    ALL_FUNCTIONS, BYTES, CORES, CheckStatus, Regression, RegressionReport, RegressionState, RuntimeEffect,
-};
+use crate::regressions::{ALL_FUNCTIONS, BYTES, CORES, CheckStatus, Regression, RegressionReport, RegressionState};
 
 impl RegressionState {
     pub fn word(self) -> &'static str {
@@ -30,12 +26,12 @@ impl Regression {
 
     /// Formats an increase in the unit of the cost, such as `+3.20 cores` or `+1.00 MiB/s`.
     pub fn increase(&self, value: f64) -> String {
-        format!("+{}", crate::costs::amount(value, &self.cost_unit))
+        format!("+{}", self.amount(value))
     }
 
     /// Returns the amounts before and after, which a table shows for waiting in place of its shares.
     pub fn waiting_cells(&self) -> Option<[String; 2]> {
-        self.waiting.map(|it| [it.before, it.after].map(|value| crate::costs::amount(value, &self.cost_unit)))
+        self.waiting.map(|it| [it.before, it.after].map(|value| self.amount(value)))
     }
 
     /// Connects the function with own code and its library call.
@@ -68,6 +64,7 @@ impl Regression {
             (None, false) => all.push(format!("only in {instances}")),
             (None, true) => {}
         }
+        all.extend(self.label.iter().map(|label| format!("only for {}={}", label.name, label.value)));
         if all.is_empty() { String::new() } else { format!("  ({})", all.join("; ")) }
     }
 }
@@ -80,6 +77,12 @@ impl RegressionReport {
         let services = BTreeSet::from_iter(examined.map(|check| &check.service)).len();
         let noun = if services == 1 { "service" } else { "services" };
         format!("Examined in {services} {noun}: {}.", Vec::from_iter(measures).join(", "))
+    }
+
+    /// Names the measures for which there is no search.
+    pub fn other_measures(&self) -> Option<String> {
+        let measures = BTreeSet::from_iter(self.other_types.iter().map(|other| measure_name(&other.profile_type)));
+        (!measures.is_empty()).then(|| format!("Not examined: {}.", Vec::from_iter(measures).join(", ")))
     }
 }
 
@@ -138,83 +141,8 @@ pub fn gauge_of(unit: &str) -> Gauge {
     }
 }
 
-/// Returns the summary of a regression.
-pub fn sentence(regression: &Regression, profile_type: &ProfileType) -> String {
-    let Regression { service, function, before, after, instances, .. } = regression;
-    let gauge = Gauge::of_type(profile_type);
-    let amount = |value: f64| gauge.show(value / cost_unit(gauge).0);
-    let resource = match (gauge, profile_type.sample_type.as_str()) {
-        (Gauge::Cores(_), _) => "CPU",
-        (Gauge::Level(Measure::Bytes(_)), _) => "memory in use",
-        _ if WALL_TIME.includes(profile_type) => "wall time",
-        _ if ALLOCATED_BYTES.includes(profile_type) => "allocated memory",
-        _ if GOROUTINES.includes(profile_type) => "the number of goroutines",
-        (_, other) => other,
-    };
-    let version = regression.version.as_ref().map_or(String::new(), |version| format!(" {version}"));
-    let called = regression.calls().map_or(String::new(), |calls| format!(", {calls},"));
-    let change = match (regression.growth_per_hour, regression.runtime_work) {
-        (Some(growth), _) => {
-            format!("{resource} of {function}{called} grows by {} an hour in an instance", amount(growth))
-        }
-        _ if let Some(waiting) = regression.waiting => format!(
-            "waiting{} in {function}{called} grew from {} to {}",
-            if regression.is_about_lock() { " for a lock" } else { "" },
-            amount(waiting.before),
-            amount(waiting.after)
-        ),
-        _ if function == ALL_FUNCTIONS => format!(
-            "an instance needs {:.0} % more {resource} than those beside it, in all functions (it may also have more load)",
-            (after.share / before.share - 1.0) * 100.0
-        ),
-        (None, work) => {
-            // Close shares get a decimal, so that they are not shown as equal.
-            let decimals = usize::from(after.share - before.share < 0.03 || (1e-9..0.005).contains(&before.share));
-            let [before, after] = [before, after].map(|one| format!("{:.decimals$} %", one.share * 100.0));
-            let subject = match work {
-                Some(work) if let Some(more) = regression.allocations => {
-                    format!(
-                        "{function}{called} adds {:.0} % to the allocations, so that {}",
-                        more * 100.0,
-                        work.words()
-                    )
-                }
-                Some(work) => format!("{} ({function})", work.words()),
-                None => format!("{function}{called}"),
-            };
-            format!("{subject} takes {after} of {resource} instead of {before}")
-        }
-    };
-    let period = match regression.ended_ms {
-        Some(ended_ms) => format!("from {} to {} UTC", time(regression.since_ms), time(ended_ms)),
-        None => format!("since {} UTC", time(regression.since_ms)),
-    };
-    let place = match instances.total {
-        0 | 1 => String::new(),
-        total if regression.instance_names.is_empty() => format!(", in {} of {total} instances", instances.affected),
-        total => format!(", in {} of {total} instances ({})", instances.affected, regression.instance_names.join(", ")),
-    };
-    let endpoint = regression.endpoint.as_ref().map_or(String::new(), |name| format!(", only in {name}"));
-    let effect =
-        |RuntimeEffect { work, cost }: &RuntimeEffect| format!("; {} takes {} more", work.words(), amount(*cost));
-    let effects: String = regression.effects.iter().map(effect).collect();
-    let container = regression.container.iter().filter(|name| !name.is_empty());
-    let container: String = container.map(|name| format!(" (container {name})")).collect();
-    let workload = regression.distinct_workload().map(|name| format!(" (workload {name})")).unwrap_or_default();
-    format!(
-        "{service}{workload}{container}{version}: {change}, {} more, {period}{endpoint}{place}{effects}",
-        amount(regression.cost)
-    )
-}
-
-fn time(ms: i64) -> String {
-    DateTime::from_timestamp_millis(ms).unwrap_or_default().format("%Y-%m-%d %H:%M").to_string()
-}
-
 #[cfg(test)]
 mod tests {
-    use flamestore_model::frame::RuntimeWork;
-
     use super::*;
     use crate::regressions::{InstanceCount, ShareEstimate};
 
@@ -233,46 +161,6 @@ mod tests {
             instances: InstanceCount { affected: 40, total: 40 },
             ..Regression::default()
         }
-    }
-
-    #[test]
-    fn a_sentence_has_the_version_the_function_the_cost_and_the_time() {
-        assert_eq!(
-            sentence(&slower(), &ProfileType::parse(CPU).unwrap()),
-            "checkout 1.8.2: xml.Encode takes 14 % of CPU instead of 6 %, 3.20 cores more, since 2026-11-18 14:05 UTC, \
-             in 40 of 40 instances"
-        );
-        let leak = Regression {
-            version: None,
-            ended_ms: Some(1_795_014_300_000),
-            cost: 3_145_728.0,
-            growth_per_hour: Some(2048.0),
-            instances: InstanceCount { affected: 1, total: 1 },
-            ..slower()
-        };
-        assert_eq!(
-            sentence(&leak, &ProfileType::parse("memory:inuse_space:kilobytes:space:bytes").unwrap()),
-            "checkout: memory in use of xml.Encode grows by 2.00 KiB an hour in an instance, 3.00 MiB more, from \
-             2026-11-18 14:05 to 2026-11-18 15:05 UTC"
-        );
-    }
-
-    #[test]
-    fn a_sentence_names_the_caller_the_effects_and_the_doubt_about_a_slower_canary() {
-        let sentence = |regression: Regression| sentence(&regression, &ProfileType::parse(CPU).unwrap());
-        let work = RuntimeWork::GarbageCollection;
-        let called = Regression { caller: Some("main.save".into()), ..slower() };
-        let text = sentence(Regression { effects: vec![RuntimeEffect { work, cost: 0.5 }], ..called.clone() });
-        assert!(text.starts_with("checkout 1.8.2: xml.Encode, called by main.save, takes 14 % of CPU"), "{text}");
-        assert!(text.ends_with("40 instances; garbage collection takes 0.500 cores more"), "{text}");
-        let text = sentence(Regression { runtime_work: Some(work), allocations: Some(0.3), ..called });
-        assert!(
-            text.contains("main.save, adds 30 % to the allocations, so that garbage collection takes 14 %"),
-            "{text}"
-        );
-        let [before, after] = [0.8, 1.0].map(|share| ShareEstimate { share, error: 0.0 });
-        let text = sentence(Regression { function: ALL_FUNCTIONS.into(), before, after, ..slower() });
-        assert!(text.contains("25 % more CPU than those beside it") && text.contains("more load"), "{text}");
     }
 
     #[test]

@@ -34,12 +34,18 @@ pub(super) fn write(
             writeln!(out, "{}", paint.faint(&plain(&report.examined_measures())))?;
             writeln!(out, "{}", paint.faint(LIMITS_OF_SEARCH))?;
         }
+        if let Some(others) = report.other_measures() {
+            writeln!(out, "{}", paint.faint(&plain(&others)))?;
+        }
     } else {
         writeln!(out, "{}", paint.head(&head))?;
     }
     for (regression, text) in report.regressions.iter().zip(rows) {
         let is_alarming = regression.state == RegressionState::Open && !regression.is_notice;
         writeln!(out, "{}", if is_alarming { paint.bad(&text) } else { text })?;
+        if let (Some(size), Some(cause)) = (&regression.size, regression.cause_and_line()) {
+            writeln!(out, "  {}: {}", plain(&size.text), plain(&cause))?;
+        }
         if let Some(remedy) = &regression.remedy {
             writeln!(out, "  {}", plain(remedy))?;
         }

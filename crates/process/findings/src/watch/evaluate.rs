@@ -304,7 +304,7 @@ impl<'a> Evaluation<'a> {
         let caller = self.caller();
         let mut request = RegressionRequest::everything(from_ms, until_ms);
         request.selector.matchers.push(Matcher::equal(DEMO_LABEL, ""));
-        let found = caller.subjects(&request).await?;
+        let (found, _) = caller.subjects(&request).await?;
         let keyed = found.into_iter().map(|subject| (SubjectKey::of_subject(&subject), subject));
         Ok((keyed.collect(), caller.report.lacks_data()))
     }

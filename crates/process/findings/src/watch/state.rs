@@ -170,6 +170,7 @@ impl Tracked {
         if self.is_open() {
             self.regression.state = RegressionState::Resolved;
             self.regression.ended_ms = Some(ended_ms);
+            self.regression.renew_sentence();
             self.closed_at_ms = Some(now_ms);
         }
     }

@@ -126,6 +126,31 @@ impl ProfileMerge {
         found.sort_by_key(|binary| Reverse(binary.cost.total));
         found
     }
+
+    /// Returns the value of each file and line of a function. A stack counts only for its innermost frame of that function,
+    /// so neither a recursive call nor an outer anonymous function has the work of an inner one.
+    pub fn innermost_lines(&self, name: &str) -> BTreeMap<(String, i64), i64> {
+        let tables = &self.tables;
+        let asked = NamedPosition::parse(name);
+        let positions: Vec<_> = tables.functions.iter().map(|row| position(tables, row, name, asked)).collect();
+        let line_in = |location: u32| {
+            tables.lines_of(location).iter().find_map(|frame| {
+                let position = positions[frame.function as usize].as_ref()?;
+                Some((&*position.file, if frame.line > 0 { frame.line } else { position.line }))
+            })
+        };
+        let mut of_stack = vec![None];
+        let mut sums = BTreeMap::<(&str, i64), i64>::new();
+        for (stack, value) in self.values.iter().enumerate().skip(1) {
+            let line = line_in(tables.location[stack]).or(of_stack[tables.parent[stack] as usize]);
+            of_stack.push(line);
+            if let Some(line) = line.filter(|_| *value > 0) {
+                let sum = sums.entry(line).or_default();
+                *sum = sum.saturating_add(*value);
+            }
+        }
+        sums.into_iter().map(|((file, line), value)| ((file.to_owned(), line), value)).collect()
+    }
 }
 
 /// Returns `None` if the function is not the one with the asked name.

@@ -235,9 +235,15 @@ pub(crate) fn rule_of(function: &str, library: &str, file: &str) -> Option<&'sta
     }
 }
 
-/// Returns the title and the remedy of the first rule whose id is chosen.
-pub(crate) fn remedy_of(is_chosen: impl Fn(&str) -> bool) -> Option<String> {
-    RULES.iter().find(|rule| is_chosen(rule.id)).map(|rule| format!("{}. {}", rule.title, rule.remedy))
+pub(crate) struct Remedy {
+    /// The title of the rule, which says what the code does.
+    pub(crate) title: &'static str,
+    pub(crate) text: &'static str,
+}
+
+/// Returns the remedy of the first rule whose id is chosen.
+pub(crate) fn remedy_of(is_chosen: impl Fn(&str) -> bool) -> Option<Remedy> {
+    RULES.iter().find(|rule| is_chosen(rule.id)).map(|rule| Remedy { title: rule.title, text: rule.remedy })
 }
 
 /// The SDK for Node.js has such frames for the CPU time whose code it has not seen. That is most of it in a quiet service.

@@ -9,7 +9,7 @@ use flamestore_report::regressions::{
     ALL_FUNCTIONS, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect,
     Waiting,
 };
-use flamestore_report::wording::{cost_unit, group, id, sentence};
+use flamestore_report::wording::{cost_unit, group, id};
 
 use super::history::StoredHistory;
 use crate::confined::{Confined, Grown, unless_refused};
@@ -58,6 +58,7 @@ impl StoredHistory<'_> {
             instances: InstanceCount { affected: found.affected_instances, total: found.instances },
             instance_names: found.instance_names.clone(),
             call: found.call.clone(),
+            is_gradual: found.is_gradual,
             waiting: found.waiting.map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
             baseline: window(&found.baseline),
             comparison: window(&found.regressed),
@@ -72,35 +73,38 @@ impl StoredHistory<'_> {
         if found.kind != DetectedKind::Growth && found.work.is_none() && found.function != ALL_FUNCTIONS {
             self.confine(found, &mut regression).await?;
         }
+        let mut remedy = None;
         if cost_unit == CORES && found.function != ALL_FUNCTIONS {
-            regression.remedy = unless_refused("remedy", self.remedy(found).await)?;
+            remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
+        if found.work.is_none() && found.function != ALL_FUNCTIONS {
+            regression.source = unless_refused("source line", self.source(found).await)?;
+        }
+        regression.remedy = remedy.as_ref().map(|remedy| remedy.text.to_owned());
         regression.id = id(&regression);
         regression.group = group(&regression);
-        regression.summary = sentence(&regression, profile_type);
+        regression.put_into_words(found.change, remedy.map(|remedy| remedy.title));
         Ok(regression)
     }
 
-    /// Adds the endpoint and the instances that have a change.
+    /// Adds the endpoint, the instances and the label value that have a change.
     async fn confine(&self, found: &Detected, regression: &mut Regression) -> Result<(), Fault> {
         let (Some(before), Some(after)) = (self.readable(&found.baseline), self.readable(&found.regressed)) else {
             return Ok(());
         };
-        let odds = |share: f64| share / (1.0 - share);
         let grown = Grown {
             function: &found.function,
             wanted: Sides { before: &self.wanted(&found.baseline), after: &self.wanted(&found.regressed) },
             ranges: Sides { before, after },
-            old_part: found
-                .waiting
-                .map_or(odds(found.before.share) / odds(found.after.share), |it| it.before / it.after),
+            old_part: found.old_part(),
+            other_labels: &self.other_labels,
             has_endpoints: self.has_endpoints,
             // The search for waiting does not count the affected instances.
             instance_label: (self.instance_label.as_deref())
                 .filter(|_| found.affected_instances < found.instances || found.waiting.is_some()),
             instances: Sides { before: None, after: None },
         };
-        Confined { endpoint: regression.endpoint, instances: regression.instance_names } =
+        Confined { endpoint: regression.endpoint, instances: regression.instance_names, label: regression.label } =
             self.session.confine(&grown).await?;
         if !regression.instance_names.is_empty() {
             regression.instances.affected = found.instances.min(regression.instance_names.len() as u32);

@@ -27,7 +27,7 @@ use flamestore_tasks::blocking;
 use super::digests::{Digests, Images, images_by_version};
 use super::subjects::is_about_type;
 use super::{RegressionRequest, Subject, workloads};
-use crate::confined::{has_endpoints, unless_refused};
+use crate::confined::{has_endpoints, other_labels, unless_refused};
 use crate::instances::{instance_label, splits_processes};
 use crate::metadata::BoundsRequest;
 use crate::origins::with_origins;
@@ -71,6 +71,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) misses_leaks: bool,
     /// The series belong to several workloads. The screen leaves this unset too.
     pub(super) mixes_workloads: bool,
+    /// The labels that may confine a finding. The screen leaves this empty.
+    pub(super) other_labels: Vec<String>,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -104,6 +106,7 @@ impl Session {
         let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
         history.choose_labels(&series, known_label);
         history.misses_leaks = series.iter().any(misses_leaks);
+        history.other_labels = other_labels(&series, candidates);
         history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
         Ok(history)
     }
@@ -154,6 +157,7 @@ impl Session {
             has_endpoints: false,
             misses_leaks: false,
             mixes_workloads: false,
+            other_labels: Vec::new(),
             oldest_ms: 0,
             library_totals: LibraryTotals::default(),
             loaded: None,

@@ -11,6 +11,14 @@ use super::history::{StoredHistory, group_name};
 const ROLLOUT_MS: i64 = 600_000;
 const MAX_STEPS: i64 = 200;
 
+/// The findings of the versions and of the rebuilds.
+pub(super) struct Described {
+    pub(super) found: Vec<(Detected, Regression)>,
+    /// `Enough` only if both had enough data.
+    pub(super) sufficiency: Sufficiency,
+    pub(super) has_more_episodes: bool,
+}
+
 impl StoredHistory<'_> {
     /// Returns the history of the images of the current version, if it got a new one after its rollout.
     pub(super) async fn rebuilds(&self, from_ms: i64, until_ms: i64) -> Result<Option<Self>, Fault> {
@@ -28,13 +36,12 @@ impl StoredHistory<'_> {
         Ok(is_rebuilt.then_some(history))
     }
 
-    /// Returns the regressions of the versions and of the rebuilds, and whether both had enough data.
     pub(super) async fn regressions(
         &self,
         rebuilds: Option<&Self>,
         from_ms: i64,
         until_ms: i64,
-    ) -> Result<(Vec<(Detected, Regression)>, Sufficiency), Fault> {
+    ) -> Result<Described, Fault> {
         let mut detection = self.detect(from_ms, until_ms).await?;
         let mut described = Vec::new();
         if let Some(history) = rebuilds {
@@ -55,7 +62,11 @@ impl StoredHistory<'_> {
         for found in &detection.notices {
             described.push((found.clone(), Regression { is_notice: true, ..self.describe(found, &[]).await? }));
         }
-        Ok((described, detection.sufficiency))
+        Ok(Described {
+            found: described,
+            sufficiency: detection.sufficiency,
+            has_more_episodes: detection.has_more_episodes,
+        })
     }
 }
 

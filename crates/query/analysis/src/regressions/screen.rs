@@ -176,7 +176,7 @@ impl Session {
         let history =
             self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
-        let (mut found, _) = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
+        let mut found = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?.found;
         found.retain(|(_, one)| with_notices || !one.is_notice);
         // A notice must not hide an open regression of its function.
         found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));

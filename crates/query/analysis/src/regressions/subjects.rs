@@ -10,10 +10,10 @@ use flamestore_model::measure::{Gauge, Measure};
 use flamestore_model::senders::USUAL_DURATION_MS;
 use flamestore_model::short_types::StoredTypes;
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TypeWanted,
-    value_of,
+    Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints,
+    TypeWanted, value_of,
 };
-use flamestore_report::regressions::{CheckStatus, ServiceCheck, is_lock_time};
+use flamestore_report::regressions::{CheckStatus, OtherType, ServiceCheck, is_lock_time};
 use serde::{Deserialize, Serialize};
 
 use super::{RegressionRequest, deploys, workloads};
@@ -92,20 +92,26 @@ impl Subject {
 }
 
 impl Caller {
-    /// Returns the subjects that have profiles in the range, by program. The CPU type of each is first.
-    pub async fn subjects(&self, request: &RegressionRequest) -> Result<Vec<Subject>, Fault> {
+    /// Returns the subjects that have profiles in the range, by program. The CPU type of each is first. Also returns the
+    /// measures that are no subjects.
+    pub async fn subjects(&self, request: &RegressionRequest) -> Result<(Vec<Subject>, Vec<OtherType>), Fault> {
         let series = self.service_series(request, USUAL_DURATION_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
-        let all = StoredTypes::of(&series);
-        let subjects = all.by_service().flat_map(|(service, stored)| {
+        let mut subjects = Vec::new();
+        let mut others = Vec::new();
+        for (service, stored) in StoredTypes::of(&series).by_service() {
             let usual = usual_types(stored);
             let chosen = if usual.is_empty() && names_type { stored.iter().cloned().collect() } else { usual };
             let mut further = further_types(stored);
             further.retain(|one| !chosen.contains(one));
-            let as_further = move |one| Subject { is_further_measure: true, ..Subject::new(service, one) };
-            chosen.into_iter().map(move |one| Subject::new(service, one)).chain(further.into_iter().map(as_further))
-        });
-        self.divide(subjects.collect(), request, USUAL_DURATION_MS).await
+            for one in stored.iter().filter(|one| !chosen.iter().chain(&further).any(|it| is_same_measure(it, one))) {
+                others.push(OtherType { service: service.to_owned(), profile_type: one.to_string() });
+            }
+            subjects.extend(chosen.into_iter().map(|one| Subject::new(service, one)));
+            let as_further = |one| Subject { is_further_measure: true, ..Subject::new(service, one) };
+            subjects.extend(further.into_iter().map(as_further));
+        }
+        Ok((self.divide(subjects, request, USUAL_DURATION_MS).await?, others))
     }
 
     /// Returns the services that have profiles in a range, which can be longer than a request may be.
@@ -246,6 +252,11 @@ fn further_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
         meanings.into_iter().filter_map(|meaning| most_useful(stored.iter().filter(|one| meaning.includes(one))));
     let threads = stored.iter().find(|one| ["thread", "threads"].contains(&one.sample_type.as_str()));
     of_meanings.chain(threads).cloned().collect()
+}
+
+/// The types of one profile that are both rates or both gauges differ only in their unit, as bytes and objects do.
+fn is_same_measure(a: &ProfileType, b: &ProfileType) -> bool {
+    a.name == b.name && QuantityKind::of(a) == QuantityKind::of(b)
 }
 
 #[cfg(test)]

@@ -1,0 +1,288 @@
+//! The size and the sentence of a finding. Every page, command and alert repeats them.
+
+use chrono::DateTime;
+use flamestore_model::ProfileType;
+use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
+use flamestore_model::measure::{Measure, number};
+
+use super::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting};
+use crate::costs::amount;
+
+/// A larger factor says only that there was hardly any waiting before.
+const MAX_WAIT_FACTOR: f64 = 100.0;
+
+impl Regression {
+    /// Sets the topic, the size and all texts. `change` is the increase of the cost of an affected instance, as a part of its
+    /// baseline. `waste` is the title of the rule of advice that matches.
+    pub fn put_into_words(&mut self, change: f64, waste: Option<&str>) {
+        let topic = self.find_topic();
+        self.topic = Some(topic);
+        self.size = Some(self.find_size(topic, change));
+        self.cause = Some(self.find_cause(topic, waste));
+        self.renew_sentence();
+    }
+
+    /// Writes the headline and the summary again, as after the end of a finding. One without a size keeps its summary.
+    pub fn renew_sentence(&mut self) {
+        let (Some(size), Some(cause)) = (&self.size, self.cause_and_line()) else { return };
+        let headline = self.find_headline(size);
+        self.summary = format!("{headline}: {cause}{} ({})", self.confinement(), self.cost_and_time());
+        self.headline = Some(headline);
+    }
+
+    /// Returns the cause, followed by the name of its file and the line.
+    pub fn cause_and_line(&self) -> Option<String> {
+        let cause = self.cause.as_ref()?;
+        let Some(source) = &self.source else { return Some(cause.clone()) };
+        let file = source.file.rsplit(['/', '\\']).next().unwrap_or_default();
+        Some(format!("{cause}, at {file}:{}", source.line))
+    }
+
+    fn has_type(&self, is_wanted: impl Fn(&ProfileType) -> bool) -> bool {
+        ProfileType::parse(&self.profile_type).is_ok_and(|profile_type| is_wanted(&profile_type))
+    }
+
+    fn find_topic(&self) -> Topic {
+        match self.waiting {
+            _ if self.kind == RegressionKind::Growth => Topic::Leak,
+            Some(_) if self.is_about_lock() => Topic::Lock,
+            Some(_) => Topic::Waiting,
+            None if self.has_type(|it| ALLOCATED_BYTES.includes(it)) => Topic::Allocations,
+            None => Topic::Slower,
+        }
+    }
+
+    fn find_size(&self, topic: Topic, change: f64) -> Size {
+        if let Some(growth) = self.growth_per_hour {
+            return Size { text: format!("grows by {} an hour", self.amount(growth)), change: None };
+        }
+        let Some(Waiting { before, after }) = self.waiting else {
+            let decimals = usize::from(change < 0.0995);
+            let text = format!("{:.decimals$} % more {}", change * 100.0, self.resource(topic));
+            return Size { text, change: Some(change) };
+        };
+        let object = if topic == Topic::Lock { " for a lock" } else { "" };
+        if after < MAX_WAIT_FACTOR * before {
+            let factor = after / before;
+            Size { text: format!("waits {factor:.0} times as long{object}"), change: Some(factor - 1.0) }
+        } else {
+            Size { text: format!("waits {} more a minute{object}", time_in_a_minute(after - before)), change: None }
+        }
+    }
+
+    fn resource(&self, topic: Topic) -> &str {
+        match topic {
+            Topic::Allocations => "allocated memory",
+            _ if self.cost_unit == CORES => "CPU",
+            _ if self.has_type(|it| WALL_TIME.includes(it)) => "wall time",
+            _ => self.sample_type(),
+        }
+    }
+
+    fn sample_type(&self) -> &str {
+        self.profile_type.split(':').nth(1).unwrap_or_default()
+    }
+
+    /// Formats a value in the unit of the cost. A count gets the name of its objects.
+    pub(crate) fn amount(&self, value: f64) -> String {
+        if self.cost_unit != "count" {
+            return amount(value, &self.cost_unit);
+        }
+        let objects = match self.sample_type() {
+            _ if self.has_type(|it| GOROUTINES.includes(it)) => "goroutines",
+            "thread" => "threads",
+            other => other,
+        };
+        format!("{} {objects}", if value < 10.0 { number(value) } else { format!("{value:.0}") })
+    }
+
+    fn find_cause(&self, topic: Topic, waste: Option<&str>) -> String {
+        let place = self.place();
+        let function = &self.function;
+        if function == ALL_FUNCTIONS {
+            return "all functions are slower than in the instances beside it, or it has more load".to_owned();
+        }
+        if let Some(work) = self.runtime_work {
+            return match self.allocations {
+                Some(_) => format!("{place} allocates more{}, which causes {}", self.callee(), work.words()),
+                None => format!("{} takes it, in {function}", work.words()),
+            };
+        }
+        if let Some(title) = waste {
+            let mut letters = title.chars();
+            let first: String = letters.next().into_iter().flat_map(char::to_lowercase).collect();
+            return format!("{place} {first}{}{}", letters.as_str(), self.callee());
+        }
+        let callee = self.callee();
+        match topic {
+            Topic::Slower if callee.is_empty() => format!("{place} does more work"),
+            Topic::Slower => format!("{place} spends it{callee}"),
+            Topic::Leak if self.cost_unit != BYTES => format!("they stay in {place}"),
+            Topic::Leak | Topic::Allocations => format!("{place} allocates it{callee}"),
+            Topic::Lock | Topic::Waiting => format!("{place} waits{callee}"),
+        }
+    }
+
+    /// Returns the library code below the place, such as ` in xml.Encode`. It can be empty.
+    fn callee(&self) -> String {
+        let function = &self.function;
+        match (&self.caller, self.call.as_ref().filter(|call| *call != function)) {
+            (Some(_), Some(call)) => format!(" in {function}, through {call}"),
+            (Some(_), None) => format!(" in {function}"),
+            (None, Some(call)) => format!(" in {call}"),
+            (None, None) => String::new(),
+        }
+    }
+
+    fn find_headline(&self, size: &Size) -> String {
+        let mut headline = self.service.clone();
+        if let Some(workload) = self.distinct_workload() {
+            headline += &format!(" (workload {workload})");
+        }
+        if let Some(container) = self.container.as_ref().filter(|name| !name.is_empty()) {
+            headline += &format!(" (container {container})");
+        }
+        let has_ended = self.ended_ms.is_some();
+        let (verb, rest) = match size.text.split_once(' ') {
+            Some(("grows", rest)) => (if has_ended { "grew" } else { "grows" }, rest),
+            Some(("waits", rest)) => (if has_ended { "waited" } else { "waits" }, rest),
+            _ => (if has_ended { "needed" } else { "needs" }, &*size.text),
+        };
+        headline += &format!(" {verb} {rest}");
+        if let Some(version) = &self.version {
+            headline += &format!(" {} {version}", if has_ended { "with" } else { "since" });
+        }
+        if self.is_gradual {
+            headline += " after a slow rise";
+        }
+        if self.instances.affected < self.instances.total {
+            headline += &format!(", in {} of {} instances", self.instances.affected, self.instances.total);
+        }
+        headline
+    }
+
+    fn confinement(&self) -> String {
+        let endpoint = self.endpoint.iter().map(|name| format!(", only in {name}"));
+        let label = self.label.iter().map(|label| format!(", only for {}={}", label.name, label.value));
+        let instances = (!self.instance_names.is_empty()).then(|| format!(", on {}", self.instance_names.join(", ")));
+        endpoint.chain(label).chain(instances).collect()
+    }
+
+    fn cost_and_time(&self) -> String {
+        let mut text = match self.waiting {
+            Some(_) => format!("{} more a minute in all", time_in_a_minute(self.cost)),
+            None => format!("{} more in all", self.amount(self.cost)),
+        };
+        for RuntimeEffect { work, cost } in &self.effects {
+            text += &format!(", and {} for {}", self.amount(*cost), work.words());
+        }
+        match self.ended_ms {
+            Some(ended_ms) => format!("{text}, from {} to {} UTC", time(self.since_ms), time(ended_ms)),
+            None => format!("{text}, since {} UTC", time(self.since_ms)),
+        }
+    }
+}
+
+/// Formats the time that a mean number of threads waits in a minute.
+fn time_in_a_minute(threads: f64) -> String {
+    Measure::Time(1.0).show_mean(threads * 60.0)
+}
+
+fn time(ms: i64) -> String {
+    DateTime::from_timestamp_millis(ms).unwrap_or_default().format("%Y-%m-%d %H:%M").to_string()
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_model::frame::RuntimeWork;
+
+    use super::*;
+    use crate::regressions::{ConfiningLabel, InstanceCount, SourcePosition};
+
+    fn slower() -> Regression {
+        Regression {
+            service: "checkout".into(),
+            profile_type: "process_cpu:cpu:nanoseconds:cpu:nanoseconds".into(),
+            function: "xml.Encode".into(),
+            caller: Some("main.save".into()),
+            version: Some("1.8.2".into()),
+            since_ms: 1_795_010_700_000,
+            cost: 3.2,
+            cost_unit: CORES.into(),
+            instances: InstanceCount { affected: 40, total: 40 },
+            ..Regression::default()
+        }
+    }
+
+    fn in_words(mut regression: Regression, waste: Option<&str>) -> Regression {
+        regression.put_into_words(0.093, waste);
+        regression
+    }
+
+    #[test]
+    fn a_sentence_has_one_size_the_cause_the_line_and_the_labels() {
+        let found = Regression {
+            source: Some(SourcePosition { file: "/app/store/save.go".into(), line: 50 }),
+            endpoint: Some("/cart".into()),
+            label: Some(ConfiningLabel { name: "tenant".into(), value: "acme".into() }),
+            effects: vec![RuntimeEffect { work: RuntimeWork::GarbageCollection, cost: 0.5 }],
+            ..slower()
+        };
+        assert_eq!(
+            in_words(found, None).summary,
+            "checkout needs 9.3 % more CPU since 1.8.2: main.save spends it in xml.Encode, at save.go:50, only in /cart, \
+             only for tenant=acme (3.20 cores more in all, and 0.500 cores for garbage collection, since 2026-11-18 14:05 UTC)"
+        );
+    }
+
+    #[test]
+    fn an_ended_finding_is_in_the_past_and_one_of_an_earlier_version_keeps_its_summary() {
+        let mut found = in_words(Regression { instances: InstanceCount { affected: 1, total: 6 }, ..slower() }, None);
+        found.ended_ms = Some(1_795_014_300_000);
+        found.renew_sentence();
+        assert_eq!(found.headline.unwrap(), "checkout needed 9.3 % more CPU with 1.8.2, in 1 of 6 instances");
+        assert!(found.summary.ends_with("from 2026-11-18 14:05 to 2026-11-18 15:05 UTC)"), "{}", found.summary);
+
+        let mut stored = Regression { summary: "old words".into(), ..slower() };
+        stored.renew_sentence();
+        assert_eq!(stored.summary, "old words");
+    }
+
+    #[test]
+    fn each_measure_has_a_size_in_units_that_people_say() {
+        let size = |profile_type: &str, unit: &str, regression: Regression| {
+            let found = Regression { profile_type: profile_type.into(), cost_unit: unit.into(), ..regression };
+            let found = in_words(found, None);
+            (found.topic.unwrap(), found.size.unwrap().text)
+        };
+        let leak = |growth| Regression { kind: RegressionKind::Growth, growth_per_hour: Some(growth), ..slower() };
+        let wait = |before, after| Regression { waiting: Some(Waiting { before, after }), ..slower() };
+        let found = [
+            size("memory:inuse_space:bytes:space:bytes", BYTES, leak(320.0 * 1_048_576.0)),
+            size("goroutines:goroutine:count:goroutine:count", "count", leak(1520.0)),
+            size("wall:wall:nanoseconds:wall:nanoseconds", "seconds/s", wait(0.1, 0.61)),
+            size("mutex:delay:nanoseconds:contentions:count", "seconds/s", wait(0.0, 0.219)),
+            size("memory:alloc_space:bytes:space:bytes", "bytes/s", slower()),
+        ];
+        let expected = [
+            (Topic::Leak, "grows by 320 MiB an hour"),
+            (Topic::Leak, "grows by 1520 goroutines an hour"),
+            (Topic::Waiting, "waits 6 times as long"),
+            (Topic::Lock, "waits 13.1 s more a minute for a lock"),
+            (Topic::Allocations, "9.3 % more allocated memory"),
+        ];
+        assert_eq!(found, expected.map(|(topic, text)| (topic, text.to_owned())));
+    }
+
+    #[test]
+    fn a_cause_names_the_waste_the_allocations_or_the_doubt_about_a_canary() {
+        let cause = |regression, waste| in_words(regression, waste).cause.unwrap();
+        assert_eq!(cause(slower(), Some("Logs heavily")), "main.save logs heavily in xml.Encode");
+        let work = Some(RuntimeWork::GarbageCollection);
+        assert_eq!(
+            cause(Regression { runtime_work: work, allocations: Some(0.3), ..slower() }, None),
+            "main.save allocates more in xml.Encode, which causes garbage collection"
+        );
+        assert!(cause(Regression { function: ALL_FUNCTIONS.into(), ..slower() }, None).ends_with("more load"));
+    }
+}
