@@ -1,7 +1,7 @@
 //! Tests the output and the exit codes of `flamectl` with the real server.
 
 use std::io::Write;
-use std::process::Stdio;
+use std::process::{Output, Stdio};
 
 use flamestore_tests::Server;
 use flamestore_tests::programs::{built, isolated};
@@ -18,6 +18,7 @@ pub(crate) mod fake;
 mod fleet;
 mod generated;
 mod lines;
+mod local;
 pub(crate) mod login;
 mod push;
 mod quantities;
@@ -37,6 +38,10 @@ pub(crate) struct Ran {
 }
 
 impl Ran {
+    fn of(ended: Output) -> Ran {
+        Ran { code: ended.status.code(), out: ended.stdout, err: String::from_utf8_lossy(&ended.stderr).into_owned() }
+    }
+
     /// Returns the standard output. Panics if the command failed.
     #[track_caller]
     pub(crate) fn text(&self) -> &str {
@@ -77,8 +82,7 @@ pub(crate) fn run_at(url: &str, args: &[&str], input: &[u8]) -> Ran {
     // The command may have exited without reading its input.
     let _ = stdin.write_all(input);
     drop(stdin);
-    let done = child.wait_with_output().expect("the status of the process");
-    Ran { code: done.status.code(), out: done.stdout, err: String::from_utf8_lossy(&done.stderr).into_owned() }
+    Ran::of(child.wait_with_output().expect("the status of the process"))
 }
 
 pub(crate) fn run(server: &Server, args: &[&str]) -> Ran {

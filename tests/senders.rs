@@ -7,6 +7,7 @@ use self::folder::Folder;
 use self::pages::Pages;
 
 mod advice;
+mod as_files;
 mod dashboard;
 mod folder;
 mod instances;

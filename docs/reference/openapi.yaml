@@ -190,6 +190,7 @@ paths:
         - { $ref: "#/components/parameters/from" }
         - { $ref: "#/components/parameters/until" }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
+        - { name: whole, in: query, schema: { type: boolean, default: false }, description: "Judges the profiles of a service together, however few they are, as for a file. Work of its start then counts too." }
       responses:
         "200":
           description: The items in `advice`, the most expensive first, each with `service`, `rule`, `function`, `caller` and its `cost` in cores.

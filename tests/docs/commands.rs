@@ -14,7 +14,8 @@ const LIMIT: Duration = Duration::from_secs(300);
 /// Prefixes of the commands to run.
 const PROGRAMS: [&str; 4] = ["curl ", "flamectl ", "printf ", "export "];
 /// Commands that contain one of these texts are skipped, because they need other programs or services.
-const SKIPPED: [&str; 7] = ["flamectl record ", "cargo ", "go tool ", "perf script", "py-spy ", "=s3 ", "docker "];
+const SKIPPED: [&str; 8] =
+    ["flamectl record ", "flamectl open ", "cargo ", "go tool ", "perf script", "py-spy ", "=s3 ", "docker "];
 
 /// A CPU profile of V8.
 const CPU_PROFILE: &str = r#"{"nodes":[
@@ -118,6 +119,7 @@ fn documented_commands_succeed() {
         ("01KAJ939G0V1D0K20BV89T4VFT", &block),
         ("remove-tenant team-a", "remove-tenant anonymous"),
         ("flamectl watch", "flamectl watch --count 1"),
+        ("$GITHUB_STEP_SUMMARY", "summary.md"),
     ];
     let programs = built("flamectl").parent().expect("a folder").display().to_string();
     let path = format!("{programs}:{}", std::env::var("PATH").unwrap_or_default());
@@ -127,7 +129,7 @@ fn documented_commands_succeed() {
         bash.env("PATH", &path).env("FLAMESTORE_URL", format!("http://{address}"));
         run(&mut bash, LIMIT)
     };
-    shell("flamectl query checkout -o pprof --file cpu.pb.gz");
+    shell("flamectl query checkout --file cpu.pb.gz && cp cpu.pb.gz before.pb.gz && cp cpu.pb.gz after.pb.gz");
     shell("flamectl query checkout --type alloc_space -o pprof --file heap.pb.gz");
 
     let mut ran = 0;

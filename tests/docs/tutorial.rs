@@ -7,7 +7,7 @@ use std::process::Command;
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use flamestore_tests::programs::built;
+use flamestore_tests::programs::{binary, built};
 use flamestore_tests::run::run;
 use flamestore_tests::{Server, tools};
 use regex::Regex;
@@ -55,17 +55,19 @@ fn steps(page: &str) -> Vec<Step> {
     steps
 }
 
-/// The shell of a reader, with a server of its own.
+/// The shell of a reader.
 struct Terminal {
-    server: Server,
+    /// Stands for `localhost:4040`.
+    address: String,
     folder: PathBuf,
     path: String,
 }
 
 impl Terminal {
-    fn open(folder: &Path, server_flags: &[&str]) -> Terminal {
+    fn open(folder: &Path, server: Option<&Server>) -> Terminal {
+        binary();
         let mut terminal = Terminal {
-            server: Server::start(server_flags),
+            address: server.map_or("127.0.0.1:1".to_owned(), |server| server.http().to_string()),
             folder: folder.canonicalize().unwrap(),
             path: std::env::var("PATH").unwrap_or_default(),
         };
@@ -86,14 +88,14 @@ impl Terminal {
 
     /// Runs a command, which must succeed. Returns its output and errors, with the address and folder of the pages.
     fn run(&self, command: &str) -> String {
-        let address = self.server.http().to_string();
-        let script = format!("exec 2>&1\n{}", command.replace("localhost:4040", &address));
+        let address = &self.address;
+        let script = format!("exec 2>&1\n{}", command.replace("localhost:4040", address));
         let mut bash = Command::new("bash");
         bash.args(["-o", "pipefail", "-c", &script]).current_dir(&self.folder);
         bash.env("PATH", &self.path).env("FLAMESTORE_URL", format!("http://{address}"));
         let printed = run(&mut bash, LIMIT);
         println!("$ {command}\n{printed}");
-        printed.replace(&address, "127.0.0.1:4040").replace(self.folder.to_str().unwrap(), "/tmp/shop")
+        printed.replace(address, "127.0.0.1:4040").replace(self.folder.to_str().unwrap(), "/tmp/shop")
     }
 }
 
@@ -146,14 +148,16 @@ fn the_tutorial_finds_the_slower_function_and_fails_the_build() {
     }
     let folder = tempfile::tempdir().unwrap();
     fs::copy(root().join("docs/using/shop.py"), folder.path().join("shop.py")).unwrap();
-    check_recordings("docs/using/tutorial.md", &Terminal::open(folder.path(), &[]).with_python());
+    check_recordings("docs/using/tutorial.md", &Terminal::open(folder.path(), None).with_python());
 }
 
 #[test]
 #[ignore = "measures py-spy"]
 fn the_steps_of_the_readme_show_the_functions_of_a_program() {
     if has_py_spy() {
-        check_recordings("README.md", &Terminal::open(&root(), &[]).with_python());
+        let folder = tempfile::tempdir().unwrap();
+        std::os::unix::fs::symlink(root().join("docs"), folder.path().join("docs")).unwrap();
+        check_recordings("README.md", &Terminal::open(folder.path(), None).with_python());
     }
 }
 
@@ -168,7 +172,8 @@ fn the_example_queries_print_what_the_page_shows() {
     let text = read(PAGE);
     assert!(text.contains(FLAG), "{PAGE} starts the server with other flags");
     let folder = tempfile::tempdir().unwrap();
-    let terminal = Terminal::open(folder.path(), &[FLAG]);
+    let server = Server::start(&[FLAG]);
+    let terminal = Terminal::open(folder.path(), Some(&server));
 
     let without_times = |line: &str| TIME.replace_all(line.trim_end(), "TIME").into_owned();
     for step in steps(PAGE) {

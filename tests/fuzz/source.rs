@@ -52,6 +52,7 @@ pub(crate) fn search(bytes: &[u8]) {
         ..Wanted::default()
     };
     let sources = Sources::new(SourceSettings {
+        local_dir: None,
         api_urls: HashMap::new(),
         debuginfod_urls: Vec::new(),
         max_file_bytes: 1 << 20,

@@ -208,6 +208,25 @@ fn pprof() -> Vec<u8> {
 }
 
 #[test]
+fn a_recording_without_a_server_is_saved_and_summed_up() {
+    let dir = tempdir().unwrap();
+    let scrapes = AtomicU32::new(0);
+    let service = serve(move |_| match scrapes.fetch_add(1, Relaxed) {
+        0 | 1 => answer("200 OK", &pprof()),
+        _ => answer("503 Service Unavailable", b"busy"),
+    });
+    let mut running = Running::start(&mut record(&dir, &["--timeout=1s", "--type=cpu", "--interval=1s", &service]));
+    running.wait_for_error("503 Service Unavailable");
+    signal(running.pid(), "TERM");
+    assert_eq!(running.wait().code(), Some(4), "{}", running.errors());
+    let errors = running.errors();
+    let (_, file) = errors.lines().find_map(|line| line.split_once("flamectl open ")).expect("the command");
+    std::fs::rename(dir.path().join(file), dir.path().join("out")).unwrap();
+    assert_eq!(written(&dir), (14, "work".to_owned()));
+    assert!(errors.lines().any(|line| line.contains("100") && line.ends_with("work")), "{errors}");
+}
+
+#[test]
 fn a_push_whose_answer_was_lost_counts_once() {
     let dir = tempdir().unwrap();
     let server = Server::start(&[]);

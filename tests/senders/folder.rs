@@ -88,6 +88,10 @@ impl Folder {
         Folder { name, ..folder }
     }
 
+    pub(super) fn path_of(&self, file: &str) -> PathBuf {
+        root().join(&self.name).join(file)
+    }
+
     pub(super) fn file(&self, file: &str) -> Vec<u8> {
         read_file(&self.name, file)
     }

@@ -9,6 +9,7 @@ use flamestore_report::advice::AdviceReport;
 use crate::client::Client;
 use crate::columns::{Lines, plain};
 use crate::failure::{Exit, Failure};
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::selector;
@@ -20,8 +21,9 @@ use crate::top::{Form, fetch, text_query};
 ///
 /// It needs no baseline. Without a selector, it covers all services. Needs a Flamestore server.
 #[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  flamectl advice --from now-24h\n  flamectl advice cpu.pb.gz")]
 pub(crate) struct Advice {
-    #[arg(help = selector::HELP)]
+    #[arg(help = selector::help_with_file())]
     selector: Option<String>,
 
     #[command(flatten)]
@@ -34,18 +36,39 @@ pub(crate) struct Advice {
     /// Output format.
     #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
     output: Form,
+
+    #[arg(skip)]
+    is_of_file: bool,
+}
+
+impl TakesFiles for Advice {
+    fn subject(&self) -> Subject<'_> {
+        let arguments = Vec::from_iter(self.selector.as_deref());
+        Subject { arguments, profile_type: None, has_times: self.range.is_given() }
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        self.selector = Some(loaded[0].selector.clone());
+        self.range = loaded[0].range_args();
+        self.is_of_file = true;
+    }
 }
 
 pub(crate) fn run(client: &Client, args: &Advice, color: ColorChoice) -> Result<Exit, Failure> {
     let wanted = selector::read(args.selector.as_deref(), None)?;
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
-    let query = text_query(wanted, range).append_pair("limit", &args.limit.to_string()).finish();
+    let query = text_query(wanted, range)
+        .append_pair("limit", &args.limit.to_string())
+        .extend_pairs(args.is_of_file.then_some(("whole", "true")))
+        .finish();
+    // A private server has ended before anybody could follow a link.
+    let url = (!args.is_of_file).then(|| client.url());
     let (response, report): (_, AdviceReport) = fetch(client, &format!("/api/v1/advice?{query}"))?;
     let mut out = Output::open(None)?;
     match args.output {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.services == 0 => {}
-        Form::Table => write(&mut out, &report, client.url(), Paint::for_stdout(color))?,
+        Form::Table => write(&mut out, &report, url, Paint::for_stdout(color))?,
     }
     out.finish()?;
     if report.services == 0 {
@@ -54,7 +77,7 @@ pub(crate) fn run(client: &Client, args: &Advice, color: ColorChoice) -> Result<
     Ok(Exit::Done)
 }
 
-fn write(out: &mut impl Write, report: &AdviceReport, url: &str, paint: Paint) -> io::Result<()> {
+fn write(out: &mut impl Write, report: &AdviceReport, url: Option<&str>, paint: Paint) -> io::Result<()> {
     let titles = AdviceReport::COLUMNS.map(str::to_uppercase);
     let lines = Lines::of(titles.each_ref().map(String::as_str), &report.cells());
     if report.advice.is_empty() {
@@ -63,10 +86,12 @@ fn write(out: &mut impl Write, report: &AdviceReport, url: &str, paint: Paint) -
         writeln!(out, "{}", paint.head(&lines.head))?;
     }
     for (item, line) in report.advice.iter().zip(&lines.rows) {
-        let server = if item.link.starts_with('/') { url } else { "" };
         writeln!(out, "{line}")?;
         writeln!(out, "{}", plain(&format!("  {}. {}", item.title, item.remedy)))?;
-        writeln!(out, "{}", paint.faint(&plain(&format!("  {server}{}", item.link))))?;
+        if let Some(url) = url {
+            let server = if item.link.starts_with('/') { url } else { "" };
+            writeln!(out, "{}", paint.faint(&plain(&format!("  {server}{}", item.link))))?;
+        }
     }
     if report.matched > report.advice.len() {
         writeln!(

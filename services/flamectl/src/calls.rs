@@ -12,6 +12,7 @@ use crate::client::Client;
 use crate::columns::{self, plain};
 use crate::failure::{Exit, Failure};
 use crate::function_args::FunctionArgs;
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::query;
@@ -21,6 +22,7 @@ use crate::sample_filter::SampleFilter;
 ///
 /// Shares are those of the function. A recursive stack counts once for each call. Needs a Flamestore server.
 #[derive(Debug, Args)]
+#[command(after_help = "Example:\n  flamectl calls checkout json.Marshal")]
 pub(crate) struct Calls {
     #[command(flatten)]
     subject: FunctionArgs,
@@ -31,6 +33,16 @@ pub(crate) struct Calls {
     /// Show the sums of the profiles instead of rates and gauges.
     #[arg(long)]
     sums: bool,
+}
+
+impl TakesFiles for Calls {
+    fn subject(&self) -> Subject<'_> {
+        self.subject.subject()
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        self.subject.select(loaded);
+    }
 }
 
 pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {

@@ -7,14 +7,15 @@ use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
     advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login, man,
-    pgo, push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
+    open, pgo, push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
 };
 
-/// Push, query and compare profiles.
+/// Record, open, push, query and compare profiles.
 ///
 /// Works with any server that has the API of Grafana Pyroscope.
 #[derive(Debug, Parser)]
 #[command(name = "flamectl", version, after_help = crate::reference::exit_codes(), max_term_width = 110)]
+#[command(help_template = crate::help::template())]
 pub(crate) struct Cli {
     #[command(flatten)]
     pub(crate) connection: Connection,
@@ -68,6 +69,10 @@ pub(crate) struct Connection {
     /// Timeout of a request: `500ms`, `30s`, `5m`.
     #[arg(long, global = true, default_value = "1m", value_name = "DURATION", value_parser = times::parse_duration)]
     pub(crate) timeout: Duration,
+
+    /// flamectl has started the server itself.
+    #[arg(skip)]
+    pub(crate) is_private: bool,
 }
 
 #[derive(Debug, Subcommand)]
@@ -75,6 +80,7 @@ pub(crate) enum Command {
     Record(record::Record),
     #[command(hide = true)]
     RecordExec(record::Exec),
+    Open(open::Open),
     Push(push::Push),
     Query(query::Query),
     Top(top::Top),

@@ -148,6 +148,7 @@ impl Client {
             .max_redirects(0)
             .max_redirects_will_error(false)
             .user_agent(concat!("flamectl/", env!("CARGO_PKG_VERSION")));
+        let config = if connection.is_private { config.proxy(None) } else { config };
         let agent = transport::agent(config.build(), tls);
         let rng = SeededRng::from_system();
         Client { agent, url, headers, login, rng, completeness: RefCell::default() }

@@ -1,6 +1,7 @@
 //! `flamectl debuginfo`: manages the files from which the server names native code.
 
 mod companions;
+mod local;
 mod missing;
 mod stored;
 mod upload;
@@ -9,6 +10,8 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
+
+pub(crate) use local::{UnnamedBinary, unnamed_binaries, upload_local};
 
 const SERVICE: &str = "debuginfo.v1alpha1.DebuginfoService";
 

@@ -11,7 +11,9 @@ use flamestore_report::Warning;
 
 use crate::answer::Functions;
 use crate::client::Client;
+use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
@@ -23,6 +25,7 @@ mod changes;
 mod condition;
 mod explained;
 mod json;
+mod markdown;
 mod sums;
 mod table;
 mod verdict;
@@ -30,18 +33,22 @@ mod verdict;
 use changes::Changes;
 use condition::Condition;
 
-/// Compare two selections, or a selection with its past.
+const EXAMPLES: &str = "Examples:
+  flamectl diff checkout --offset 7d
+  flamectl diff before.pb.gz after.pb.gz --fail-if 'regression>5%' -o markdown";
+
+/// Compare two selections, two files, or a selection with its past.
 ///
 /// LEFT is the baseline. RIGHT is compared with it, and defaults to the same selector. Alternatively, LEFT contains both, as
 /// in 'checkout vs {service="checkout",version="1.5"}'. The selectors or the time ranges must differ (--offset, or
 /// --left-from and --left-until). If the sides differ only in time, the earlier one is the baseline.
 #[derive(Debug, Args)]
-#[command(after_long_help = condition::HELP)]
+#[command(after_help = EXAMPLES, after_long_help = format!("{EXAMPLES}\n\n{}", condition::HELP))]
 pub(crate) struct Diff {
-    /// Selector of the baseline as for `query`, or `LEFT vs RIGHT`.
+    /// Selector or file of the baseline as for `query`, or `LEFT vs RIGHT`.
     left: String,
 
-    /// Selector to compare with the baseline. Default: LEFT.
+    /// Selector or file to compare with the baseline. Default: LEFT.
     right: Option<String>,
 
     #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
@@ -76,9 +83,9 @@ pub(crate) struct Diff {
     #[arg(long, value_name = "CONDITION", value_parser = Condition::parse)]
     fail_if: Vec<Condition>,
 
-    /// Output format.
-    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
-    output: Form,
+    /// Output format. Default: that of the ending of --file, or else table.
+    #[arg(long, short, value_enum, value_name = "FORM")]
+    output: Option<Form>,
 
     /// Rows of the table, with the largest changes first. 0 shows all functions.
     #[arg(long, value_name = "ROWS", default_value_t = 30)]
@@ -98,6 +105,8 @@ enum Form {
     Sums,
     /// Both for scripts, with the result of each condition.
     Json,
+    /// The result, the ten largest causes and the conditions, for a pull request or the summary of a job.
+    Markdown,
 }
 
 /// The functions of both sides, and their changes.
@@ -120,6 +129,7 @@ impl Compared {
 }
 
 pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Exit, Failure> {
+    let form = args.form()?;
     let (wanted_left, mut wanted_right) = args.sides()?;
     // If only one side has a profile type, it applies to both.
     wanted_right.type_word = wanted_right.type_word.or_else(|| wanted_left.type_word.clone());
@@ -127,7 +137,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     let left = left.back_by(wanted_left.back);
     let right = right.back_by(wanted_right.back);
     if (&wanted_left.labels, left) == (&wanted_right.labels, right) {
-        return Err(Failure::usage("both sides are the same: name a second selector, or give --offset or --left-from"));
+        return Err(Failure::usage(
+            "both sides are the same: name a second selector or file, or give --offset or --left-from",
+        ));
     }
     let mut out = Output::open_painted(args.file.as_deref())?;
     let mut right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
@@ -151,7 +163,8 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         report => report,
     };
     // The requests for sums also report an empty side or an invalid query.
-    let needs_sums = report.is_err() || args.output != Form::Table || args.fail_if.iter().any(Condition::compares_sums);
+    let needs_sums =
+        report.is_err() || matches!(form, Form::Sums | Form::Json) || args.fail_if.iter().any(Condition::compares_sums);
     let compared = if needs_sums {
         let sums =
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
@@ -169,20 +182,24 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
             args.warn_of_unequal_sums()
         }
-        Err(failure) if args.output != Form::Sums => {
+        Err(failure) if matches!(form, Form::Table | Form::Json) => {
             eprintln!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
         }
         _ => {}
     }
     let paint = if args.file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
-    match (args.output, &report) {
+    match (form, &report) {
         (Form::Json, report) => json::write(&mut out, &compared, report.as_ref().ok(), &verdicts, is_swapped)?,
         (Form::Table, Ok(report)) => {
             table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
         }
+        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right.profile_type, report, &verdicts)?,
+        (Form::Markdown, Err(failure)) => {
+            return Err(Failure::new(failure.exit, format!("-o markdown needs /api/v1/compare: {failure}")));
+        }
         (Form::Table | Form::Sums, _) => sums::write(&mut out, &compared, args.limit, paint)?,
     }
-    if args.output != Form::Json {
+    if matches!(form, Form::Table | Form::Sums) {
         verdict::write(&mut out, &verdicts, paint)?;
     }
     out.finish()?;
@@ -208,7 +225,38 @@ fn is_same_but_earlier(side: &Selection, other: &Selection) -> bool {
         && selectors.is_some_and(|(own, others)| own.has_conditions_of(&others))
 }
 
+impl TakesFiles for Diff {
+    fn subject(&self) -> Subject<'_> {
+        let of_sides = [&self.left_from, &self.left_until, &self.right_from, &self.right_until];
+        Subject {
+            arguments: [&self.left].into_iter().chain(&self.right).map(String::as_str).collect(),
+            profile_type: self.profile_type.as_deref(),
+            has_times: self.range.is_given() || self.offset.is_some() || of_sides.iter().any(|time| time.is_some()),
+        }
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        let (before, after) = (&loaded[0], &loaded[loaded.len() - 1]);
+        self.left.clone_from(&before.selector);
+        self.right = Some(after.selector.clone());
+        self.range = after.range_args();
+        let RangeArgs { from, until } = before.range_args();
+        self.left_from = Some(from);
+        self.left_until = Some(until);
+    }
+}
+
 impl Diff {
+    fn form(&self) -> Result<Form, Failure> {
+        let (None, Some(path)) = (self.output, &self.file) else { return Ok(self.output.unwrap_or(Form::Table)) };
+        match Ending::of(path) {
+            None => Ok(Form::Table),
+            Some(Ending::Json) => Ok(Form::Json),
+            Some(Ending::Markdown) => Ok(Form::Markdown),
+            Some(_) => Err(ending::unsupported(path, ".txt, .md or .json")),
+        }
+    }
+
     /// Names the conditions and the output that compare sums of sides that were not profiled equally long.
     fn warn_of_unequal_sums(&self) {
         const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
@@ -218,7 +266,7 @@ impl Diff {
                  use 'regression>5%', 'cost>5%' or shares (pp)"
             );
         }
-        if self.output == Form::Sums {
+        if self.output == Some(Form::Sums) {
             eprintln!("flamectl: warning: -o sums {WHY}");
         }
     }

@@ -5,13 +5,14 @@ use clap::Args;
 use flamestore_model::MillisRange;
 
 use crate::failure::Failure;
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::profile_type;
 use crate::selector::{self, Wanted};
 use crate::times::{self, RangeArgs};
 
 #[derive(Debug, Args)]
 pub(crate) struct FunctionArgs {
-    #[arg(help = "Service name, or labels such as {service_name=\"checkout\",version=\"1.5\"}")]
+    #[arg(help = "Service name, labels such as {service_name=\"checkout\",version=\"1.5\"}, or a file")]
     selector: String,
 
     /// Name of the function, or a part of it that only one function has.
@@ -29,5 +30,17 @@ impl FunctionArgs {
         let wanted = selector::read(Some(&self.selector), self.profile_type.as_deref())?;
         let range = self.range.read(times::now_nanos())?.back_by(wanted.back);
         Ok((wanted, range))
+    }
+}
+
+impl TakesFiles for FunctionArgs {
+    fn subject(&self) -> Subject<'_> {
+        let arguments = vec![&*self.selector];
+        Subject { arguments, profile_type: self.profile_type.as_deref(), has_times: self.range.is_given() }
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        self.selector.clone_from(&loaded[0].selector);
+        self.range = loaded[0].range_args();
     }
 }

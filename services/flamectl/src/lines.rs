@@ -1,6 +1,5 @@
 //! `flamectl lines`: shows the cost of each line of a function, with the source text from the server or a local checkout.
 
-mod checkout;
 mod listing;
 mod revision;
 mod served;
@@ -17,6 +16,7 @@ use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::function_args::FunctionArgs;
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
@@ -34,6 +34,7 @@ const PATH: &str = "/api/v1/lines";
 /// revision if the server may read the repository. Otherwise it comes from a local checkout; a warning says if that has
 /// another revision than the label service_git_ref. Needs a Flamestore server.
 #[derive(Debug, Args)]
+#[command(after_help = "Example:\n  flamectl lines cpu.pb.gz main.price")]
 pub(crate) struct Lines {
     #[command(flatten)]
     subject: FunctionArgs,
@@ -120,6 +121,16 @@ struct SourceLine {
     #[serde(rename = "self")]
     own: i64,
     total: i64,
+}
+
+impl TakesFiles for Lines {
+    fn subject(&self) -> Subject<'_> {
+        self.subject.subject()
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        self.subject.select(loaded);
+    }
 }
 
 pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<Exit, Failure> {

@@ -58,7 +58,7 @@ pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
 
     let verifier = new_token().map_err(Failure::usage)?;
     let link = format!("{url}/?flamectl={}", token_sha256(&verifier));
-    let code = match browser::opener() {
+    let code = match crate::browser::opener() {
         Some(opener) if !args.no_browser => browser::fetch_code(&opener, &link)?,
         _ => ask_for_code(&link)?,
     };

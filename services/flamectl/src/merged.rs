@@ -3,6 +3,7 @@
 use std::io::{Cursor, Read};
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
+use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::Measure;
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::{MillisRange, ProfileType, Selector};
@@ -262,15 +263,34 @@ fn table_of(wire: wire::FunctionTable) -> FunctionTable {
 
 /// Merges the stacks of a pprof by function name. The pprof must have one sample type.
 fn tree_of(pprof: &[u8]) -> Result<Tree, Failure> {
-    let mut merger = TreeMerger::default();
     if pprof.is_empty() {
-        return Ok(merger.finish());
+        return Ok(TreeMerger::default().finish());
     }
-    let profile = flamestore_pprof::decode(pprof, 0).map_err(Failure::bad_answer)?;
+    Ok(tree_of_column(&flamestore_pprof::decode(pprof, 0).map_err(Failure::bad_answer)?, 0))
+}
+
+/// Like [`tree_of`], for the most useful of several sample types. `name` is the first part of their profile types.
+pub(crate) fn most_useful_stacks(name: &str, pprof: &[u8]) -> Result<(ProfileType, Tree), Failure> {
+    let profile = flamestore_pprof::decode(pprof, 0).map_err(Failure::usage)?;
+    let text = |text| profile.str(text).to_owned();
+    let types = Vec::from_iter(profile.sample_types.iter().map(|of_samples| ProfileType {
+        name: name.to_owned(),
+        sample_type: text(of_samples.kind),
+        sample_unit: text(of_samples.unit),
+        period_type: text(profile.period_type.kind),
+        period_unit: text(profile.period_type.unit),
+    }));
+    let best = most_useful(&types);
+    let column = types.iter().position(|one| Some(one) == best).unwrap_or(0);
+    Ok((types.get(column).cloned().unwrap_or_default(), tree_of_column(&profile, column)))
+}
+
+fn tree_of_column(profile: &Profile, column: usize) -> Tree {
+    let mut merger = TreeMerger::default();
     // The functions of each location, innermost first.
-    let frames: Vec<Vec<String>> = profile.locations.iter().map(|l| frames_of(&profile, l)).collect();
+    let frames: Vec<Vec<String>> = profile.locations.iter().map(|l| frames_of(profile, l)).collect();
     for (row, sample) in profile.samples.iter().enumerate() {
-        let value = profile.values_of(row).first().copied().unwrap_or(0);
+        let value = profile.values_of(row).get(column).copied().unwrap_or(0);
         if value <= 0 {
             continue;
         }
@@ -282,7 +302,7 @@ fn tree_of(pprof: &[u8]) -> Result<Tree, Failure> {
             node = merger.add_child(node, name, own);
         }
     }
-    Ok(merger.finish())
+    merger.finish()
 }
 
 /// Returns the names of the functions of a location, or its address if it has none.

@@ -8,22 +8,27 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
+use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
+use flamestore_model::{FaultId, MillisRange};
 
+use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
 use crate::output::Output;
-use crate::progress;
-use crate::times;
+use crate::{links, progress, times};
 
 mod body;
 mod convert;
 mod detect;
+mod local_file;
 mod request;
 mod send;
 mod stored;
 
 use convert::Converted;
 use detect::Choice;
+pub(crate) use local_file::{FileOptions, LocalFile};
+use request::Request;
 pub(crate) use request::parse_label;
 use send::Sender;
 use stored::Stored;
@@ -35,9 +40,10 @@ const MAX_FILE_BYTES: u64 = 1 << 30;
 
 /// Send profiles to the server.
 ///
-/// Prints a line for each file when the server has stored it on disk. If a file is rejected, the others are sent
+/// Prints a line for each file when the server has stored it on disk, and then the link to the flame graph. If a file is rejected, the others are sent
 /// nevertheless, and the exit code is that of the first rejected file.
-#[derive(Debug, Clone, Args)]
+#[derive(Debug, Clone, Default, Args)]
+#[command(after_help = "Example:\n  flamectl push cpu.pb.gz --service checkout --label version=1.5")]
 pub(crate) struct Push {
     /// Files, plain or gzipped. `-` is the standard input.
     #[arg(required = true, value_name = "FILE")]
@@ -100,15 +106,18 @@ pub(crate) struct Push {
     output: Form,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 enum Form {
     /// One line for each file.
+    #[default]
     Text,
     /// One line of JSON for each file.
     Json,
 }
 
-pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
+pub(crate) fn run(connection: &Connection, args: &Push) -> Result<Exit, Failure> {
+    let client = &Client::new(connection)?;
+    let mut starts_ms = Vec::new();
     let mut out = Output::open(None)?;
     let bar = progress::bytes(args.files.iter().map(|f| length_of(f)).sum());
     let mut first_failure = None;
@@ -116,6 +125,7 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
         bar.set_message(file.clone());
         match push_one(&Sender { client, file, retry_for: args.retry_for, bar: &bar }, args) {
             Ok(stored) => {
+                starts_ms.push(stored.start_ms);
                 let line = match args.output {
                     Form::Text => format!("{file}: {stored}"),
                     Form::Json => stored.to_json(file).to_string(),
@@ -124,6 +134,7 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
             }
             Err(failure) => {
                 let failure = if failure.exit == Exit::File { failure } else { failure.at(file) };
+                let failure = with_way_in(failure, file);
                 if failure.exit == Exit::Unreachable || args.files.len() == 1 {
                     return Err(failure);
                 }
@@ -134,7 +145,32 @@ pub(crate) fn run(client: &Client, args: &Push) -> Result<Exit, Failure> {
     }
     bar.finish_and_clear();
     out.finish()?;
+    if args.output == Form::Text && !starts_ms.is_empty() {
+        let link = link(client.url(), connection.tenant.as_deref(), args, &starts_ms);
+        // The files are stored, also if nobody reads this.
+        let _ = writeln!(io::stderr(), "flamectl: flame graph: {link}");
+    }
     Ok(first_failure.unwrap_or(Exit::Done))
+}
+
+/// The server can only name its limit and the clock of the sender.
+fn with_way_in(mut failure: Failure, file: &str) -> Failure {
+    if failure.message.contains(FaultId::ProfileTooOld.as_str()) {
+        let ways = format!("`--from now` stores it at the present time, and `flamectl open {file}` needs no server");
+        failure.message = format!("{}; {ways}", failure.message);
+    }
+    failure
+}
+
+/// Without `--service`, the link leads to the list of services.
+fn link(url: &str, tenant: Option<&str>, args: &Push, starts_ms: &[i64]) -> String {
+    let now_ms = times::now_nanos() / MILLISECOND_NANOS;
+    let first_ms = starts_ms.iter().copied().min().unwrap_or(now_ms);
+    let last_ms = starts_ms.iter().copied().max().unwrap_or(now_ms);
+    let range = MillisRange { from_ms: first_ms - HOUR_MS / 4, until_ms: last_ms + HOUR_MS / 4 };
+    let Some(service) = &args.service else { return links::to_services(url, tenant, range) };
+    let query = links::query(&links::selector(service, &args.labels).to_string(), args.profile_type.as_deref());
+    links::to_graph(url, tenant, &query, range.from_ms, Some(range.until_ms))
 }
 
 /// Sends a file. If it exceeds the limits of a profile, its lightest stacks are resampled.
@@ -153,6 +189,7 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     }
     let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
     let has_more = bytes.len() as u64 == START_BYTES;
+    let start_ms = start_nanos(&request, format, &bytes) / MILLISECOND_NANOS;
     let kept = if has_more && format == Format::PerfScript {
         let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
         sender.send_converted(Converted::of_perf(name, &request, stream, is_gzip)?)?
@@ -169,7 +206,13 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
         let why = if kept.left_out.is_empty() { "the file has no stack with a value" } else { &kept.left_out };
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
-    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), kept })
+    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), start_ms, kept })
+}
+
+/// Returns about the time at which the server stores a file. Only a pprof has a time of its own that counts.
+fn start_nanos(request: &Request, format: Format, file: &[u8]) -> i64 {
+    let own = || Some(flamestore_pprof::decode(file, START_BYTES as usize).ok()?.time_nanos).filter(|time| *time > 0);
+    request.start_nanos.or_else(|| (format == Format::Pprof).then(own)?).unwrap_or_else(times::now_nanos)
 }
 
 /// The server marks the CPU time of py-spy as approximate, if it knows the sender.

@@ -9,7 +9,9 @@ use flate2::write::GzEncoder;
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
+use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
+use crate::local::{Loaded, Subject, TakesFiles};
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
@@ -22,7 +24,7 @@ use crate::{profile_type, selector};
 
 pub(crate) mod collapsed;
 mod json;
-mod svg;
+pub(crate) mod svg;
 pub(crate) mod table;
 mod tree;
 
@@ -38,8 +40,11 @@ const EMPTY_PPROF_BYTES: usize = 5;
 /// Merges all selected profiles of the time range. Tables, trees and flame graphs show means over the time with data: a
 /// rate such as cores, or a gauge such as memory in use.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  flamectl query checkout --from now-15m\n  flamectl query cpu.pb.gz --file flame.svg"
+)]
 pub(crate) struct Query {
-    #[arg(help = selector::HELP)]
+    #[arg(help = selector::help_with_file())]
     selector: Option<String>,
 
     #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
@@ -51,9 +56,9 @@ pub(crate) struct Query {
     #[command(flatten)]
     samples: SampleFilter,
 
-    /// Output format.
-    #[arg(long, short, value_enum, value_name = "FORM", default_value = "table")]
-    output: Form,
+    /// Output format. Default: that of the ending of --file, or else table.
+    #[arg(long, short, value_enum, value_name = "FORM")]
+    output: Option<Form>,
 
     /// Rows of the table. 0 shows all functions.
     #[arg(long, value_name = "ROWS", default_value_t = 50)]
@@ -96,22 +101,53 @@ enum Form {
     Arrow,
 }
 
+impl TakesFiles for Query {
+    fn subject(&self) -> Subject<'_> {
+        let arguments = Vec::from_iter(self.selector.as_deref());
+        Subject { arguments, profile_type: self.profile_type.as_deref(), has_times: self.range.is_given() }
+    }
+
+    fn select(&mut self, loaded: &[Loaded]) {
+        self.selector = Some(loaded[0].selector.clone());
+        self.range = loaded[0].range_args();
+    }
+}
+
+impl Query {
+    fn form(&self) -> Result<Form, Failure> {
+        let (None, Some(path)) = (self.output, &self.file) else { return Ok(self.output.unwrap_or(Form::Table)) };
+        match Ending::of(path) {
+            None => Ok(Form::Table),
+            Some(Ending::Pprof) => Ok(Form::Pprof),
+            Some(Ending::Svg) => Ok(Form::Svg),
+            Some(Ending::Collapsed) => Ok(Form::Collapsed),
+            Some(Ending::Json) => Ok(Form::Json),
+            Some(Ending::Dot) => Ok(Form::Dot),
+            Some(Ending::Arrow) => Ok(Form::Arrow),
+            Some(Ending::Markdown | Ending::Foreign) => {
+                Err(ending::unsupported(path, ".txt, .svg, .pb.gz, .folded, .json, .dot or .arrow"))
+            }
+        }
+    }
+}
+
 pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<Exit, Failure> {
+    let form = args.form()?;
     let wanted = selector::read(args.selector.as_deref(), args.profile_type.as_deref())?;
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
-    if args.max_nodes.is_some() && matches!(args.output, Form::Table | Form::Json) {
+    if args.max_nodes.is_some() && matches!(form, Form::Table | Form::Json) {
         return Err(Failure::usage("table and json do not support --max-nodes: omit it, or use --limit"));
     }
-    if args.max_nodes.is_some() && args.output == Form::Arrow {
+    if args.max_nodes.is_some() && form == Form::Arrow {
         return Err(Failure::usage("arrow has all samples: omit --max-nodes"));
     }
-    if args.samples != SampleFilter::default() && args.output == Form::Arrow {
+    if args.samples != SampleFilter::default() && form == Form::Arrow {
         return Err(Failure::usage("arrow has all samples: omit --keep, --hide and --id"));
     }
     let file = args.file.as_deref();
     let paint = if file.is_some() { Paint::OFF } else { Paint::for_stdout(color) };
     // Opens the output before the query, so that errors are reported early.
-    let mut out = match args.output {
+    let mut out = match form {
         Form::Pprof => Output::open_binary(file, "a pprof")?,
         Form::Arrow => Output::open_binary(file, "an Arrow stream")?,
         Form::Table | Form::Tree => Output::open_painted(file)?,
@@ -125,7 +161,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         note_marks(stacks.quantity);
         Ok::<Stacks, Failure>(stacks)
     };
-    match args.output {
+    match form {
         Form::Pprof => pprof(client, &selection, args.max_nodes, &mut out)?,
         Form::Arrow => {
             copy(client, selection.samples(client)?, &mut out)?;

@@ -1,38 +1,37 @@
 //! `flamectl record`: profiles a command, running processes or a URL.
 
 mod command;
+mod destination;
+mod kept;
 mod sink;
 mod system;
 
-use std::collections::BTreeMap;
 use std::ffi::OsString;
 use std::io::Write;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use clap::{ArgGroup, Args};
 use flamestore_clock::{Clock, SeededRng, SystemClock};
-use flamestore_model::labels::is_legacy_name;
-use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::query_text::KEYWORDS;
-use flamestore_model::{Matcher, Selector, TenantId};
+use flamestore_model::{MillisRange, TenantId};
 use flamestore_record::{
     DEFAULT_CPU_BUDGET, Problem, ProfileKind, Reason, RecorderParts, Stat, Status, Target, TargetRecorder,
-    TargetSource, remove_node_files,
+    TargetSource, remove_node_files, script_of,
 };
 
 use crate::cli::Connection;
-use crate::client::{Client, scrape};
+use crate::client::scrape;
 use crate::columns::escaped;
 use crate::failure::{Exit, Failure};
-use crate::output::Output;
 use crate::record::command::{Launched, Signals};
+use crate::record::destination::Destination;
 use crate::{push, times};
 
 pub(crate) use command::{Exec, exec};
 
+const SCRIPT_LABEL: &str = "script";
 const POLL: Duration = Duration::from_millis(50);
 /// A command that succeeds within this time and leaves a process of its own name behind has become a daemon.
 const MAX_DAEMON_START: Duration = Duration::from_secs(5);
@@ -43,8 +42,12 @@ const HELPERS_END: Duration = Duration::from_millis(500);
 ///
 /// Uses perf for native code and Node.js, py-spy for Python, and the flight recorder for a JVM. Pushes a profile in each
 /// interval, and prints the link to the flame graph. A command keeps its input, output, signals and exit code, and its
-/// descendants are profiled with it. Other targets are recorded until Ctrl-C.
+/// descendants are profiled with it. Other targets are recorded until Ctrl-C. What cannot be delivered is saved in the
+/// current folder.
 #[derive(Debug, Args)]
+#[command(
+    after_help = "Examples:\n  flamectl record --open -- python3 shop.py\n  flamectl record --pid 4711 -o cpu.pb.gz"
+)]
 #[command(group(ArgGroup::new("target").required(true).args(["command", "pid", "process_name", "pprof_url"])))]
 pub(crate) struct Record {
     /// URL of a Go service with net/http/pprof, such as http://localhost:6060/debug/pprof.
@@ -91,26 +94,20 @@ pub(crate) struct Record {
     #[arg(long, value_name = "DURATION", value_parser = times::parse_duration)]
     duration: Option<Duration>,
 
-    /// Write one pprof file of the whole recording, and use no server.
+    /// Write the whole recording to one file, and use no server. It is a pprof, unless its name ends in .svg or .folded.
     #[arg(long, short, value_name = "FILE")]
     output: Option<PathBuf>,
+
+    /// Show the recording in the browser when it has ended, as `flamectl open` does, and use no other server.
+    #[arg(long)]
+    open: bool,
 }
 
 pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failure> {
     let mut target = target(args)?;
-    let (destination, sink) = match &args.output {
-        Some(path) => {
-            let (merged, sink) = sink::to_memory();
-            (Destination::File(Output::open(Some(path))?, path, merged), sink)
-        }
-        None => {
-            let client = Client::new(connection)?;
-            let last_exit = sink::LastExit::default();
-            let link = link(client.url(), connection, &target);
-            (Destination::Server(link, last_exit.clone()), sink::to_server(client, last_exit))
-        }
-    };
-    let (summary, sink) = sink::with_summary(sink);
+    let (destination, sink) = Destination::new(connection, args, &target)?;
+    let summary = sink::Summary::default();
+    let sink = summary.beside(sink);
     let fetch = scrape::fetcher(connection)?;
     let clock = Arc::new(SystemClock::default());
     let from_ms = clock.now_millis();
@@ -123,13 +120,18 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let parts = RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), fetch, std::env::temp_dir());
     let recorder = TargetRecorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
 
-    let mut has_link = false;
-    let mut show_link = || match &destination {
-        Destination::Server(link, _) if !has_link && recorder.status().pushed > 0 => {
-            say(&format!("recording; see {link}&from={from_ms}&until=now"));
-            has_link = true;
+    let (kept, own_summary) = (destination.kept.clone(), summary.clone());
+    recorder.keep_dropped(move |profile| {
+        own_summary.add(profile);
+        // The recorder has reported a profile that cannot be read.
+        let _ = kept.add(profile);
+    });
+
+    let mut live_link = destination.link(from_ms, None);
+    let mut show_link = || {
+        if let Some(link) = live_link.take_if(|_| recorder.status().pushed > 0) {
+            say(&format!("recording; see {link}"));
         }
-        _ => {}
     };
     let mut is_daemon = false;
     if let Some(launched) = &mut launched {
@@ -159,11 +161,13 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     }
 
     let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
-    summary.lock().unwrap_or_else(PoisonError::into_inner).lines().iter().for_each(|line| say(line));
-    let outcome = destination.finish(&status, from_ms, clock.now_millis());
-    let Some(launched) = &mut launched else { return outcome };
-    let ended = launched.wait()?;
+    summary.lines().iter().for_each(|line| say(line));
+    let range = MillisRange { from_ms, until_ms: clock.now_millis() };
+    let Some(launched) = &mut launched else { return destination.finish(&status, range) };
+    let ended = launched.wait();
     remove_node_files(Path::new("."), from_ms * 1_000_000);
+    let outcome = destination.finish(&status, range);
+    let ended = ended?;
     // A command that could not start has said so.
     let is_news = |failure: &&Failure| failure.exit != Exit::Nothing || !matches!(ended.code(), Some(126 | 127));
     outcome.as_ref().err().filter(is_news).inspect(|failure| say(&failure.message));
@@ -200,6 +204,16 @@ fn has_become_daemon(launched: &mut Launched, recorder: &TargetRecorder) -> Resu
     Ok(is_daemon)
 }
 
+/// By default, all scripts of an interpreter have its name as their service, so a label tells them apart.
+fn labels(args: &Record) -> Vec<(String, String)> {
+    let mut labels = args.labels.clone();
+    let command = Vec::from_iter(args.command.iter().map(|word| word.to_string_lossy().into_owned()));
+    if args.service.is_none() && labels.iter().all(|(name, _)| name != SCRIPT_LABEL) {
+        labels.extend(script_of(&command).map(|script| (SCRIPT_LABEL.to_owned(), script.to_owned())));
+    }
+    labels
+}
+
 /// For a command, the source is set when it has started.
 fn target(args: &Record) -> Result<Target, Failure> {
     let (source, name) = match (args.pid, &args.process_name, &args.pprof_url) {
@@ -232,7 +246,7 @@ fn target(args: &Record) -> Result<Target, Failure> {
         tenant: TenantId::anonymous(),
         source,
         kinds,
-        labels: args.labels.clone(),
+        labels: labels(args),
         interval: args.interval,
         cpu_budget: args.cpu_budget,
         cpu_duration: args.cpu_duration,
@@ -281,58 +295,6 @@ fn finish(recorder: Arc<TargetRecorder>, patience: Duration, signals: &mut Signa
         thread::sleep(POLL);
     }
     recorder.finish(Duration::ZERO)
-}
-
-enum Destination<'a> {
-    /// With the link to the flame graph.
-    Server(String, sink::LastExit),
-    File(Output, &'a Path, sink::Merged),
-}
-
-impl Destination<'_> {
-    fn finish(self, &Status { pushed, dropped, .. }: &Status, from_ms: i64, until_ms: i64) -> Result<Exit, Failure> {
-        let last_exit =
-            if let Destination::Server(_, exit) = &self { exit.lock().ok().and_then(|exit| *exit) } else { None };
-        match self {
-            _ if pushed == 0 && dropped == 0 => return Err(Failure::nothing("no samples were recorded")),
-            Destination::File(mut file, path, merged) => {
-                file.write_all(&sink::pprof(&merged)?)?;
-                file.finish()?;
-                say(&format!("wrote {}", path.display()));
-            }
-            Destination::Server(link, _) if pushed > 0 => {
-                say(&format!("flame graph: {link}&from={}&until={}", from_ms - 1000, until_ms + 1000));
-            }
-            Destination::Server(..) => {}
-        }
-        if dropped > 0 {
-            let message = format!("{dropped} of {} profiles were not stored", pushed + dropped);
-            return Err(Failure::new(last_exit.unwrap_or(Exit::Unreachable), message));
-        }
-        Ok(Exit::Done)
-    }
-}
-
-fn link(url: &str, connection: &Connection, target: &Target) -> String {
-    // Without a type, the server shows wall time if that is what the CPU profiles of the program have.
-    let kind = target.kinds.first().filter(|kind| **kind != ProfileKind::Cpu);
-    let of_type = kind.map_or(String::new(), |kind| format!("{{type={:?}}}", kind.as_str()));
-    let mut query = form_urlencoded::Serializer::new(String::new());
-    query.append_pair("query", &format!("{}{of_type}", selector_of(target)));
-    query.extend_pairs(connection.tenant.iter().map(|tenant| ("tenant", tenant)));
-    format!("{url}/explore?{}", query.finish())
-}
-
-/// The labels keep a recording apart from the one just before it, such as that of another version.
-fn selector_of(target: &Target) -> Selector {
-    // The server can rename other labels.
-    let is_plain = |name: &str| {
-        is_legacy_name(name) && !name.starts_with("__") && name != SERVICE_NAME && !KEYWORDS.contains(&name)
-    };
-    let labels = BTreeMap::from_iter(target.labels.iter().filter(|(name, _)| is_plain(name)).cloned());
-    let mut matchers = vec![Matcher::equal(SERVICE_NAME, target.service.as_str())];
-    matchers.extend(labels.iter().map(|(name, value)| Matcher::equal(name.as_str(), value.as_str())));
-    Selector { matchers }
 }
 
 /// The standard output belongs to the command. A closed standard error must not end the recording.

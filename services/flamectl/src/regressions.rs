@@ -39,6 +39,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(60);
 /// longer waiting. It reads the time before the range as the baseline.
 #[derive(Debug, Args)]
 #[command(args_conflicts_with_subcommands = true)]
+#[command(after_help = "Example:\n  flamectl regressions --from now-24h")]
 pub(crate) struct Regressions {
     #[command(subcommand)]
     action: Option<Action>,

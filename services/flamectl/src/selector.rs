@@ -12,6 +12,11 @@ pub(crate) const HELP: &str = "Service name, or labels such as {service_name=\"c
                                the profile type, as in cpu{…} or {type=\"cpu\"}, and an unquoted offset=7d, which \
                                moves the time range back. Default: all profiles";
 
+/// Help text for the commands that also take a file.
+pub(crate) fn help_with_file() -> String {
+    format!("{HELP}. A file of any format that `push` takes needs no server")
+}
+
 /// A parsed selector.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Wanted {

@@ -10,20 +10,26 @@ use prost_types::Timestamp;
 use crate::failure::Failure;
 
 const NANOS_PER_MILLI: i64 = 1_000_000;
+const DEFAULT_FROM: &str = "now-1h";
+const DEFAULT_UNTIL: &str = "now";
 
 /// `--from` and `--until`.
 #[derive(Debug, Args)]
 pub(crate) struct RangeArgs {
     /// Start of the time range: `now-1h`, yesterday, 2026-02-28T10:00:00Z, or seconds or milliseconds since the epoch.
-    #[arg(long, value_name = "TIME", default_value = "now-1h", allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", default_value = DEFAULT_FROM, allow_hyphen_values = true)]
     pub(crate) from: String,
 
     /// End of the time range.
-    #[arg(long, value_name = "TIME", default_value = "now", allow_hyphen_values = true)]
+    #[arg(long, value_name = "TIME", default_value = DEFAULT_UNTIL, allow_hyphen_values = true)]
     pub(crate) until: String,
 }
 
 impl RangeArgs {
+    pub(crate) fn is_given(&self) -> bool {
+        self.from != DEFAULT_FROM || self.until != DEFAULT_UNTIL
+    }
+
     pub(crate) fn read(&self, now_nanos: i64) -> Result<MillisRange, Failure> {
         parse_range(("--from", &self.from), ("--until", &self.until), now_nanos)
     }

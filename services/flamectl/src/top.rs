@@ -24,6 +24,7 @@ use crate::times::{self, RangeArgs};
 ///
 /// Costs are rates or gauges, such as cores and bytes. CPU time adds up over all languages. Needs a Flamestore server.
 #[derive(Debug, Args)]
+#[command(after_help = "Example:\n  flamectl top --by service --from now-7d")]
 pub(crate) struct Top {
     #[arg(help = selector::HELP)]
     selector: Option<String>,

@@ -87,6 +87,15 @@ impl Parameters {
         self.0.get(&parameter::spelling(name)).map(String::as_str).filter(|v| !v.is_empty())
     }
 
+    /// Reads a parameter that is false by default.
+    fn switch(&self, name: &str) -> Result<bool, Fault> {
+        match self.word(name).as_deref() {
+            None | Some("false") => Ok(false),
+            Some("true") => Ok(true),
+            Some(other) => Err(Fault::invalid(format!("{name} is {other:?}: use true or false"))),
+        }
+    }
+
     /// Returns a value in lower case.
     fn word(&self, name: &str) -> Option<String> {
         self.get(name).map(str::to_ascii_lowercase)

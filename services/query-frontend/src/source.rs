@@ -17,6 +17,7 @@ pub(crate) fn sources(context: &Context) -> Sources {
     Sources::new(SourceSettings {
         api_urls: section.api_urls.clone(),
         debuginfod_urls: context.config.debug_info.debuginfod_urls.iter().map(|url| url.expose().to_owned()).collect(),
+        local_dir: section.local_dir.clone(),
         max_file_bytes: section.max_file_bytes,
         cache_bytes: section.cache_bytes,
         timeout: section.timeout,

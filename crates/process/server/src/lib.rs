@@ -2,6 +2,7 @@
 //! passes the [`RoleSpec`] of each of its roles to [`main`].
 
 mod absent_writers;
+mod attached;
 mod bucket_health;
 mod context;
 mod credentials;

@@ -20,7 +20,7 @@ use crate::node::{Node, TICK};
 use crate::reload::ReloadMetrics;
 use crate::role::RoleSpec;
 use crate::trust::Trust;
-use crate::{membership, ports, reload, runtime, version};
+use crate::{attached, membership, ports, reload, runtime, version};
 
 /// Runs until a signal or a failure. A second signal aborts the shutdown; the next start then replays the log.
 pub(crate) async fn run(config: Config, roles: &[RoleSpec], clock: Arc<dyn Clock>) -> Result<(), Fault> {
@@ -76,6 +76,9 @@ async fn serve(
     let (http_tls, grpc_tls) = (trust.http.is_some(), trust.grpc.is_some());
     tracing::info!(http = %listeners.http_addr(), %grpc, http_tls, grpc_tls, "listening");
     node.warn_if_open(listeners.http_addr());
+    if context.config.server.attached {
+        attached::report(listeners.http_addr());
+    }
     for otlp in listeners.extra_addrs() {
         tracing::info!(%otlp, "listening for OTLP alone");
     }

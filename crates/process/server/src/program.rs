@@ -1,5 +1,6 @@
 //! The command line of a server program.
 
+use std::io::{self, Write};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +12,7 @@ use flamestore_model::Fault;
 use flamestore_telemetry::logging::{self, LogFormat};
 
 use crate::role::RoleSpec;
-use crate::{metrics, process, system, version};
+use crate::{attached, metrics, process, system, version};
 
 /// Stack size of threads. In unoptimised builds, the nested futures of a compaction need more than the default 2 MiB.
 /// Unused stack uses no memory.
@@ -32,10 +33,7 @@ pub fn main(roles: &[RoleSpec]) -> ExitCode {
         args.insert(0, format!("-target={}", only.role.as_str()));
     }
     let config = match load(&args, &LoadContext::of_process(version::line())) {
-        Ok(Loaded::Print(text)) => {
-            println!("{text}");
-            return ExitCode::SUCCESS;
-        }
+        Ok(Loaded::Print(text)) => return print(&(text + "\n")),
         Ok(Loaded::Run(config)) => *config,
         Err(fault) => return failed(&fault),
     };
@@ -56,6 +54,9 @@ fn serve(config: Config, roles: &[RoleSpec]) -> Result<(), Fault> {
     let _log = logging::init(&config.server.log_level, LogFormat::parse(&config.server.log_format)?, clock.clone())?;
     flamestore_telemetry::allocator::return_freed_memory(Limit::find(config.memory_limit).bytes);
     system::raise_open_file_limit();
+    if config.server.attached {
+        attached::end_with_input()?;
+    }
     #[cfg(debug_assertions)]
     let _failpoints = fail::FailScenario::setup();
     #[cfg(debug_assertions)]
@@ -99,6 +100,16 @@ fn print_reference(page: &str, roles: &[RoleSpec]) -> ExitCode {
             return ExitCode::FAILURE;
         }
     };
-    print!("{text}");
-    ExitCode::SUCCESS
+    print(&text)
+}
+
+/// A reader that closes the pipe early, as `head` does, is no failure.
+fn print(text: &str) -> ExitCode {
+    match io::stdout().write_all(text.as_bytes()) {
+        Err(error) if error.kind() != io::ErrorKind::BrokenPipe => {
+            eprintln!("flamestore: the output cannot be written: {error}");
+            ExitCode::FAILURE
+        }
+        _ => ExitCode::SUCCESS,
+    }
 }

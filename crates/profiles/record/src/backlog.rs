@@ -97,6 +97,8 @@ struct Queue {
     profiles: VecDeque<Arc<Recorded>>,
     bytes: usize,
     is_closed: bool,
+    /// Gets each profile that is given up.
+    keep_dropped: Option<Box<dyn Fn(&Recorded) + Send>>,
 }
 
 impl Queue {
@@ -107,18 +109,28 @@ impl Queue {
         })
     }
 
+    fn give_up(&mut self, at: usize) -> u64 {
+        if let (Some(keep), Some(profile)) = (&self.keep_dropped, self.profiles.get(at)) {
+            keep(profile);
+        }
+        self.remove(at)
+    }
+
     fn clear(&mut self) -> u64 {
-        self.bytes = 0;
-        self.profiles.drain(..).count() as u64
+        (0..self.profiles.len()).map(|_| self.give_up(0)).sum()
     }
 }
 
 impl Backlog {
+    pub(crate) fn keep_dropped(&self, keep: Box<dyn Fn(&Recorded) + Send>) {
+        self.queue.lock().keep_dropped = Some(keep);
+    }
+
     /// Drops the oldest waiting profiles if there is no room.
     pub(crate) fn add(&self, profile: Recorded, board: &Board) {
         let mut queue = self.queue.lock();
         while queue.bytes + profile.bytes() > MAX_BYTES && queue.profiles.len() > 1 {
-            board.count(0, queue.remove(1));
+            board.count(0, queue.give_up(1));
         }
         queue.bytes += profile.bytes();
         queue.profiles.push_back(Arc::new(profile));
@@ -138,7 +150,7 @@ impl Backlog {
                     board.count(queue.remove(0), 0);
                     pauses = PushPauses::default();
                 }
-                Err(refusal) if !refusal.is_temporary => board.count(0, queue.remove(0)),
+                Err(refusal) if !refusal.is_temporary => board.count(0, queue.give_up(0)),
                 Err(_) if queue.is_closed && attempts_left == 1 => board.count(0, queue.clear()),
                 Err(_) if queue.is_closed => {
                     attempts_left -= 1;

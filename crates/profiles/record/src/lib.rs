@@ -35,7 +35,7 @@ pub use config::read_targets;
 pub use jvm::dumped_threads;
 pub use perf::{add_with_node_options, remove_node_files, sampled_nanos};
 pub use problem::{Problem, Reason};
-pub use process::Stat;
+pub use process::{Stat, script_of};
 pub use recorder::{RecorderParts, TargetRecorder};
 pub use scrape::{Fetch, ProfileEndpoint, ScrapeMemory, ScrapeParts, ScrapeTarget, ScrapedBody, Scraper};
 pub use stacks::Stacks;

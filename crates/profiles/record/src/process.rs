@@ -241,22 +241,27 @@ pub(crate) fn file_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-fn has_name(comm: &str, arguments: &[String], name: &str) -> bool {
-    // Threads of the kernel have no arguments.
-    let Some((program, rest)) = arguments.split_first() else { return false };
+/// Returns the name of the script, the module or the archive that the command of an interpreter runs.
+pub fn script_of(arguments: &[String]) -> Option<&str> {
+    let (program, rest) = arguments.split_first()?;
+    if Runtime::of_program(file_name(program)) == Runtime::Native {
+        return None;
+    }
     let mut rest = rest.iter();
-    let mut script = None;
-    if Runtime::of_program(file_name(program)) != Runtime::Native {
-        while let Some(word) = rest.next().filter(|word| !matches!(word.as_str(), "-c" | "-e")) {
-            if OPTIONS_WITH_VALUES.contains(&word.as_str()) {
-                rest.next();
-            } else if !word.starts_with('-') {
-                script = Some(word);
-                break;
-            }
+    while let Some(word) = rest.next().filter(|word| !matches!(word.as_str(), "-c" | "-e")) {
+        if OPTIONS_WITH_VALUES.contains(&word.as_str()) {
+            rest.next();
+        } else if !word.starts_with('-') {
+            return Some(file_name(word));
         }
     }
-    let mut names = [Some(program), script].into_iter().flatten().map(|path| file_name(path));
+    None
+}
+
+fn has_name(comm: &str, arguments: &[String], name: &str) -> bool {
+    // Threads of the kernel have no arguments.
+    let Some(program) = arguments.first() else { return false };
+    let mut names = [Some(file_name(program)), script_of(arguments)].into_iter().flatten();
     let is_cut = comm.len() == MAX_COMM_BYTES && names.clone().any(|full| full.starts_with(comm));
     (comm == name && !is_cut) || names.any(|full| full == name)
 }

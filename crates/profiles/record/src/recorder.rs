@@ -129,6 +129,11 @@ impl TargetRecorder {
         Ok(TargetRecorder { recording, stop_scraper, watcher: Mutex::new(Some(watcher)) })
     }
 
+    /// From now on, `keep` gets each profile that the sink has refused for good, or that has waited too long.
+    pub fn keep_dropped(&self, keep: impl Fn(&Recorded) + Send + 'static) {
+        self.recording.backlog.keep_dropped(Box::new(keep));
+    }
+
     pub fn target(&self) -> &Target {
         &self.recording.target
     }

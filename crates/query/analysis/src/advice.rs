@@ -57,6 +57,9 @@ pub struct AdviceRequest {
     /// Has the selection and the range.
     costs: CostsRequest,
     limit: usize,
+    /// Judges the profiles of a service together, however few they are. Work of its start then counts too.
+    #[serde(default)]
+    pub is_whole: bool,
 }
 
 impl AdviceRequest {
@@ -73,7 +76,7 @@ impl AdviceRequest {
             limit: MAX_ROWS,
             ..CostsRequest::new(query, from_ms, until_ms)
         };
-        AdviceRequest { costs, limit }
+        AdviceRequest { costs, limit, is_whole: false }
     }
 
     fn costs_by(&self, by: &str) -> CostsRequest {
@@ -102,7 +105,8 @@ impl Session {
         };
         let uncounted = costs.left_out.iter().flat_map(|left_out| &left_out.services);
         report.not_judged.extend(uncounted.filter(|name| !services.contains_key(&***name)).cloned());
-        let is_short = |row: &&CostRow| row.is_short_run || costs.seconds * 1e3 < MIN_DATA_MS as f64;
+        let is_short =
+            |row: &&CostRow| !request.is_whole && (row.is_short_run || costs.seconds * 1e3 < MIN_DATA_MS as f64);
         report.not_judged.extend(costs.rows.iter().filter(is_short).map(|row| row.name.clone()));
 
         let range = self.limits.checked(from_ms, until_ms)?.and_then(|range| self.limits.moved_back(range, offset_ms));
@@ -111,7 +115,7 @@ impl Session {
         let mut reads = Vec::new();
         if let Some(range) = range {
             for service in suspects.iter().take(MAX_SUSPECTS) {
-                reads.push(self.advice_for(service, &request.costs, range).boxed());
+                reads.push(self.advice_for(service, &request, range).boxed());
             }
         }
         let mut answers = futures::stream::iter(reads).buffered(MAX_MERGES);
@@ -151,7 +155,7 @@ impl Session {
     async fn advice_for(
         &self,
         service: &CostRow,
-        request: &CostsRequest,
+        AdviceRequest { costs: request, is_whole, .. }: &AdviceRequest,
         range: TimeRange,
     ) -> Result<Option<Vec<Advice>>, Fault> {
         let selector = request.selector.clone();
@@ -167,12 +171,12 @@ impl Session {
         }
         let data = quantity_query(&wanted, readable, Some(readable), QuantityOptions::default());
         let data = finished(self.read(Query::Quantities(data)).await?).await?.total.summary;
-        let ranges = slices(&data);
+        let ranges = if *is_whole { vec![readable] } else { slices(&data) };
         let mut slices = Vec::new();
         self.each_tree(&wanted, &ranges, &service.name, Slice::of, |slice| slices.push(slice)).await?;
-        let Some(found) = lasting_waste(&slices, unit_seconds) else { return Ok(None) };
+        let Some(found) = lasting_waste(&slices, unit_seconds, *is_whole) else { return Ok(None) };
 
-        let is_sampled = readable != range || data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS;
+        let is_sampled = readable != range || (!is_whole && data.last_ms - data.first_ms > SLICES * MAX_SLICE_MS);
         let mut items = Vec::new();
         for Waste { rule, function, pattern, caller, other_callers, share } in found {
             if share * data.per_instance * unit_seconds < MIN_INSTANCE_CORES

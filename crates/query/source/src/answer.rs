@@ -27,7 +27,7 @@ pub enum SourceAnswer {
 pub struct SourceText {
     /// The path in the repository, or in the build for a file from debuginfod.
     pub path: String,
-    /// This and the next two are `None` for a file from debuginfod.
+    /// This and the next two are `None` for a file from debuginfod. A local file has only its folder here.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repository: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -43,7 +43,8 @@ impl SourceText {
     pub fn origin(&self) -> String {
         match (&self.repository, &self.commit) {
             (Some(repository), Some(commit)) => format!("{} in {repository} at {}", self.path, short(commit)),
-            _ => format!("{} from debuginfod", self.path),
+            (Some(folder), None) => format!("{} in {folder}", self.path),
+            (None, _) => format!("{} from debuginfod", self.path),
         }
     }
 }

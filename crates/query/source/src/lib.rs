@@ -1,11 +1,12 @@
 //! Finds the source text of profiled code, and builds links to it. See docs/using/lines.md.
 //!
-//! [`Sources`] checks what a tenant may read, and asks a repository and then debuginfod. In a repository, `revision`
+//! [`Sources`] checks what a tenant may read, and asks a repository, debuginfod and then a local [`Checkout`]. In a repository, `revision`
 //! resolves the revision, and chooses the file by `mappings` or by `matching` in the `tree`. `host` has the APIs of
 //! GitHub, GitLab and Gitea. The network is a parameter: see [`Web`].
 
 mod answer;
 mod cache;
+mod checkout;
 mod debuginfod;
 mod host;
 mod mappings;
@@ -21,8 +22,8 @@ mod tree;
 mod web;
 
 pub use answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
-pub use matching::{Overlap, comparable_names};
-pub use paths::{FileOrigin, is_in_foreign_folder, is_library_module};
+pub use checkout::{Checkout, ProfiledFile};
+pub use paths::{FileOrigin, is_library_module};
 pub use placement::check_placement;
 pub use repository::{Repository, RevisionLinks, hash_in_version};
 pub use sources::{SourceSettings, Sources};

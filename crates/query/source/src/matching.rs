@@ -16,7 +16,7 @@ const MAX_NAMED: usize = 3;
 const ADVICE: &str = "set the label service_root_path (`.` for the root), or map the file in .pyroscope.yaml";
 
 /// Returns the name of the file and then its folders, in a form in which equal names mean the same file.
-pub fn comparable_names(path: &str) -> Vec<String> {
+pub(crate) fn comparable_names(path: &str) -> Vec<String> {
     let comparable = |name: &str| match JVM_EXTENSIONS.iter().find_map(|extension| name.strip_suffix(extension)) {
         // Kotlin puts the functions of `Cart.kt` into the class `CartKt`.
         Some(class) => format!("{}.java", class.strip_suffix("Kt").unwrap_or(class)),
@@ -27,16 +27,16 @@ pub fn comparable_names(path: &str) -> Vec<String> {
 
 /// The common end of a path in a repository and a path in a profile.
 #[derive(Debug, Clone, Copy)]
-pub struct Overlap {
+pub(crate) struct Overlap {
     /// The number of equal names.
-    pub common: usize,
-    pub has_whole_path: bool,
-    pub has_whole_profiled: bool,
+    pub(crate) common: usize,
+    pub(crate) has_whole_path: bool,
+    pub(crate) has_whole_profiled: bool,
 }
 
 impl Overlap {
     /// `profiled` is a result of [`comparable_names`].
-    pub fn of(path: &str, profiled: &[String]) -> Overlap {
+    pub(crate) fn of(path: &str, profiled: &[String]) -> Overlap {
         let names = comparable_names(path);
         let common = names.iter().zip(profiled).take_while(|(a, b)| a == b).count();
         Overlap { common, has_whole_path: common == names.len(), has_whole_profiled: common == profiled.len() }

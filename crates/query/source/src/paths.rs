@@ -200,7 +200,7 @@ pub fn is_library_module(file: &str) -> bool {
 }
 
 /// Whether a path is in a folder of a package manager or a build tool.
-pub fn is_in_foreign_folder(path: &str) -> bool {
+pub(crate) fn is_in_foreign_folder(path: &str) -> bool {
     let has_version = |segment: &str| segment.split("@v").skip(1).any(|rest| rest.starts_with(char::is_numeric));
     path.split('/').any(|segment| is_in(FOREIGN_FOLDERS, segment) || has_version(segment))
 }

@@ -4,6 +4,7 @@
 mod tests;
 
 use std::collections::{BTreeSet, HashMap};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -17,9 +18,11 @@ use tokio::sync::Semaphore;
 
 use crate::answer::{Absence, AbsenceReason, SourceAnswer, SourceText, Wanted};
 use crate::cache::SourceCache;
+use crate::checkout::{Checkout, ProfiledFile};
 use crate::debuginfod;
 use crate::host::{HostKind, Remote, Server};
 use crate::mappings::{GitHub, Mapped};
+use crate::paths::{FileOrigin, is_library_module};
 use crate::placement::check_placement;
 use crate::repository::Repository;
 use crate::revision::{Revision, service_folder};
@@ -32,6 +35,7 @@ pub struct SourceSettings {
     /// The URLs of APIs by host, for those that are not at the usual place.
     pub api_urls: HashMap<String, String>,
     pub debuginfod_urls: Vec<String>,
+    pub local_dir: Option<PathBuf>,
     pub max_file_bytes: usize,
     pub cache_bytes: u64,
     /// The time limit of [`Sources::find`].
@@ -86,11 +90,30 @@ impl Sources {
     }
 
     async fn checked_text(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
-        let source = self.ask_all(tenants, wanted).await?;
+        let source = match (self.ask_all(tenants, wanted).await, &self.settings.local_dir) {
+            (Err(_), Some(folder)) => self.read_local(folder, &wanted.file).await?,
+            (asked, _) => asked?,
+        };
         let function = wanted.function.clone();
         let line = wanted.line;
         let checked = blocking(move || check_placement(&source.path, &source.text, &function, line).map(|()| source));
         checked.await.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
+    }
+
+    async fn read_local(&self, folder: &Path, file: &str) -> Result<SourceText, Absence> {
+        let (folder, file, max_bytes) = (folder.to_owned(), file.to_owned(), self.settings.max_file_bytes);
+        let read = blocking(move || {
+            let checkout = Checkout::scan(&folder, std::slice::from_ref(&file));
+            let external = FileOrigin { function: "", binary: "", root_path: "" }.is_external(&file);
+            let found =
+                checkout.find(ProfiledFile { file: &file, path: "", external }, external || is_library_module(&file));
+            let path = found.map_err(|why| AbsenceReason::NotFound.because(why))?;
+            let text = checkout.read(path, max_bytes);
+            let text = text.map_err(|error| AbsenceReason::Unavailable.because(format!("{path}: {error}")))?;
+            let repository = Some(folder.display().to_string());
+            Ok(SourceText { path: path.to_owned(), repository, commit: None, url: None, text })
+        });
+        read.await.map_err(|fault| AbsenceReason::Unavailable.because(fault.message))?
     }
 
     async fn ask_all(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {

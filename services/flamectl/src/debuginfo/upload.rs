@@ -98,6 +98,18 @@ pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> 
     first_failure.map_or_else(|| written.map(|()| Exit::Done), Ok)
 }
 
+/// Offers a file to the server if it exists, and has this build id and names. The server keeps the best of several.
+pub(super) fn if_of_build(client: &Client, path: &Path, build_id: &str) -> Result<(), Failure> {
+    let is_wanted =
+        |info: FileInfo| info.quality.is_some() && info.build_id.is_some_and(|id| id.to_string() == build_id);
+    if inspect(path).is_ok_and(|(_, info)| is_wanted(info)) {
+        let files = vec![path.to_owned()];
+        let args = UploadFiles { files, force: false, retry_for: Duration::from_secs(60), output: Form::Table };
+        upload(client, &args, path, &mut Companions::among(&args.files).0)?;
+    }
+    Ok(())
+}
+
 fn upload(
     client: &Client,
     args: &UploadFiles,

@@ -155,7 +155,7 @@ fn names(rows: &[&Row]) -> String {
     if rows.len() > MAX_FOLLOWERS { format!("{named} and {} more", rows.len() - MAX_FOLLOWERS) } else { named }
 }
 
-fn result(report: &Report) -> String {
+pub(super) fn result(report: &Report) -> String {
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("most functions {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
     let slower = count(RowKind::Slower);

@@ -1,28 +1,12 @@
-//! Reads a source file as lines that are safe to print.
-
-use std::fs::File;
-use std::io::{self, Read};
-use std::path::Path;
-
-use flamestore_source::{decode, with_line_feeds};
+//! Turns source text into lines that are safe to print.
 
 use crate::columns::plain;
 
-const MAX_FILE_BYTES: u64 = 16 << 20;
 /// Minified code has very long lines.
 const MAX_LINE_CHARS: usize = 200;
 const TAB: &str = "    ";
 
-pub(super) fn read(path: &Path) -> io::Result<String> {
-    let mut bytes = Vec::new();
-    File::open(path)?.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes)?;
-    if bytes.len() as u64 > MAX_FILE_BYTES {
-        return Err(io::Error::other(format!("the file is larger than {MAX_FILE_BYTES} bytes")));
-    }
-    Ok(with_line_feeds(&path.to_string_lossy(), &decode(&bytes)))
-}
-
-/// The text must have a line feed at the end of each line, as [`with_line_feeds`] and the server give it.
+/// The text must have a line feed at the end of each line, as a checkout and the server give it.
 pub(super) fn lines(text: &str) -> Vec<String> {
     let shown = |line: &str| {
         let end = line.char_indices().nth(MAX_LINE_CHARS).map(|(at, _)| at);
@@ -34,6 +18,8 @@ pub(super) fn lines(text: &str) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_source::decode;
+
     use super::*;
 
     #[test]

@@ -4,13 +4,16 @@ use std::cell::LazyCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use flamestore_source::{Absence, AbsenceReason, is_library_module, may_lack_lines};
+use flamestore_source::{
+    Absence, AbsenceReason, Checkout, ProfiledFile, check_placement, is_library_module, may_lack_lines,
+};
 
-use super::checkout::Checkout;
 use super::served::{Served, Server};
-use super::{Report, revision, source_text};
+use super::{Report, SourceFile, revision, source_text};
 use crate::client::Client;
 use crate::failure::Failure;
+
+const MAX_FILE_BYTES: usize = 16 << 20;
 
 /// The text of a file, ready to print.
 #[derive(Debug)]
@@ -64,12 +67,14 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
                 || is_library_module(&file.file)
                 || absence.as_ref().is_some_and(|absence| absence.reason == AbsenceReason::External);
             // A folder that the user has named may be that of the library.
-            let path = checkout.find(file, is_library && folder.is_none());
+            let profiled = ProfiledFile { file: &file.file, path: &file.path, external: file.external };
+            let path = checkout.find(profiled, is_library && folder.is_none());
+            let path = path.map_err(|why| format!("{why}: set --source"));
             if let Ok(path) = path {
                 local_paths.extend(Some(path).filter(|_| !file.external));
                 warnings.extend(absence.as_ref().and_then(|absence| warning(path, absence)));
             }
-            texts.push(path.and_then(|path| checkout.read(path, &report.function, file)).map_err(
+            texts.push(path.and_then(|path| read(&checkout, path, &report.function, file)).map_err(
                 |local| match absence {
                     Some(absence) => format!("{}; {local}", absence.message),
                     None => local,
@@ -83,6 +88,14 @@ pub(super) fn add(client: &Client, report: &mut Report, folder: Option<&Path>) -
         build.texts = texts;
     }
     Ok(warnings)
+}
+
+/// The error says why there is no text.
+fn read(checkout: &Checkout, path: &str, function: &str, file: &SourceFile) -> Result<Text, String> {
+    let text = checkout.read(path, MAX_FILE_BYTES).map_err(|error| format!("{path}: {error}"))?;
+    check_placement(path, &text, function, file.last_line()).map_err(|absence| absence.message)?;
+    let lines = source_text::lines(&text);
+    Ok(Text { origin: path.to_owned(), url: None, lines, may_lack_lines: may_lack_lines(path) })
 }
 
 /// It is no surprise that the server has no text which it is not set up for.

@@ -6,9 +6,10 @@ use flamestore_formats::{Format, detect};
 use crate::failure::Failure;
 
 /// The values of `--format`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Choice {
     /// Find out from the file
+    #[default]
     Auto,
     /// Go's and everybody's protobuf
     Pprof,

@@ -19,6 +19,8 @@ pub(crate) struct Request {
     pub(crate) content_type: &'static str,
     /// Whether to declare gzip in a header. OTLP requires it, but `/ingest` detects gzip.
     pub(crate) says_gzip: bool,
+    /// The time that the options give the profile.
+    pub(crate) start_nanos: Option<i64>,
     /// Changes to a pprof before it is sent.
     pub(crate) changes: Changes,
 }
@@ -110,7 +112,7 @@ pub(crate) fn build(
         _ => Changes::default(),
     };
     let content_type = if changes.locks.is_some() { body::FORM_TYPE } else { "application/octet-stream" };
-    Ok(Request { path, content_type, says_gzip: false, changes })
+    Ok(Request { path, content_type, says_gzip: false, start_nanos: from_nanos.or(until_nanos), changes })
 }
 
 fn otlp(args: &Push, format: Format, is_gzip: bool) -> Result<Request, Failure> {
@@ -121,7 +123,13 @@ fn otlp(args: &Push, format: Format, is_gzip: bool) -> Result<Request, Failure> 
         ));
     }
     let content_type = if format == Format::OtlpJson { "application/json" } else { "application/x-protobuf" };
-    Ok(Request { path: OTLP_PATH.to_owned(), content_type, says_gzip: is_gzip, changes: Changes::default() })
+    Ok(Request {
+        path: OTLP_PATH.to_owned(),
+        content_type,
+        says_gzip: is_gzip,
+        start_nanos: None,
+        changes: Changes::default(),
+    })
 }
 
 /// Returns `block` or `mutex` if the type option or the file name contains it.

@@ -14,6 +14,7 @@ use crate::client::Kept;
 pub(super) struct Stored {
     pub(super) format: Format,
     pub(super) file_bytes: u64,
+    pub(super) start_ms: i64,
     pub(super) kept: Kept,
 }
 

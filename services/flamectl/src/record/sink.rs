@@ -1,18 +1,15 @@
-//! The sinks of recorded profiles: a server, or memory for `--output`.
+//! The sinks of recorded profiles: a server, or memory for `--output` and `--open`.
 
-use std::io::{self, Write};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
 use flamestore_record::{CpuSummary, Recorded, Refusal, Sink, Stacks};
-use flate2::Compression;
-use flate2::write::GzEncoder;
 
+use super::kept::KeptProfiles;
 use crate::client::Client;
 use crate::failure::Exit;
 
-pub(super) type Merged = Arc<Mutex<Stacks>>;
 /// The exit code of the last push that failed.
 pub(super) type LastExit = Arc<Mutex<Option<Exit>>>;
 
@@ -37,34 +34,30 @@ pub(super) fn to_server(client: Client, last_exit: LastExit) -> Sink {
     })
 }
 
-pub(super) fn to_memory() -> (Merged, Sink) {
-    let merged = Merged::default();
-    let own = merged.clone();
-    let sink = move |profile: &Recorded| {
-        let stacks = Stacks::decode(&profile.pprof);
-        let stacks = stacks.map_err(|fault| Refusal { message: fault.to_string(), is_temporary: false })?;
-        own.lock().unwrap_or_else(PoisonError::into_inner).merge(stacks);
-        Ok(())
-    };
-    (merged, Box::new(sink))
+pub(super) fn to_memory(kept: KeptProfiles) -> Sink {
+    Box::new(move |profile| {
+        kept.add(profile).map_err(|fault| Refusal { message: fault.to_string(), is_temporary: false })
+    })
 }
 
-/// Adds up the CPU profiles that a sink has taken.
-pub(super) fn with_summary(mut sink: Sink) -> (Arc<Mutex<CpuSummary>>, Sink) {
-    let summary = Arc::<Mutex<CpuSummary>>::default();
-    let own = summary.clone();
-    let sink = move |profile: &Recorded| {
-        sink(profile)?;
+/// Adds up the CPU profiles of a recording. Clones share the sums.
+#[derive(Clone, Default)]
+pub(super) struct Summary(Arc<Mutex<CpuSummary>>);
+
+impl Summary {
+    pub(super) fn add(&self, profile: &Recorded) {
         if let Ok(stacks) = Stacks::decode(&profile.pprof) {
-            own.lock().unwrap_or_else(PoisonError::into_inner).add(&stacks);
+            self.0.lock().unwrap_or_else(PoisonError::into_inner).add(&stacks);
         }
-        Ok(())
-    };
-    (summary, Box::new(sink))
-}
+    }
 
-pub(super) fn pprof(merged: &Merged) -> io::Result<Vec<u8>> {
-    let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
-    gzip.write_all(&merged.lock().unwrap_or_else(PoisonError::into_inner).encode())?;
-    gzip.finish()
+    pub(super) fn lines(&self) -> Vec<String> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).lines()
+    }
+
+    /// Returns a sink that also adds the profiles which another one has taken.
+    pub(super) fn beside(&self, mut sink: Sink) -> Sink {
+        let summary = self.clone();
+        Box::new(move |profile| sink(profile).inspect(|()| summary.add(profile)))
+    }
 }

@@ -16,9 +16,10 @@ pub(super) async fn advice(
     RawQuery(query): RawQuery,
 ) -> Response {
     let answer = async {
-        let parameters = Parameters::read(query, &["query", "from", "until", "limit"])?;
+        let parameters = Parameters::read(query, &["query", "from", "until", "limit", "whole"])?;
         let (from_ms, until_ms) = parameters.range_ms("from", "until", caller.limits.now_ms)?;
-        let request = AdviceRequest::new(parameters.single_query()?, from_ms, until_ms, parameters.limit()?);
+        let mut request = AdviceRequest::new(parameters.single_query()?, from_ms, until_ms, parameters.limit()?);
+        request.is_whole = parameters.switch("whole")?;
         json(&search::advice(&frontend.context, &caller, request).await?)
     };
     answer.await.unwrap_or_else(refused)

@@ -25,11 +25,7 @@ fn request(query: Option<String>, now_ms: i64) -> Result<CostsRequest, Fault> {
     let text = |name| parameters.get(name).map(str::to_owned);
     Ok(CostsRequest {
         compare_ms: parameters.get("compare").map(parse_offset_ms).transpose().map_err(|fault| fault.at("compare"))?,
-        may_estimate: match parameters.word("round").as_deref() {
-            None | Some("false") => false,
-            Some("true") => true,
-            Some(other) => return Err(Fault::invalid(format!("round is {other:?}: use true or false"))),
-        },
+        may_estimate: parameters.switch("round")?,
         has_default_range: text("from").is_none() && text("until").is_none(),
         rows: RowChoice {
             by: text("by").unwrap_or_else(|| usual.rows.by.clone()),

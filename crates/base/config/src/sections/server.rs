@@ -40,6 +40,9 @@ section! {
             active("server.grpc_server_max_connection_age", "server.grpc.keepalive.max-connection-age");
         /// Path prefix of every route.
         path_prefix: String = "", active("server.http_path_prefix", "server.path-prefix"), without_last_slash;
+        /// For a server that another program starts: prints the address of the HTTP port on standard output, and ends at
+        /// once when standard input closes.
+        attached: bool = "false", ours("server.attached", "server.attached");
         /// Format of the log on standard error.
         log_format: String = "logfmt", active("server.log_format", "log.format").one_of(&["logfmt", "json"]);
         /// Minimum log level.

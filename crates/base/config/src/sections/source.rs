@@ -1,6 +1,7 @@
 //! Settings of source text. The repositories that a tenant may read are limits.
 
 use std::collections::HashMap;
+use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::key::ours;
@@ -12,6 +13,8 @@ section! {
         /// Entries `HOST URL` for hosts of repositories whose API is not at the usual place, as in `git.example.org
         /// http://gitea:3000/api/v1`.
         api_urls: HashMap<String, String> = "", ours("source.api_urls", "source.api-urls"), api_urls;
+        /// Folder with the source files that no repository has. Everybody who may query can read all its files.
+        local_dir: Option<PathBuf> = "", ours("source.local_dir", "source.local-dir");
         /// Maximum size of a source file, in bytes.
         max_file_bytes: usize = "2097152", ours("source.max_file_bytes", "source.max-file-bytes"), at_least_one;
         /// Size of the memory cache for source files and the trees of repositories, in each query-frontend.

@@ -214,10 +214,10 @@ pub(super) fn largest_own_code(tree: Tree) -> Option<String> {
 }
 
 /// Returns an item for each caller that has enough waste of a rule, and one for the other callers if they have it together.
-/// Returns `None` if the slices are too few.
-pub(super) fn lasting_waste(all: &[Slice], unit_seconds: f64) -> Option<Vec<Waste>> {
+/// Returns `None` if the slices are too few. With `is_whole`, there is one slice, and its waste need not last.
+pub(super) fn lasting_waste(all: &[Slice], unit_seconds: f64, is_whole: bool) -> Option<Vec<Waste>> {
     let slices: Vec<&Slice> = all.iter().filter(|slice| slice.total * unit_seconds >= MIN_SLICE_SECONDS).collect();
-    if slices.len() < MIN_SLICES {
+    if slices.is_empty() || (!is_whole && slices.len() < MIN_SLICES) {
         return None;
     }
     let total: f64 = all.iter().map(|slice| slice.total).sum();
@@ -237,8 +237,8 @@ pub(super) fn lasting_waste(all: &[Slice], unit_seconds: f64) -> Option<Vec<Wast
                 of_slice >= rule.min_value(slices[*at].total, slices[*at].without_code) / 2.0
             };
             let is_frequent = (0..slices.len()).filter(has_it).count() as f64 >= MIN_LASTING * slices.len() as f64;
-            let recent = (slices.len() - LAST_SLICES..slices.len()).filter(has_it).count();
-            let lasts = recent == LAST_SLICES || (recent > 0 && is_frequent);
+            let recent = (0..slices.len()).rev().take(LAST_SLICES).filter(has_it).count();
+            let lasts = is_whole || recent == LAST_SLICES || (recent > 0 && is_frequent);
             (lasts && sum >= min_value && sum * unit_seconds >= MIN_WASTE_SECONDS)
                 .then(|| describe(rule, parts, sum / total))
         };

@@ -117,6 +117,7 @@ impl Site {
         let host = Arc::new(Host { state: Mutex::new(State { paths, ..State::default() }), clock: clock.clone() });
         let api_urls = [("gitlab.com", "https://gateway/gitlab/api/v4"), ("lab.org", "https://lab.org/gitlab/api/v4")];
         let sources = Sources::new(SourceSettings {
+            local_dir: None,
             api_urls: api_urls.into_iter().map(|(host, url)| (host.to_owned(), url.to_owned())).collect(),
             debuginfod_urls: Vec::new(),
             max_file_bytes: 1 << 20,

@@ -1,0 +1,102 @@
+//! Writes a comparison as Markdown, for a pull request or the summary of a job.
+
+use std::io::{self, Write};
+
+use flamestore_model::ProfileType;
+use flamestore_model::meaning::Meaning;
+use flamestore_model::measure::Column;
+use flamestore_report::{CostChange, Report, Warning};
+
+use super::table::result;
+use super::verdict::Verdict;
+use crate::columns::plain;
+
+/// A job finds its earlier message by this first line.
+const MARK: &str = "<!-- flamectl diff -->";
+const MAX_CAUSES: usize = 10;
+
+pub(super) fn write(
+    out: &mut dyn Write,
+    profile_type: &ProfileType,
+    report: &Report,
+    verdicts: &[Verdict],
+) -> io::Result<()> {
+    let title = Meaning::of(profile_type).map(|meaning| meaning.title).filter(|title| !title.is_empty());
+    let title = title.map_or_else(|| code(&profile_type.sample_type), str::to_owned);
+    writeln!(out, "{MARK}\n### {title}: {}\n", result(report))?;
+    let gauge = report.gauge(profile_type);
+    if let Some(total) = report.total_words(gauge) {
+        writeln!(out, "{total} (noise ±{:.1}%)\n", report.noise * 100.0)?;
+    }
+    for verdict in verdicts {
+        let word = match (verdict.holds, verdict.is_known) {
+            (true, _) => "**Failed**",
+            (false, false) => "**Warning**",
+            (false, true) => "Passed",
+        };
+        writeln!(out, "{word} {}: {}\n", code(&verdict.condition), code(&verdict.says))?;
+    }
+
+    let causes = report.rows.iter().filter(|row| row.kind.is_cause()).take(MAX_CAUSES);
+    let mut rows: Vec<(CostChange, &str, String)> = Vec::new();
+    for row in causes {
+        let path = Vec::from_iter(row.path().into_iter().map(cell));
+        rows.push((report.shown(row.cost_change()), report.word(row.kind), path.join(" → ")));
+    }
+    for line in report.lines_after(rows.len()) {
+        rows.push((report.shown(line.costs), line.kind, line.words.to_owned()));
+    }
+    let column = Column::of(gauge, rows.iter().flat_map(|(costs, ..)| [costs.before, costs.after]));
+    writeln!(out, "| function | | before | after | difference |\n|---|---|--:|--:|--:|")?;
+    for (CostChange { before, after, .. }, kind, function) in rows {
+        let difference = column.difference(before, after);
+        writeln!(out, "| {function} | {kind} | {} | {} | {difference} |", column.show(before), column.show(after))?;
+    }
+    if report.warnings.contains(&Warning::Truncated) {
+        writeln!(out, "\n**The stacks exceed the memory of a query: some functions count as their callers.**")?;
+    }
+    let marks = (report.left.marks | report.right.marks).notes().into_iter().map(|note| note.to_string());
+    for note in marks.chain(report.caveats().into_iter().map(str::to_owned)) {
+        writeln!(out, "\n<sub>{note}</sub>")?;
+    }
+    Ok(())
+}
+
+/// Returns a code span, in which no name becomes markup, a link or a mention.
+fn code(text: &str) -> String {
+    let text = plain(text);
+    let longest_run = text.split(|c| c != '`').map(str::len).max().unwrap_or(0);
+    let fence = "`".repeat(longest_run + 1);
+    let space = if longest_run > 0 || text.is_empty() { " " } else { "" };
+    format!("{fence}{space}{text}{space}{fence}")
+}
+
+/// A bar ends a cell even within a code span. Renderers disagree about a backslash before an escaped one.
+fn cell(text: &str) -> String {
+    code(text).replace("\\|", "\\ |").replace('|', "\\|")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::diff::tests::{compared, report};
+
+    #[test]
+    fn a_comparison_has_its_mark_its_noise_and_its_causes() {
+        let mut out = Vec::new();
+        write(&mut out, &compared().right.profile_type, &report(), &[]).unwrap();
+        let text = String::from_utf8(out).unwrap();
+        assert!(
+            text.starts_with("<!-- flamectl diff -->\n### CPU time: cost per instance +20.0% (noise ±2.7%)"),
+            "{text}"
+        );
+        assert!(text.contains("\n| `shop.Price` | slower | 0.20 cores | 0.40 cores | +0.20 cores |\n"), "{text}");
+    }
+
+    #[test]
+    fn a_name_stays_text() {
+        assert_eq!(cell("operator|<b>@team\n# x"), r"`operator\|<b>@team # x`");
+        assert_eq!(cell("List`1 ``[a](b)"), "``` List`1 ``[a](b) ```");
+        assert_eq!(cell(r"a\|b"), r"`a\ \|b`");
+    }
+}

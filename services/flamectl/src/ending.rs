@@ -1,0 +1,42 @@
+//! Tells the format of an output file from the ending of its name.
+
+use std::path::Path;
+
+use crate::failure::Failure;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Ending {
+    Pprof,
+    Svg,
+    Collapsed,
+    Json,
+    Dot,
+    Arrow,
+    Markdown,
+    /// A format that no command writes.
+    Foreign,
+}
+
+impl Ending {
+    /// Returns `None` if the ending names no format.
+    pub(crate) fn of(path: &Path) -> Option<Ending> {
+        Some(match &*path.extension()?.to_string_lossy().to_ascii_lowercase() {
+            "gz" | "pb" | "pprof" | "prof" | "pgo" => Ending::Pprof,
+            "svg" => Ending::Svg,
+            "folded" | "collapsed" => Ending::Collapsed,
+            "json" => Ending::Json,
+            "dot" | "gv" => Ending::Dot,
+            "arrow" | "arrows" => Ending::Arrow,
+            "md" => Ending::Markdown,
+            "html" | "htm" | "png" | "jpg" | "jpeg" | "pdf" | "csv" | "jfr" | "cpuprofile" | "speedscope" => {
+                Ending::Foreign
+            }
+            _ => return None,
+        })
+    }
+}
+
+/// `known` lists the endings that the command writes.
+pub(crate) fn unsupported(path: &Path, known: &str) -> Failure {
+    Failure::usage(format!("{}: this command cannot write that format: use {known}", path.display()))
+}

@@ -1,0 +1,124 @@
+//! Pushes one file, or the two of a comparison, to a private server.
+
+use std::fs::File;
+use std::io;
+use std::path::Path;
+
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
+use flamestore_model::{Matcher, MillisRange, Selector};
+use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
+
+use super::PrivateServer;
+use crate::columns::plain;
+use crate::failure::Failure;
+use crate::push::{FileOptions, LocalFile};
+use crate::{debuginfo, times};
+
+const SIDES: [&str; 2] = ["before", "after"];
+const GAP_MS: i64 = 1000;
+
+/// The profiles of a file in a private server.
+#[derive(Debug, Clone)]
+pub(crate) struct Loaded {
+    pub(crate) selector: String,
+    pub(crate) range: MillisRange,
+}
+
+/// The files get consecutive recent times. Their range is three times as long, so that short ones count as runs.
+pub(crate) fn load(server: &PrivateServer, names: &[&str], options: &FileOptions) -> Result<Vec<Loaded>, Failure> {
+    let mut files = Vec::new();
+    for (at, name) in names.iter().enumerate() {
+        let path = readable_twice(name, &server.folder.join(format!("input-{at}")))?;
+        files.push(LocalFile::read(name, path, options)?);
+    }
+    let length_ms: i64 = files.iter().map(|file| file.duration_ms + GAP_MS).sum();
+    let now_ms = times::now_nanos() / MILLISECOND_NANOS;
+    let range = MillisRange { from_ms: now_ms - 3 * length_ms, until_ms: now_ms };
+    let service = service_of(names);
+    let client = server.client()?;
+    let mut start_ms = now_ms - 2 * length_ms;
+    let mut loaded = Vec::new();
+    for (at, file) in files.iter().enumerate() {
+        let version = (files.len() > 1).then_some(SIDES[at]);
+        for note in file.push(&client, &service, version, start_ms)? {
+            eprintln!("flamectl: {}", plain(&note));
+        }
+        debuginfo::upload_local(&client, &file.binaries);
+        start_ms += file.duration_ms + GAP_MS;
+        loaded.push(if file.is_otlp() {
+            let others = version.map_or(String::new(), |_| format!("version!={:?}", SIDES[1 - at]));
+            Loaded { selector: format!("{{{others}}}"), range: own_range(file)? }
+        } else {
+            let of_service = Selector::default().and(Matcher::equal(SERVICE_NAME, &*service));
+            let selector = version.into_iter().fold(of_service, |it, side| it.and(Matcher::equal("version", side)));
+            Loaded { selector: selector.to_string(), range }
+        });
+    }
+    let of_otlp = loaded.iter_mut().zip(&files).filter(|(_, file)| file.is_otlp());
+    extend_apart(of_otlp.map(|(one, _)| &mut one.range).collect())?;
+    Ok(loaded)
+}
+
+/// Returns the path of a file. A pipe is first copied to `copy`.
+fn readable_twice(name: &str, copy: &Path) -> Result<String, Failure> {
+    if name != "-" && Path::new(name).is_file() {
+        return Ok(name.to_owned());
+    }
+    let save = || {
+        let mut input: Box<dyn io::Read> =
+            if name == "-" { Box::new(io::stdin()) } else { Box::new(File::open(name)?) };
+        io::copy(&mut input, &mut File::create(copy)?)
+    };
+    save().map_err(|error| Failure::file(name, &error))?;
+    Ok(copy.display().to_string())
+}
+
+/// Returns the name that the files have in common, without their endings.
+fn service_of(names: &[&str]) -> String {
+    let stem = |name: &str| {
+        let file = name.rsplit('/').next().unwrap_or_default();
+        let is_plain = |c: &char| c.is_alphanumeric() || matches!(c, '-' | '_');
+        String::from_iter(file.chars().take_while(is_plain))
+    };
+    let first = stem(names[0]);
+    let is_common = names.iter().all(|name| stem(name) == first) && first.contains(char::is_alphanumeric);
+    if is_common { first } else { "file".to_owned() }
+}
+
+/// An OTLP file keeps its services and its times. A server that has only this file tells when its profiles start.
+fn own_range(file: &LocalFile) -> Result<MillisRange, Failure> {
+    let server = PrivateServer::start(None)?;
+    let client = server.client()?;
+    file.push(&client, "", None, 0)?;
+    let stats: GetProfileStatsResponse =
+        client.call("querier.v1.QuerierService/GetProfileStats", &GetProfileStatsRequest {})?;
+    Ok(MillisRange { from_ms: stats.oldest_profile_time, until_ms: stats.newest_profile_time + 1 })
+}
+
+/// Gives the range of each OTLP file room for its last profile. Only their times tell two such files apart.
+fn extend_apart(mut ranges: Vec<&mut MillisRange>) -> Result<(), Failure> {
+    ranges.sort_by_key(|range| range.from_ms);
+    let mut next_ms = i64::MAX;
+    for range in ranges.into_iter().rev() {
+        if range.until_ms > next_ms {
+            return Err(Failure::usage("the times of the OTLP files overlap: push them, and compare them by a label"));
+        }
+        range.until_ms = next_ms.min(range.until_ms + MINUTE_MS);
+        next_ms = range.from_ms;
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_service_has_the_common_name_of_the_files() {
+        assert_eq!(service_of(&["old/shop.pb.gz", "new/shop.cpu.pb.gz"]), "shop");
+        for names in [&["before.jfr", "after.jfr"][..], &["-"], &["{a}.txt"]] {
+            assert_eq!(service_of(names), "file");
+        }
+    }
+}

@@ -1,0 +1,98 @@
+//! `flamectl open`: shows files in the browser, with a private server.
+
+use std::io::{self, Write};
+use std::net::{Ipv4Addr, TcpListener, TcpStream};
+use std::path::PathBuf;
+use std::{env, thread};
+
+use clap::Args;
+
+use crate::client::Client;
+use crate::failure::{Exit, Failure};
+use crate::local::{self, Loaded, PrivateServer};
+use crate::push::FileOptions;
+use crate::{browser, links, profile_type};
+
+/// Show a file in the browser, or compare two.
+///
+/// Takes every format of `push`, of any age, and needs no running server. It starts a private one, which only you can
+/// read, and which ends with Ctrl-C. Native code gets its names from the binaries on this machine.
+#[derive(Debug, Args)]
+#[command(after_help = "Examples:\n  flamectl open cpu.pb.gz\n  flamectl open before.jfr after.jfr")]
+pub(crate) struct Open {
+    /// The file. With a second one, it is the baseline.
+    file: String,
+
+    /// The file to compare with the first.
+    after: Option<String>,
+
+    #[command(flatten)]
+    options: FileOptions,
+
+    /// Folder with the source code. Default: the current folder.
+    #[arg(long, value_name = "DIR")]
+    source: Option<PathBuf>,
+
+    /// Only print the address.
+    #[arg(long)]
+    no_browser: bool,
+}
+
+pub(crate) fn run(args: &Open) -> Result<Exit, Failure> {
+    let server = start_server(args.source.clone())?;
+    let names = Vec::from_iter([&args.file].into_iter().chain(&args.after).map(String::as_str));
+    let loaded = local::load(&server, &names, &args.options)?;
+    let client = server.client()?;
+    let last = &loaded[loaded.len() - 1];
+    let profile_type = shown_type(&client, last, args.options.profile_type.as_deref())?;
+    let query = |one: &Loaded| links::query(&one.selector, Some(&profile_type));
+    let link = match &loaded[..] {
+        [before, after] => links::to_comparison(&server.url, [before, after].map(|one| (query(one), one.range))),
+        _ => links::to_graph(&server.url, None, &query(last), last.range.from_ms, Some(last.range.until_ms)),
+    };
+    Err(show(&server, &link, !args.no_browser))
+}
+
+/// Starts a server that has the source text of a folder, by default the current one.
+pub(crate) fn start_server(source: Option<PathBuf>) -> Result<PrivateServer, Failure> {
+    let source = match source {
+        Some(folder) => Some(folder.canonicalize().map_err(|e| Failure::file(&folder.display().to_string(), &e))?),
+        None => env::current_dir().ok(),
+    };
+    PrivateServer::start(source.as_deref())
+}
+
+fn shown_type(client: &Client, loaded: &Loaded, word: Option<&str>) -> Result<String, Failure> {
+    let resolved = profile_type::resolve(client, word, &loaded.selector, loaded.range)?;
+    Ok(resolved.short_type.unwrap_or_else(|| resolved.profile_type.to_string()))
+}
+
+/// Prints the address of a page and opens it. Returns only if the server fails.
+pub(crate) fn show(server: &PrivateServer, link: &str, wants_browser: bool) -> Failure {
+    let link = format!("{link}#token={}", server.token);
+    // The page is of use also if nobody reads the output.
+    let _ = writeln!(io::stdout(), "{link}");
+    let opener = browser::opener().filter(|_| wants_browser);
+    let is_opened = opener.is_some_and(|opener| open_through_redirect(&opener, link).is_ok());
+    let first = if is_opened { "If no browser opens, use this address" } else { "Open this address in a browser" };
+    let _ = writeln!(io::stderr(), "flamectl: {first}. Ctrl-C ends the server.");
+    server.wait()
+}
+
+/// Other users can see the arguments of the browser. So it gets an address that leads to the token only once.
+fn open_through_redirect(opener: &str, link: String) -> io::Result<()> {
+    let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?;
+    let secret = flamestore_auth::new_token().map_err(|error| io::Error::other(error.to_string()))?;
+    browser::open(opener, &format!("http://{}/{secret}", listener.local_addr()?));
+    thread::spawn(move || listener.incoming().map_while(Result::ok).find_map(|it| redirect(it, &secret, &link)));
+    Ok(())
+}
+
+fn redirect(mut stream: TcpStream, secret: &str, link: &str) -> Option<()> {
+    let path = browser::requested_path(&stream)?;
+    if path.strip_prefix('/') != Some(secret) {
+        return None;
+    }
+    let head = "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close";
+    write!(stream, "HTTP/1.1 303 See Other\r\nLocation: {link}\r\n{head}\r\n\r\n").ok()
+}

@@ -1,0 +1,122 @@
+//! Reads what a private server must know of a file before it is pushed: its duration and its binaries.
+
+use std::collections::BTreeSet;
+use std::fs::File;
+use std::io::Read;
+use std::time::Duration;
+
+use clap::Args;
+use flamestore_formats::Format;
+use flamestore_formats::detect::is_gzip;
+use flamestore_model::senders::USUAL_DURATION_MS;
+use flamestore_model::time::MILLISECOND_NANOS;
+use indicatif::ProgressBar;
+
+use super::convert::Converted;
+use super::detect::Choice;
+use super::send::Sender;
+use super::{MAX_FILE_BYTES, Push, START_BYTES, push_one, request};
+use crate::client::Client;
+use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
+use crate::failure::Failure;
+use crate::times;
+
+/// The facts that a file may lack.
+#[derive(Debug, Clone, Default, Args)]
+pub(crate) struct FileOptions {
+    /// Profile type to show. A file without types is read as this one. Default: cpu, or the most useful one.
+    #[arg(long = "type", value_name = "TYPE")]
+    pub(crate) profile_type: Option<String>,
+
+    /// Format of the files.
+    #[arg(long, value_enum, default_value = "auto")]
+    pub(crate) format: Choice,
+
+    /// Samples per second, for files that contain only counts. Default: 100, and 1000 for Python's own sampler.
+    #[arg(long, value_name = "HZ", value_parser = request::parse_rate)]
+    pub(crate) sample_rate: Option<f64>,
+
+    /// Unit of the numbers in folded text, such as microseconds, if they are no sample counts.
+    #[arg(long)]
+    pub(crate) units: Option<String>,
+}
+
+pub(crate) struct LocalFile {
+    /// As the user has given it. `path` differs for a pipe.
+    name: String,
+    path: String,
+    format: Format,
+    args: Push,
+    pub(crate) duration_ms: i64,
+    pub(crate) binaries: BTreeSet<UnnamedBinary>,
+}
+
+impl LocalFile {
+    pub(crate) fn read(name: &str, path: String, options: &FileOptions) -> Result<LocalFile, Failure> {
+        let unreadable = |error| Failure::file(name, &error);
+        let mut input = File::open(&path).map_err(unreadable)?;
+        let mut bytes = Vec::new();
+        input.by_ref().take(START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
+        let format = options.format.format(name, &bytes).map_err(|failure| failure.at(name))?;
+        let is_of_locks = |word: &String| format == Format::Pprof && matches!(&**word, "block" | "mutex");
+        let is_needed = |word: &String| is_of_locks(word) || (!format.says_its_types() && !word.contains(':'));
+        let args = Push {
+            profile_type: options.profile_type.clone().filter(is_needed),
+            format: options.format,
+            sample_rate: options.sample_rate,
+            units: options.units.clone(),
+            ..Push::default()
+        };
+        let mut file =
+            LocalFile { name: name.to_owned(), path, format, args, duration_ms: 0, binaries: BTreeSet::new() };
+        if file.is_otlp() {
+            file.args.profile_type = None;
+            return Ok(file);
+        }
+        let args = Push { service: Some("file".to_owned()), ..file.args.clone() };
+        let is_gzip = is_gzip(&bytes);
+        let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
+        let converted = if format == Format::PerfScript {
+            Converted::of_perf(name, &request, bytes.as_slice().chain(input), is_gzip)
+        } else {
+            input.take(MAX_FILE_BYTES - START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
+            Converted::of_file(&request, bytes.into())
+        };
+        for profile in converted.map_err(|failure| failure.at(name))?.profiles.values() {
+            file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
+            file.binaries.extend(unnamed_binaries(profile));
+        }
+        if file.duration_ms == 0 {
+            file.duration_ms = USUAL_DURATION_MS;
+        }
+        Ok(file)
+    }
+
+    /// Such a file has its own services, labels and times.
+    pub(crate) fn is_otlp(&self) -> bool {
+        matches!(self.format, Format::Otlp | Format::OtlpJson)
+    }
+
+    /// Returns notes about what was assumed or left out.
+    pub(crate) fn push(
+        &self,
+        client: &Client,
+        service: &str,
+        version: Option<&str>,
+        from_ms: i64,
+    ) -> Result<Vec<String>, Failure> {
+        let mut args = self.args.clone();
+        if !self.is_otlp() {
+            args.service = Some(service.to_owned());
+            args.labels.extend(version.map(|version| ("version".to_owned(), version.to_owned())));
+            args.from = Some(from_ms.to_string());
+        }
+        let sender =
+            Sender { client, file: &self.path, retry_for: Duration::from_secs(60), bar: &ProgressBar::hidden() };
+        let name = &self.name;
+        let kept = push_one(&sender, &args).map_err(|failure| failure.at(name))?.kept;
+        let rate = kept.assumed.rate_hz.map(|hz| format!("{name} has no rate, so {hz} Hz is assumed"));
+        let left_out = (!kept.left_out.is_empty()).then(|| format!("{name}: left out: {}", kept.left_out));
+        Ok(rate.into_iter().chain(left_out).collect())
+    }
+}

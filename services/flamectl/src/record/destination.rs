@@ -1,0 +1,118 @@
+//! Takes a recording to a server, to a file or to the browser. What does not arrive is saved.
+
+use flamestore_model::MillisRange;
+use flamestore_record::{ProfileKind, Recorded, Sink, Status, Target};
+
+use super::kept::{self, KeptProfiles, OutputFile};
+use super::{Record, say, sink};
+use crate::cli::Connection;
+use crate::client::Client;
+use crate::failure::{Exit, Failure};
+use crate::{debuginfo, links, local, open};
+
+/// The links of a recording begin and end this much beside it.
+const MARGIN_MS: i64 = 1000;
+
+pub(super) struct Destination<'a> {
+    /// `None` with `--output` or `--open`.
+    server: Option<Server>,
+    file: Option<OutputFile<'a>>,
+    opens: bool,
+    /// The profiles that no server has.
+    pub(super) kept: KeptProfiles,
+    service: String,
+    selector: String,
+    /// With the profile type.
+    query: String,
+}
+
+struct Server {
+    url: String,
+    tenant: Option<String>,
+    last_exit: sink::LastExit,
+}
+
+impl<'a> Destination<'a> {
+    pub(super) fn new(connection: &Connection, args: &'a Record, target: &Target) -> Result<(Self, Sink), Failure> {
+        if args.open {
+            local::find_program()?;
+        }
+        let selector = links::selector(&target.service, &target.labels).to_string();
+        let kind = target.kinds.first().filter(|kind| **kind != ProfileKind::Cpu);
+        let mut destination = Destination {
+            server: None,
+            file: args.output.as_deref().map(OutputFile::open).transpose()?,
+            opens: args.open,
+            kept: KeptProfiles::default(),
+            service: target.service.clone(),
+            query: links::query(&selector, kind.map(|kind| kind.as_str())),
+            selector,
+        };
+        if args.open || destination.file.is_some() {
+            let sink = sink::to_memory(destination.kept.clone());
+            return Ok((destination, sink));
+        }
+        let client = Client::new(connection)?;
+        let last_exit = sink::LastExit::default();
+        let (url, tenant) = (client.url().to_owned(), connection.tenant.clone());
+        destination.server = Some(Server { url, tenant, last_exit: last_exit.clone() });
+        Ok((destination, sink::to_server(client, last_exit)))
+    }
+
+    /// Returns the link to the profiles in the server, if there is one.
+    pub(super) fn link(&self, from_ms: i64, until_ms: Option<i64>) -> Option<String> {
+        let Server { url, tenant, .. } = self.server.as_ref()?;
+        Some(links::to_graph(url, tenant.as_deref(), &self.query, from_ms, until_ms))
+    }
+
+    /// With `--open`, it returns only after a failure.
+    pub(super) fn finish(mut self, status: &Status, range: MillisRange) -> Result<Exit, Failure> {
+        let &Status { pushed, dropped, .. } = status;
+        if pushed == 0 && dropped == 0 {
+            return Err(Failure::nothing("no samples were recorded"));
+        }
+        let around = MillisRange { from_ms: range.from_ms - MARGIN_MS, until_ms: range.until_ms + MARGIN_MS };
+        let profiles = self.kept.sums()?;
+        if let Some(link) = self.link(around.from_ms, Some(around.until_ms)).filter(|_| pushed > 0) {
+            say(&format!("flame graph: {link}"));
+        }
+        // The first profile is the only one, unless a program has sent another type than was asked for.
+        let mut undelivered = &profiles[..];
+        if let (Some(file), [first, others @ ..]) = (self.file.take(), undelivered) {
+            let path = file.path;
+            file.write(first, self.selector.clone(), range).inspect_err(|_| self.save(&profiles, range))?;
+            say(&format!("wrote {}", path.display()));
+            undelivered = others;
+        }
+        let shown = self.opens.then(|| self.show(&profiles, around));
+        self.save(undelivered, range);
+        shown.transpose()?;
+        if dropped > 0 {
+            let last_exit = self.server.and_then(|server| *server.last_exit.lock().ok()?);
+            let message = format!("{dropped} of {} profiles were not stored", pushed + dropped);
+            return Err(Failure::new(last_exit.unwrap_or(Exit::Unreachable), message));
+        }
+        Ok(Exit::Done)
+    }
+
+    fn save(&self, profiles: &[Recorded], range: MillisRange) {
+        for profile in profiles {
+            match kept::save(profile, &self.service, range.from_ms) {
+                Ok(path) => say(&format!("saved what was not delivered; to see it: flamectl open {}", path.display())),
+                Err(failure) => say(&failure.message),
+            }
+        }
+    }
+
+    fn show(&self, profiles: &[Recorded], range: MillisRange) -> Result<(), Failure> {
+        let server = open::start_server(None)?;
+        let mut push = sink::to_server(server.client()?, sink::LastExit::default());
+        for profile in profiles {
+            push(profile).map_err(|refusal| Failure::new(Exit::ServerFailed, refusal.message))?;
+            let decoded = flamestore_pprof::decode(&profile.pprof, 0).map_err(Failure::usage)?;
+            debuginfo::upload_local(&server.client()?, &debuginfo::unnamed_binaries(&decoded));
+        }
+        let link = links::to_graph(&server.url, None, &self.query, range.from_ms, Some(range.until_ms));
+        Err(open::show(&server, &link, true))
+    }
+}

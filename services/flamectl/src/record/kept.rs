@@ -1,0 +1,101 @@
+//! Keeps recorded profiles in memory, and writes them to files.
+
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use std::sync::{Arc, Mutex, PoisonError};
+
+use flamestore_model::labels::names::PROFILE_NAME;
+use flamestore_model::{Fault, MillisRange};
+use flamestore_record::{Recorded, Stacks};
+use flate2::Compression;
+use flate2::write::GzEncoder;
+
+use crate::ending::{self, Ending};
+use crate::failure::{Exit, Failure};
+use crate::output::Output;
+use crate::{answer, merged, query, times};
+
+/// The sums of the profiles of each kind, by the value of `__name__`. Clones share them.
+#[derive(Clone, Default)]
+pub(super) struct KeptProfiles(Arc<Mutex<BTreeMap<String, Sum>>>);
+
+struct Sum {
+    /// Those of the first profile.
+    labels: Vec<(String, String)>,
+    stacks: Stacks,
+}
+
+impl KeptProfiles {
+    pub(super) fn add(&self, profile: &Recorded) -> Result<(), Fault> {
+        let stacks = Stacks::decode(&profile.pprof)?;
+        let mut sums = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let first = || Sum { labels: profile.labels.clone(), stacks: Stacks::default() };
+        sums.entry(kind_of(profile).to_owned()).or_insert_with(first).stacks.merge(stacks);
+        Ok(())
+    }
+
+    /// Returns one profile of each kind.
+    pub(super) fn sums(&self) -> io::Result<Vec<Recorded>> {
+        let encode = |Sum { labels, stacks }: &Sum| {
+            let mut gzip = GzEncoder::new(Vec::new(), Compression::default());
+            gzip.write_all(&stacks.encode())?;
+            Ok(Recorded { id: String::new(), labels: labels.clone(), pprof: gzip.finish()? })
+        };
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().map(encode).collect()
+    }
+}
+
+fn kind_of(profile: &Recorded) -> &str {
+    profile.labels.iter().find(|(name, _)| name == PROFILE_NAME).map_or("", |(_, value)| value)
+}
+
+/// The file of `--output`. It is opened before the recording, so that a mistake costs no run.
+pub(super) struct OutputFile<'a> {
+    pub(super) path: &'a Path,
+    output: Output,
+}
+
+impl<'a> OutputFile<'a> {
+    pub(super) fn open(path: &'a Path) -> Result<Self, Failure> {
+        match Ending::of(path) {
+            None | Some(Ending::Pprof | Ending::Svg | Ending::Collapsed) => {
+                Ok(OutputFile { path, output: Output::open(Some(path))? })
+            }
+            Some(_) => Err(ending::unsupported(path, ".pb.gz, .svg or .folded")),
+        }
+    }
+
+    pub(super) fn write(mut self, profile: &Recorded, selector: String, range: MillisRange) -> Result<(), Failure> {
+        let stacks = || {
+            let (profile_type, tree) = merged::most_useful_stacks(kind_of(profile), &profile.pprof)?;
+            let samples = Default::default();
+            let selection = merged::Selection { profile_type, short_type: None, labels: selector, range, samples };
+            Ok::<_, Failure>(answer::Stacks { selection, tree, quantity: None })
+        };
+        match Ending::of(self.path) {
+            Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks()?)?,
+            Some(Ending::Collapsed) => query::collapsed::write(&mut self.output, &stacks()?.tree)?,
+            _ => self.output.write_all(&profile.pprof)?,
+        }
+        self.output.finish()
+    }
+}
+
+/// Writes a profile to a new file in the current folder, or else in the one for temporary files.
+pub(super) fn save(profile: &Recorded, service: &str, from_ms: i64) -> Result<PathBuf, Failure> {
+    let service = service.replace(|c: char| !c.is_alphanumeric() && c != '_', "-");
+    let time = times::shown(from_ms).replace([':', '-'], "");
+    let prefix = format!("{}-{time}-", &service[..service.floor_char_boundary(100)].trim_start_matches('-'));
+    // `push` and `open` tell the two kinds of locks apart by this name.
+    let suffix = format!(".{}.pb.gz", kind_of(profile).trim_start_matches("process_"));
+    let write_in = |folder: &Path| {
+        let mut file = tempfile::Builder::new().prefix(&prefix).suffix(&suffix).rand_bytes(4).tempfile_in(folder)?;
+        file.write_all(&profile.pprof)?;
+        let (_, path) = file.keep()?;
+        Ok::<_, io::Error>(folder.join(path.file_name().unwrap_or_default()))
+    };
+    write_in(Path::new("."))
+        .or_else(|_| write_in(&std::env::temp_dir()))
+        .map_err(|error| Failure::new(Exit::File, format!("the recording cannot be saved: {error}")))
+}

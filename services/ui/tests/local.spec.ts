@@ -1,0 +1,52 @@
+/** `flamectl open`: the pages of a private server. */
+
+import { type ChildProcess, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { expect, test } from '@playwright/test';
+import { loaded } from './fixtures';
+import { ended, PROGRAMS, running } from './server';
+
+const FILES = {
+  'shop.py': 'def main():\n    price()\n\n\ndef price():\n    return sum(range(1000))\n',
+  'before.folded': 'main (shop.py:2);price (shop.py:6) 300\nmain (shop.py:2);ship (shop.py:9) 700\n',
+  'after.folded': 'main (shop.py:2);price (shop.py:6) 900\nmain (shop.py:2);ship (shop.py:9) 700\n',
+};
+
+let flamectl: ChildProcess;
+
+/** Returns the address that flamectl prints. */
+async function open(...files: string[]): Promise<string> {
+  const cwd = test.info().outputPath();
+  mkdirSync(cwd, { recursive: true });
+  for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
+  const child = spawn(join(PROGRAMS, 'flamectl'), ['open', ...files], { cwd, env: {} });
+  flamectl = child;
+  running.add(child);
+  const [link] = await once(createInterface(child.stdout), 'line');
+  return link;
+}
+
+test.afterEach(() => ended(flamectl));
+
+test('the link to a file logs in, and a function has the source text of the folder', async ({ page }) => {
+  await page.goto(await open('after.folded'));
+  await loaded(page);
+  expect(page.url()).not.toContain('token');
+  await page.getByRole('tab', { name: 'Functions' }).click();
+  await page.getByRole('row', { name: /price/ }).click();
+  await expect(page.getByText('return sum(range(1000))')).toBeVisible();
+});
+
+test('two files open their comparison', async ({ page }) => {
+  await page.goto(await open('before.folded', 'after.folded'));
+  await expect(page.getByRole('row', { name: /price.*slower|slower.*price/ })).toBeVisible();
+});
+
+test('without the token, the page asks for a login', async ({ page }) => {
+  await page.goto((await open('after.folded')).replace(/#.*/, ''));
+  await expect(page.getByRole('button', { name: 'Log in' })).toBeVisible();
+  await expect(page.getByText('price')).toHaveCount(0);
+});

@@ -1,0 +1,199 @@
+//! Tests the commands that take files, and their private server.
+
+use std::fs;
+use std::io::{BufRead, BufReader};
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::fs::PermissionsExt;
+use std::path::PathBuf;
+use std::process::{Child, Command, Stdio};
+
+use flamestore_pprof::encode::{PprofWriter, encode_profile};
+use flamestore_tests::programs::{binary, built, isolated};
+use flamestore_tests::run::signal;
+use flamestore_tests::{Client, Server, until};
+use tempfile::TempDir;
+
+use super::Ran;
+
+const SECOND: i64 = 1_000_000_000;
+/// The first second of 2020.
+const LONG_AGO: i64 = 1_577_836_800 * SECOND;
+
+/// A folder with two runs of a program, in which `price` has grown from 3 s to 9 s.
+struct Desk {
+    folder: TempDir,
+    temporary: TempDir,
+}
+
+impl Desk {
+    fn new() -> Desk {
+        binary();
+        let desk = Desk { folder: tempfile::tempdir().unwrap(), temporary: tempfile::tempdir().unwrap() };
+        desk.write("before.pb.gz", &run_of(3));
+        desk.write("after.pb.gz", &run_of(9));
+        desk
+    }
+
+    fn write(&self, name: &str, bytes: &[u8]) {
+        fs::write(self.folder.path().join(name), bytes).unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.folder.path().join(name)).unwrap()
+    }
+
+    fn command(&self, args: &[&str]) -> Command {
+        let mut command = isolated(built("flamectl"));
+        command.args(args).current_dir(self.folder.path()).env("TMPDIR", self.temporary.path());
+        command.env("FLAMESTORE_URL", "http://127.0.0.1:1");
+        command
+    }
+
+    fn run(&self, args: &[&str]) -> Ran {
+        Ran::of(self.command(args).output().unwrap())
+    }
+
+    /// Returns the running flamectl and its link.
+    fn open(&self, file: &str) -> (Child, String) {
+        let mut child = self.command(&["open", file]).stdout(Stdio::piped()).spawn().unwrap();
+        let link = BufReader::new(child.stdout.take().unwrap()).lines().next().expect("a link").unwrap();
+        (child, link)
+    }
+
+    fn leftovers(&self) -> Vec<PathBuf> {
+        fs::read_dir(self.temporary.path()).unwrap().map(|entry| entry.unwrap().path()).collect()
+    }
+}
+
+fn run_of(price_seconds: i64) -> Vec<u8> {
+    let mut out = PprofWriter::new();
+    out.sample_type("cpu", "nanoseconds");
+    out.period("cpu", "nanoseconds", SECOND / 100);
+    let main = out.frame("main.main");
+    for (name, seconds) in [("main.price", price_seconds), ("main.ship", 4), ("main.pack", 2), ("main.bill", 1)] {
+        let frame = out.frame(name);
+        out.sample(&[frame, main], &[seconds * SECOND], &[]);
+    }
+    let mut profile = flamestore_pprof::decode(&out.finish(), 0).unwrap();
+    profile.time_nanos = LONG_AGO;
+    profile.duration_nanos = (price_seconds + 7) * SECOND;
+    encode_profile(&profile)
+}
+
+fn address_of(link: &str) -> &str {
+    link.split('/').nth(2).expect("a host")
+}
+
+fn wait_until_closed(link: &str) {
+    until("the end of the server", || match TcpStream::connect(address_of(link)) {
+        Ok(_) => Err("it accepts connections".to_owned()),
+        Err(_) => Ok(()),
+    });
+}
+
+#[test]
+fn an_old_file_is_read_without_the_server_and_the_token_of_the_environment() {
+    let desk = Desk::new();
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    listener.set_nonblocking(true).unwrap();
+    let url = format!("http://{}", listener.local_addr().unwrap());
+    let mut query = desk.command(&["query", "after.pb.gz", "-o", "json"]);
+    query.env("FLAMESTORE_URL", &url).env("FLAMESTORE_TOKEN", "secret").env("FLAMESTORE_TENANT", "team");
+    query.env("HTTP_PROXY", &url).env("OTEL_EXPORTER_OTLP_ENDPOINT", &url);
+    let answer = Ran::of(query.output().unwrap()).json();
+    assert_eq!(answer["total"], 16 * SECOND);
+    assert_eq!(answer["functions"][0]["name"], "main.price");
+    assert!(listener.accept().is_err(), "the server of the environment got a request");
+    assert_eq!(desk.leftovers(), [] as [PathBuf; 0]);
+    assert!(desk.run(&["calls", "after.pb.gz", "main.price"]).text().contains("main.main"));
+}
+
+#[test]
+fn two_files_are_the_whole_gate_of_a_build() {
+    let desk = Desk::new();
+    let gate = |after| desk.run(&["diff", "before.pb.gz", after, "--fail-if", "regression>5%", "--file", "report.md"]);
+    gate("after.pb.gz").failed(1, "FAIL regression>5%: main.price (+60.00%)");
+    let report = desk.read("report.md");
+    assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: whole run +60.0%"), "{report}");
+    assert!(report.contains("| `main.price` | slower | 3.00 s | 9.00 s | +6.00 s |"), "{report}");
+    assert_eq!(gate("before.pb.gz").code, Some(0));
+}
+
+#[test]
+fn mistakes_with_files_are_named_and_leave_nothing_behind() {
+    let desk = Desk::new();
+    desk.write("cut.pb.gz", &run_of(3)[..40]);
+    desk.run(&["query", "missing.pb.gz"]).failed(6, "missing.pb.gz");
+    desk.run(&["open", "cut.pb.gz"]).failed(2, "cut.pb.gz");
+    desk.run(&["diff", "before.pb.gz", "checkout"]).failed(2, "give two files or two selectors");
+    desk.run(&["query", "after.pb.gz", "--from", "now-5m"]).failed(2, "is read as a whole");
+    desk.run(&["query", "after.pb.gz", "--file", "graph.png"]).failed(2, "cannot write that format");
+    assert_eq!(desk.leftovers(), [] as [PathBuf; 0]);
+}
+
+#[test]
+fn an_output_file_has_the_format_of_its_ending() {
+    let desk = Desk::new();
+    for (name, part) in [("a.svg", "<svg"), ("a.folded", "main.main;main.price "), ("a.json", "\"functions\"")] {
+        desk.run(&["query", "after.pb.gz", "--file", name]).text();
+        assert!(desk.read(name).contains(part), "{name}");
+    }
+}
+
+#[test]
+fn only_this_user_can_read_the_private_server_and_ctrl_c_removes_it() {
+    let desk = Desk::new();
+    let (mut flamectl, link) = desk.open("after.pb.gz");
+    let [folder] = &desk.leftovers()[..] else { panic!("{:?}", desk.leftovers()) };
+    assert_eq!(fs::metadata(folder).unwrap().permissions().mode() & 0o077, 0);
+    let client = Client::new(link.split_once("/explore").expect("the page of a graph").0);
+    let labels = |headers: &[(&str, &str)]| {
+        client.post("/querier.v1.QuerierService/LabelNames", "application/json", headers, b"{}").unwrap().0
+    };
+    let token = link.split_once("#token=").expect("a token").1;
+    assert_eq!((labels(&[]), labels(&[("Authorization", &format!("Bearer {token}"))])), (401, 200));
+
+    signal(flamectl.id(), "INT");
+    flamectl.wait().unwrap();
+    wait_until_closed(&link);
+    assert_eq!(desk.leftovers(), [] as [PathBuf; 0]);
+}
+
+#[test]
+fn the_server_ends_with_a_killed_flamectl_and_the_next_start_removes_only_its_folder() {
+    let desk = Desk::new();
+    let (mut living, _) = desk.open("before.pb.gz");
+    let in_use = desk.leftovers();
+    let (mut killed, link) = desk.open("after.pb.gz");
+    killed.kill().unwrap();
+    killed.wait().unwrap();
+    wait_until_closed(&link);
+    desk.run(&["query", "after.pb.gz"]).text();
+    assert_eq!(desk.leftovers(), in_use);
+    signal(living.id(), "TERM");
+    living.wait().unwrap();
+}
+
+#[test]
+fn a_push_prints_its_link_and_names_the_way_in_for_an_old_file() {
+    let desk = Desk::new();
+    let server = Server::start(&[]);
+    let push = |more: &[&str]| {
+        desk.run(&[&["--url", server.client().url(), "push", "after.pb.gz", "--service", "shop"], more].concat())
+    };
+    let refused = push(&[]);
+    refused.failed(3, "flamectl open after.pb.gz");
+    refused.failed(3, "--from");
+    let pushed = push(&["--from", "now-1m"]);
+    assert!(pushed.err.contains("/explore?query=%7Bservice_name%3D%22shop%22%7D&from="), "{pushed:?}");
+}
+
+#[test]
+fn help_into_a_closed_pipe_is_no_panic() {
+    for program in [built("flamectl"), binary()] {
+        let (reader, writer) = std::io::pipe().unwrap();
+        drop(reader);
+        let ended = isolated(program).arg("--help").stdout(writer).output().unwrap();
+        assert_eq!(String::from_utf8_lossy(&ended.stderr), "");
+    }
+}
