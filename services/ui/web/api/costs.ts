@@ -21,6 +21,8 @@ export interface Cost {
   earlierTotal: number;
   isEstimate: boolean;
   isShortRun: boolean;
+  /** The time in which the value of a label had data, if that is notably less than `seconds` of all. */
+  runningSeconds: number | undefined;
 }
 
 export interface Costs extends Marked {
@@ -56,6 +58,7 @@ function readCost(value: unknown): Cost {
     earlierTotal: number(fields(row.earlier).total),
     isEstimate: row.isEstimate === true,
     isShortRun: row.isShortRun === true,
+    runningSeconds: number(row.runningSeconds) || undefined,
   };
 }
 

@@ -1,7 +1,7 @@
-import type { ComponentChildren } from 'preact';
 import type { Cost, Costs } from '../api/costs';
 import { INFERRED, isKind, KINDS } from '../flame/kinds';
-import { columnUnit, formatDifference, formatMoney, type Unit } from '../query/units';
+import { formatRunningTime } from '../query/lead';
+import { columnUnit, formatDifference, formatMoney, formatValue, type Unit } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Amount } from './functions';
@@ -16,6 +16,24 @@ export function scaleOf({ unit, seconds, price }: Costs, isShortRun: boolean, is
   return { unit: { ...shown, isEstimate }, price: price && isShortRun ? null : price };
 }
 
+/** Follows the mean over the period, if the row ran for only a part of it. */
+function WhileItRan({
+  row: { total, runningSeconds, isEstimate },
+  costs: { seconds, unit },
+}: {
+  row: Cost;
+  costs: Costs;
+}) {
+  if (!runningSeconds) return null;
+  const rate = formatValue((total * seconds) / runningSeconds, { ...unit, isEstimate });
+  return (
+    <span class="other-mean">
+      {' '}
+      {rate} while it ran, {formatRunningTime({ coveredSeconds: runningSeconds, rangeSeconds: seconds })}
+    </span>
+  );
+}
+
 interface Props {
   costs: Costs;
   /** `function`, `library`, `service` or a label. */
@@ -24,11 +42,9 @@ interface Props {
   ofFrames: boolean;
   defaultSort: string;
   address(row: Cost): string | undefined;
-  /** Stands below the total of a row. */
-  note(row: Cost): ComponentChildren;
 }
 
-export function CostTable({ costs, by, ofFrames, defaultSort, address, note }: Props) {
+export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
   const { rows, total, earlierTotal, matched } = costs;
   const means = rows.filter((row) => !row.isShortRun).flatMap((row) => [row.self, row.total, row.earlierTotal]);
   const ofColumn = { ...costs, unit: columnUnit(costs.unit, means) };
@@ -50,7 +66,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address, note }: P
     cell: (row) => (
       <>
         <Amount value={row[id]} total={total} {...scale(row)} />
-        {id === 'total' && note(row)}
+        {id === 'total' && <WhileItRan row={row} costs={costs} />}
       </>
     ),
   });

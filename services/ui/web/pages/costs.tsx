@@ -1,9 +1,7 @@
 import { useState } from 'preact/hooks';
 import { type Cost, type Costs, loadCosts } from '../api/costs';
-import { typeFields } from '../api/querier';
-import { resolveType } from '../api/query-text';
 import { CostTable, scaleOf } from '../components/cost-table';
-import { Estimate, WhileItRan } from '../components/estimate';
+import { Estimate } from '../components/estimate';
 import { LabelFilter, useLabelNames } from '../components/filters';
 import { LeftOutNotes } from '../components/left-out';
 import { Marks } from '../components/marks';
@@ -13,12 +11,12 @@ import { RangePicker } from '../components/range-picker';
 import { Segments } from '../components/segments';
 import { FunctionChip } from '../components/stack-filters';
 import { formatSelector } from '../query/selector';
-import type { Period, Range } from '../query/time';
+import type { Period } from '../query/time';
 import { formatChange, formatMoney, formatNanos, formatShare, formatValue } from '../query/units';
 import { useLoad } from '../state/load';
 import { changed, href, location, set } from '../state/location';
 import { allMatchers, type Choice, carriedParams, readQuery, withLabel, writeQuery } from '../state/selection';
-import { client, querier, tenant } from '../state/session';
+import { client, tenant } from '../state/session';
 import { resolved } from '../state/time';
 
 const MOST_ROWS = 300;
@@ -95,25 +93,6 @@ function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period
   );
 }
 
-/** Asks how long each service or value of a label ran, and returns the note of a row. */
-function useRunningTimes(choice: Choice, label: string | undefined, range: Range | undefined) {
-  const selector = formatSelector(allMatchers(choice));
-  const { data } = useLoad(
-    label && range && `${range.start} ${range.end}`,
-    async (signal) => {
-      if (!label || !range) throw new Error('Nothing is selected.');
-      const { type } = await resolveType(client, choice.type + selector, range, signal);
-      return querier.quantities({ ...typeFields(type), selector, range }, { group: label, limit: MOST_ROWS }, signal);
-    },
-    `${tenant.value} ${choice.type}${selector} ${label}`,
-    { priority: 'side' },
-  );
-  return ({ name }: Cost) => {
-    const series = data?.groups.find(({ labels }) => (labels[label ?? ''] ?? '') === name);
-    return data && series && <WhileItRan summary={series.summary} type={data.type} />;
-  };
-}
-
 /** The page Costs: the most expensive code of all services together. */
 export function CostsPage() {
   const { params } = location.value;
@@ -143,9 +122,6 @@ export function CostsPage() {
     `${tenant.value} ${subject}`,
   );
   const ofFrames = ofCode || Boolean(frames.function ?? frames.library);
-  const rowLabel = by === 'service' ? 'service_name' : by;
-  // An endpoint has pauses between its requests, but does not start or end.
-  const runningTime = useRunningTimes(choice, ofFrames || by === 'span_name' ? undefined : rowLabel, range);
   const [picksLabel, setPicksLabel] = useState(false);
   const labels = useLabelNames({
     selector: formatSelector(allMatchers(choice)),
@@ -216,7 +192,6 @@ export function CostsPage() {
                   costs={costs}
                   by={by}
                   ofFrames={ofFrames}
-                  note={runningTime}
                   defaultSort={defaultSort}
                   address={(row) => addressOf(row, by, choice)}
                 />

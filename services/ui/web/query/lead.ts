@@ -27,7 +27,10 @@ const UNITS = [
 ] as const;
 
 /** `10 of 60 min` */
-export function formatRunningTime({ coveredSeconds, rangeSeconds }: SeriesSummary): string {
+export function formatRunningTime({
+  coveredSeconds,
+  rangeSeconds,
+}: Pick<SeriesSummary, 'coveredSeconds' | 'rangeSeconds'>): string {
   const [name, size] = UNITS.find(([, size, least]) => rangeSeconds >= least * size) ?? ['s', 1];
   const format = (seconds: number) =>
     (seconds / size).toLocaleString('en', { maximumSignificantDigits: seconds < 100 * size ? 2 : 3 });
