@@ -2,6 +2,7 @@
 
 import { request as ask, createServer, type Server as HttpServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
+import { attention } from './attention';
 import { expect, loaded, test, watch } from './fixtures';
 import { every, send } from './scenes';
 import { CPU, push, shell, start } from './server';
@@ -123,7 +124,7 @@ test('an empty server with default limits loads demo data after an error, shows 
   const total = Number(/of (\d+) series/.exec(await page.getByRole('alert').innerText())?.[1]);
   await page.getByRole('button', { name: 'Try again' }).click();
   await expect(page.locator('.service')).toHaveCount(6, { timeout: 240_000 });
-  await expect(page.getByRole('region', { name: 'Regressions' })).toContainText('demo-catalog');
+  await expect(attention(page)).toContainText('Slower demo-catalog');
   await expect(page).not.toHaveURL(/from=|until=/);
   expect(stored).toHaveLength(total);
   await page.goto('?tenant=other');
@@ -145,14 +146,14 @@ test('an empty server with default limits loads demo data after an error, shows 
   await page.getByRole('button', { name: 'Menu' }).click();
   await page.getByRole('link', { name: 'Demo', exact: true }).click();
   await expect(page.getByText('The last hour has profiles of the demo.')).toBeVisible();
-  await page.getByRole('link', { name: 'Show them' }).click();
+  await page.getByRole('button', { name: 'Show them' }).click();
   await expect(page.locator('.service')).toHaveCount(9);
   await page.getByRole('button', { name: 'Remove the demo…' }).click();
   await page.getByRole('button', { name: 'Remove the demo', exact: true }).click();
   // Two of them have the same cost, so their order is open.
   const names = async () => (await page.locator('.service-main').allInnerTexts()).sort();
   await expect.poll(names).toEqual(['demo', 'demo-catalog', 'demo-llvm']);
-  await expect(page.locator('.regression-row')).toHaveCount(0);
+  await expect(page.locator('.attention-row')).toHaveCount(0);
   expect(problems).toEqual([]);
   await context.close();
   await server.stop();

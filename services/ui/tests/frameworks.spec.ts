@@ -2,6 +2,7 @@
 
 import type { Page } from '@playwright/test';
 import { expectReadable } from './appearance';
+import { attention } from './attention';
 import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
 import { replay } from './replay';
 import { address, cells, MINUTE, T0, times } from './scenes';
@@ -109,26 +110,30 @@ test('a click, a search and an old link each open the frames of a framework', as
   await expect(page.locator('.crumbs [aria-current]')).toHaveText('Command.main');
 });
 
-test('the first page has advice, which leads to the stacks of the waste', async ({ page }) => {
-  const advice = page.getByRole('region', { name: 'Advice' }).getByRole('listitem');
+test('the first page lists waste, which leads to its lines, and a service has the same share', async ({ page }) => {
+  const waste = attention(page).getByRole('link', { name: /^Waste / });
   await expectReadable(page, 'advice', async () => {
     await page.goto(latest(''));
-    await expect(advice.first()).toContainText(/^checkout.*regular expression.* in cart\.Validate[\d.]+ mcores/);
+    await expect(waste.first()).toContainText(/^Waste checkout .* cart\.Validate compiles a regular expression/);
   });
-  await expect(page.getByRole('region', { name: 'Regressions' }).getByRole('heading')).toHaveText('Not judged yet');
-  await expect(advice.filter({ hasText: 'storefront' }).first()).toContainText(/template.*renderPage/);
-  const cost = Number.parseFloat(await advice.first().locator('.numeric b').innerText());
-  await advice.first().getByRole('link').first().click();
-  await expect(page.getByRole('region', { name: 'Own code' }).getByRole('listitem').first()).toContainText(
-    'cart.Validate',
-  );
-  expect(Number.parseFloat(await page.locator('.mean h2').innerText())).toBeCloseTo(cost, -0.5);
+  await expect(attention(page)).not.toContainText('No regression');
+  await expect(waste.filter({ hasText: 'storefront' }).first()).toContainText(/renderPage.* compiles a template/);
+  const [share = 'no share'] = /[\d.]+\s%/.exec(await waste.first().innerText()) ?? [];
+  await waste.first().click();
+  await expect(page.getByRole('region', { name: 'Callers and callees' }).locator('h2')).toContainText('cart.Validate');
 
   await page.goto(latest('explore', of('checkout')));
   await page.getByRole('button', { name: 'Summary' }).click();
-  await expect(advice.first()).toContainText('cart.Validate');
+  const advice = page.getByRole('region', { name: 'Advice' }).getByRole('listitem').first();
+  await expect(advice).toContainText('cart.Validate');
+  await expect(advice.locator('.numeric .quiet')).toHaveText(share);
+  const cost = Number.parseFloat(await advice.locator('.numeric b').innerText());
+  await advice.getByRole('link').first().click();
+  await expect(page).toHaveURL(/keep=/);
+  await expect.poll(async () => Number.parseFloat(await page.locator('.mean h2').innerText())).toBeCloseTo(cost, -0.5);
+
   await page.goto(address('', T0, HALF, { filter: of('checkout').query }));
-  await expect(page.locator('.no-advice')).toHaveText('No well-known waste in 1 service.');
+  await expect(attention(page)).toContainText('No well-known waste in 1 service.');
 });
 
 test('an endpoint has its cost and change, and leads to its requests and to the cause', async ({ page }) => {

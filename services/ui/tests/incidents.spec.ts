@@ -1,32 +1,115 @@
-/** On the real recordings of the demo, at most three clicks lead from the first page to the guilty own function. */
+/** On the real recordings of the demo, each incident is one row of the first page, with one size, its line and its remedy. */
 
-import type { Page } from '@playwright/test';
-import { expect, demoTest as test } from './fixtures';
+import type { APIRequestContext, Page } from '@playwright/test';
+import { attention, openDemo } from './attention';
+import { expect, loaded, demoTest as test } from './fixtures';
+import { shell } from './server';
 
-const FINDINGS = [
-  { incident: 'a slower deploy', service: 'demo-catalog', cause: 'slugOf', verdict: 'costs more' },
-  { incident: 'a leak', service: 'demo-sessions', cause: 'rememberVisit', verdict: 'keeps growing' },
-  { incident: 'a lock', service: 'demo-checkout', cause: '(*journal).append', verdict: 'waits longer for a lock' },
+const HOUR_MS = 3_600_000;
+
+const INCIDENTS = [
+  { topic: 'Slower', service: 'demo-catalog', cause: 'main.slugOf', file: 'catalog.go', code: /regexp\.MustCompile/ },
+  { topic: 'Slower', service: 'demo-storefront', cause: 'load_stock', file: 'storefront.py', code: /execute|scalar/ },
+  { topic: 'Leak', service: 'demo-sessions', cause: 'main.rememberVisit', file: 'visits.go', code: /make\(|append\(/ },
+  { topic: 'Lock', service: 'demo-checkout', cause: 'main.(*journal).append', file: 'orders.go', code: /Unlock|^}$/ },
+  { topic: 'Waiting', service: 'demo-shipping', cause: 'main.quoteShipping', file: 'orders.go', code: /\.(Get|Do)\(/ },
 ];
+
+interface Finding {
+  kind: string;
+  profileType: string;
+  headline: string;
+  size: { text: string };
+  source: { line: number };
+}
+
+async function findingOf(request: APIRequestContext, service: string, end: number): Promise<Finding> {
+  const answer = await request.get('api/v1/regressions', {
+    params: { query: service, from: end - HOUR_MS, until: end },
+  });
+  const { regressions, lockRegressions = [], notices = [] } = await answer.json();
+  return [...regressions, ...lockRegressions, ...notices][0];
+}
+
+async function askAgentTool(request: APIRequestContext, service: string, end: number): Promise<string> {
+  const params = { name: 'regressions', arguments: { service, from: String(end - HOUR_MS), until: String(end) } };
+  const answer = await request.post('mcp', {
+    headers: { Accept: 'application/json, text/event-stream' },
+    data: { jsonrpc: '2.0', id: 1, method: 'tools/call', params },
+  });
+  return (await answer.json()).result.content[0].text;
+}
 
 const openPage = (page: Page, name: string) => page.getByRole('link', { name, exact: true }).click();
 const firstChange = (page: Page) => page.locator('.changes tbody .function-name').first();
 
-test.beforeEach(({ page }) => page.goto(''));
+for (const { topic, service, cause, file, code } of INCIDENTS) {
+  test(`${service} has one size on each page, in flamectl and for agents`, async ({ page, request, server, end }) => {
+    const { kind, headline, size, source, profileType } = await findingOf(request, service, end);
+    const [figure = ''] = /[\d.]+ \S+/.exec(size.text) ?? [];
+    expect(figure).toMatch(/^\d/);
+    expect(headline).toContain(figure);
 
-for (const { incident, service, cause, verdict } of FINDINGS) {
-  test(`one click leads to the cause of ${incident}`, async ({ page }) => {
-    const finding = page.locator('.service', { hasText: service }).locator('a[href*="regression?"]');
-    await expect(finding).toContainText(cause);
-    await finding.click();
-    await expect(page.locator('h1')).toContainText(`${cause} ${verdict}`);
-    await expect(firstChange(page)).toHaveText(`main.${cause}`);
+    await openDemo(page);
+    const row = attention(page).getByRole('link', { name: new RegExp(`^${topic} ${service} `) });
+    await expect(row.locator('.headline')).toHaveText(headline);
+    await expect(row.locator('.cause')).toContainText(cause);
+    await expect(attention(page).getByRole('link', { name: new RegExp(`^Waste ${service} `) })).toHaveCount(0);
+
+    await row.click();
+    await expect(page.getByRole('heading', { level: 1 })).toHaveText(headline);
+    await expect(page.locator('.finding-head .cause')).toContainText(`${file}:${source.line}`);
+    const marked = page.locator('.source-text [aria-current]');
+    await expect(marked.locator('.line-number')).toHaveText(String(source.line));
+    await expect(marked.locator('.code')).toHaveText(code);
+    await expect(marked).toBeInViewport();
+    await expect(page.getByRole('application')).toBeVisible();
+    await loaded(page);
+    // The figures of a change have a sign or an arrow. Only the headline may size it outside of Evidence.
+    expect((await page.locator('main').innerText()).replace(/^.*\t.*$/gm, '')).not.toMatch(/[+−±→] ?\d/);
+
+    await page.goto(`explore?${new URLSearchParams({ query: `${profileType}{service_name="${service}"}` })}`);
+    await expect(page.locator('.glance-finding')).toContainText(`${topic}: ${size.text}`);
+
+    if (kind === 'deploy') {
+      await openPage(page, 'Compare');
+      await expect(page.locator('.verdict h2')).toContainText([`${topic}: ${size.text}`]);
+      await expect(page.locator('.verdict')).not.toContainText(/\+[\d.]+\s%|×/);
+    }
+
+    const command = `flamectl regressions --service ${service} --from ${end - HOUR_MS} --until ${end}`;
+    expect(await shell(command, { FLAMESTORE_URL: server.url })).toContain(size.text);
+    expect(await askAgentTool(request, service, end)).toContain(size.text);
   });
 }
+
+test('well-known waste has its remedy, as a finding and as advice, and leads to its line', async ({ page }) => {
+  await openDemo(page);
+  const waste = attention(page).getByRole('link', { name: /^Waste demo-search / });
+  await expect(waste.locator('.cause')).toContainText('main.slugOf compiles a regular expression');
+  const remedy = await waste.locator('.remedy').innerText();
+  await waste.click();
+  await expect(page.locator('.source-text [aria-current] .code')).toContainText('regexp.MustCompile');
+  await page.goBack();
+  await attention(page)
+    .getByRole('link', { name: /^Slower demo-catalog / })
+    .click();
+  await expect(page.locator('.finding-head .remedy')).toContainText(remedy);
+  await expect(page.locator('.crumbs [aria-current]')).toHaveText('main.slugOf');
+});
+
+test('the growth of a leaking service has the size of its finding', async ({ page, request, end }) => {
+  const { size } = await findingOf(request, 'demo-sessions', end);
+  await openDemo(page);
+  await page.locator('.service', { hasText: 'demo-sessions' }).getByRole('link', { name: /MiB$/ }).click();
+  const growth = page.getByRole('region', { name: 'Growth' }).getByRole('listitem');
+  await expect(growth.filter({ hasText: 'rememberVisit' }).locator('.numeric')).toHaveText(size.text);
+});
 
 test('two clicks lead to the function that waits for a slow downstream call, and the third to its change', async ({
   page,
 }) => {
+  await page.goto('');
   await openPage(page, 'demo-shipping');
   await page
     .getByRole('navigation', { name: 'Overview' })
@@ -42,10 +125,8 @@ test('two clicks lead to the function that waits for a slow downstream call, and
   await expect(page.locator('.changes a[aria-label$="over time"]').first()).toHaveAttribute('href', /stacks=own/);
 });
 
-test('the demo has its four regressions, advice, a comparison and endpoints, and keeps the range open', async ({
-  page,
-}) => {
-  await expect(page.locator('.advice-item', { hasText: 'demo-search' })).toContainText('main.slugOf');
+test('the demo has a comparison and endpoints, and keeps its findings and an open range', async ({ page }) => {
+  await openDemo(page);
   await openPage(page, 'Open all together');
   await openPage(page, 'Endpoints');
   await expect(page.getByRole('link', { name: 'GET /api/products', exact: true })).toHaveCount(6);
@@ -55,7 +136,6 @@ test('the demo has its four regressions, advice, a comparison and endpoints, and
   await expect(firstChange(page)).toHaveText('main.slugOf');
   await openPage(page, 'Services');
   await expect(page).not.toHaveURL(/until=/i);
-  await expect(page.getByRole('region', { name: 'Regressions' }).getByRole('heading')).toHaveText(
-    /^4 open regressions/,
-  );
+  await page.reload();
+  await expect(attention(page).locator('.topic.grew')).toHaveCount(INCIDENTS.length);
 });

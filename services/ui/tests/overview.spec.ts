@@ -6,7 +6,10 @@ import { address, cells, DAY, every, HEAP, HOUR, MINUTE, send, steady, T0, test,
 /** The tests list all services of their time, so each has an hour of its own. The other files use `T0`. */
 const today = (hour: number) => T0 + DAY + (6 + 2 * hour) * HOUR;
 
-test('a gap, more pods and more load are grey, and a slower function is named', async ({ page, server }) => {
+test('a change since yesterday has no colour, and the functions behind a change take a click', async ({
+  page,
+  server,
+}) => {
   const now = today(0);
   const before = today(0) - DAY;
   await send(
@@ -18,16 +21,18 @@ test('a gap, more pods and more load are grey, and a slower function is named', 
     ...['a', 'b'].map((pod) => steady(`pods.cpu{pod=${pod}}`, 1, now, HOUR)),
     every(MINUTE, now, HOUR, 'slow.cpu{pod=a}', 'main;work 4500\nmain;gc 1500\nmain;audit 1200'),
   );
+  const comparisons: string[] = [];
+  page.on('request', (request) => request.url().endsWith('/compare') && comparisons.push(request.url()));
   await page.goto(address('', now, HOUR));
-  for (const name of [
-    'gap: 0 % baseline incomplete',
-    'pods: +100 % 1 → 2 instances',
-    'load: +100 % most grew alike',
-    'slow: +20 % audit grew',
-  ]) {
+  for (const name of ['gap: 0 % baseline incomplete', 'pods: +100 % 1 → 2 instances', 'load: +100 %', 'slow: +20 %']) {
     await expect(page.getByRole('link', { name, exact: true })).toBeVisible();
   }
-  await expect(page.locator('.services .grew')).toHaveText(['+20 %']);
+  await loaded(page);
+  await expect(page.locator('.services .grew')).toHaveCount(0);
+  expect(comparisons).toEqual([]);
+  await page.getByRole('link', { name: /^slow: / }).click();
+  await expect(page.locator('.verdict .mean')).toContainText('audit');
+  await page.goBack();
   await page.getByRole('link', { name: /^gap: / }).click();
   await expect(page.locator('.verdict h2')).toHaveText('0 %');
   await expect(page.locator('.incomplete')).toHaveText('Before is incomplete: data for 50 % of its range');
@@ -67,8 +72,6 @@ test('among 311 services a small one that tripled is first, after five queries',
   await loaded(page);
   // CPU time of both days, memory in use, and versions.
   expect(calls).toEqual(['Series', ...times(4, () => 'SelectQuantities')]);
-  await page.getByRole('button', { name: 'Explain 1 change' }).click();
-  await expect(rows.first()).toContainText('most grew alike');
 
   // Back returns to the row that was clicked.
   for (const left of [211, 111]) await page.getByRole('button', { name: `Show more (${left} left)` }).click();

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { APIRequestContext, Request } from '@playwright/test';
 import { DOCS, expectReadable, IN_MANUAL, settled } from './appearance';
+import { openDemo, openEvidence } from './attention';
 import { demoTest, expect, test } from './fixtures';
 import { CPU, ROOT } from './server';
 
@@ -33,7 +34,6 @@ const REGRESSION = at('regression', {
 });
 
 const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> = {
-  services: { path: '', ready: '.service' },
   regression: { path: REGRESSION, ready: '.flame-canvas' },
   explore: { path: at('explore', { query: QUERY, from: 'now-40m' }), ready: '.flame-canvas' },
   panel: {
@@ -59,9 +59,22 @@ for (const [name, { path, ready }] of Object.entries(PAGES)) {
   });
 }
 
+demoTest('the first page is readable in both themes and at every width', async ({ page }) => {
+  await expectReadable(page, 'services', () => openDemo(page));
+});
+
+demoTest('the evidence of a finding is readable in both themes and at every width', async ({ page }) => {
+  await expectReadable(page, 'evidence', async () => {
+    await page.goto(REGRESSION);
+    await openEvidence(page);
+    await expect(page.locator('.changes tbody tr').first()).toBeVisible();
+  });
+});
+
 demoTest('the answer starts in the upper third of a laptop screen', async ({ page }) => {
   for (const [path, answer] of [
-    ['', '.regression-row'],
+    ['', '.attention-row'],
+    [REGRESSION, '.finding-head .remedy'],
     [at('explore', { query: QUERY }), '.tile'],
     [at('diff', VERSIONS), '.verdict'],
     [at('compare', VERSIONS), '.half-card h2'],

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from '@playwright/test';
+import { attention, openEvidence } from './attention';
 import { barriers, test as base, expect, loaded, WIDE_LIMITS } from './fixtures';
 import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, steady, T0, times } from './scenes';
 import { type Server, start } from './server';
@@ -52,6 +53,7 @@ function analyses(page: Page): string[] {
   return asked;
 }
 
+const shares = (page: Page) => page.getByRole('region', { name: 'Function over time' });
 const fact = (page: Page, name: string) => page.locator('.facts div', { hasText: name }).locator('dd');
 
 test('an earlier range is analysed on request only, and a finding opens with the keyboard', async ({
@@ -68,27 +70,33 @@ test('an earlier range is analysed on request only, and a finding opens with the
 
   await page.getByRole('button', { name: 'Look for regressions' }).press('Enter');
   await page.getByRole('combobox', { name: /^Service to analyse/ }).press('Enter');
-  const analysis = page.getByRole('region', { name: 'Analysis' });
-  const row = analysis.getByRole('link');
-  await expect(row).toContainText(`shop 1 → ${VERSION}serve 10 % → 25 % of CPU time`);
-  await expect(row).toContainText(`4 of 4 instances+0.8 cores calls ${SLOWER}`);
-  await analysis.getByText('Too little data for 1 service').press('Enter');
-  await expect(analysis.getByText(/^young, CPU time: \w/)).toBeVisible();
+  const row = attention(page).getByRole('link', { name: /^Slower shop / });
+  await expect(row).toContainText(`shop needs 20 % more CPU since ${VERSION} serve spends it in ${SLOWER}`);
+  await attention(page).getByText('Not examined: 1 service').press('Enter');
+  await expect(attention(page).getByText(/^young, CPU time: \w/)).toBeVisible();
 
   await row.press('Enter');
-  await expect(page.getByRole('heading', { level: 1 })).toContainText(`shop ${VERSION}: serve`);
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText(`shop needs 20 % more CPU since ${VERSION}`);
+  await expect(await pointAt(page, 0.75)).toContainText(/serve: 4\.8 cores\s*the whole service: 4\.8 cores/);
+  await expect(page.locator('.facts, .verdict, .changes')).toHaveCount(0);
+  await openEvidence(page);
   await expect(fact(page, 'Share of the service')).toContainText('10 % → 25 % ±');
   await expect(page.locator('.changes tbody tr').first()).toContainText(SLOWER);
-  await expect(await pointAt(page, 0.25)).toContainText('1: 10 %');
-  await expect(await pointAt(page, 0.75)).toContainText(`${VERSION}: 25 %`);
+  await expect(await pointAt(page, 0.25, shares(page))).toContainText('1: 10 %');
+  await expect(await pointAt(page, 0.75, shares(page))).toContainText(`${VERSION}: 25 %`);
   await expect(page.getByRole('button', { name: /^Accept/ })).toHaveCount(0);
   const link = page.url();
   await page.goBack();
   await expect(row).toBeVisible();
+  await page.reload();
+  await expect(row).toBeVisible();
+  await page.getByRole('button', { name: 'Forget this search' }).click();
+  await expect(row).toHaveCount(0);
   expect(asked).toEqual(['']);
 
   // A copied address analyses its own service.
   await page.goto(link);
+  await openEvidence(page);
   await expect(fact(page, 'Cost')).toHaveText('+0.8 cores');
   expect(asked).toEqual(['', query('shop')]);
   await page.getByRole('link', { name: 'Explore the function' }).click();
@@ -101,10 +109,10 @@ async function analyse(page: Page, service: string, from: number, length: number
   await page.goto(address('', from, length));
   await page.getByRole('button', { name: 'Look for regressions' }).click();
   await page.getByRole('option', { name: service }).click();
-  return page.getByRole('region', { name: 'Analysis' });
+  return attention(page).getByRole('link', { name: new RegExp(`^Slower ${service} `) });
 }
 
-test('a deploy is one entry, and its causes lead to frames that have lines', async ({ page, server }) => {
+test('each cause of a deploy is a row, and leads to frames that have lines', async ({ page, server }) => {
   const at = T0 + DAY + 6 * HOUR;
   // Three pods of one core. The deploy moves all lines, and adds 1 and 0.5 cores to each pod.
   const before = 'serve (shop.py:3);work (shop.py:20) 9600\nserve (shop.py:4);tax (shop.py:30) 2400';
@@ -116,12 +124,12 @@ serve (shop.py:8);price (shop.py:50) 6000`;
     ...every(2 * MINUTE, at, HOUR, `two.cpu{version=2,pod=new-${i}}`, after),
   ];
   await send(server, times(3, pod));
-  const analysis = await analyse(page, 'two', at - HOUR, 2 * HOUR);
-  await expect(analysis.getByRole('heading')).toHaveText('1 regression with 2 causes found');
-  await expect(analysis.getByRole('listitem')).toHaveCount(1);
-  await expect(analysis.getByRole('link')).toHaveText([/^two 1 → 2.*\+3\.0 cores/, /price \(shop\.py\).*\+1\.5 cores/]);
-  await analysis.getByRole('link').last().click();
-  await expect(await pointAt(page, 0.75)).toContainText('2: 20 %');
+  const rows = await analyse(page, 'two', at - HOUR, 2 * HOUR);
+  await expect(rows).toHaveText([/two needs 100 % more CPU.* cart/, /two needs 50 % more CPU.* price/]);
+  await rows.last().click();
+  await expect(page.locator('.finding-head .cause')).toContainText('at shop.py:50');
+  await openEvidence(page);
+  await expect(await pointAt(page, 0.75, shares(page))).toContainText('2: 20 %');
 
   const search = page.getByLabel('Search functions');
   for (const text of ['tax (shop.py)', 'tax (shop.py:32)']) {
@@ -144,12 +152,13 @@ test('a canary that is slower everywhere has no function to open', async ({ page
     times(3, (i) => steady(`canary.cpu{version=1,pod=old-${i}}`, 1, at - HOUR, 90 * MINUTE)),
     steady('canary.cpu{version=2,pod=new}', 1.5, at, 30 * MINUTE),
   );
-  const row = (await analyse(page, 'canary', at - 30 * MINUTE, HOUR)).getByRole('link');
-  await expect(row).toContainText(/\+50 % per instance.*\+0\.5 cores may also have more load/);
+  const row = await analyse(page, 'canary', at - 30 * MINUTE, HOUR);
+  await expect(row).toContainText('50 % more CPU');
   await row.click();
-  await expect(page.getByRole('heading', { level: 1 })).toHaveText('canary 2: every function costs more');
-  await expect(page.getByRole('button', { name: 'Callers and callees' })).toHaveCount(0);
-  await expect(await pointAt(page, 0.9)).toContainText(/2: 1\.5 cores\s*1: 1\.0 cores/);
+  await expect(page.getByRole('heading', { level: 1 })).toContainText('50 % more CPU');
+  await openEvidence(page);
+  await expect(fact(page, 'Note')).toHaveText('may also have more load');
+  await expect(await pointAt(page, 0.9, shares(page))).toContainText(/2: 1\.5 cores\s*1: 1\.0 cores/);
   await page.getByRole('link', { name: 'Explore the service' }).click();
   await expect(page.getByRole('application')).toBeVisible();
 });
@@ -176,26 +185,41 @@ test('open regressions are listed by cost, and one can be accepted and opened ag
   await expect.poll(stored).toHaveLength(2);
   const asked = analyses(page);
   await page.goto('');
-  const list = page.getByRole('region', { name: 'Regressions' });
-  await expect(list.getByRole('heading')).toHaveText('2 open regressions');
-  await expect(list.getByRole('link')).toHaveText([/^search.*\+2\.0 cores/, /^cart.*\+0\.8 cores/]);
-  await expect(page.locator('.service', { hasText: /^cart/ })).toContainText('+0.8 cores');
+  const list = attention(page);
+  await expect(list.getByRole('link')).toHaveText([/^Slower search .*50 % more CPU/, /^Slower cart .*20 % more CPU/]);
   await page.setViewportSize({ width: 390, height: 844 });
   expect(await barriers(page)).toEqual([]);
   expect(await page.evaluate(() => document.documentElement.scrollWidth)).toBe(390);
 
   await page.locator('.service-main', { hasText: 'cart' }).click();
-  await expect(page.locator('.glance')).toContainText('+0.8 cores serve');
+  await expect(page.locator('.glance')).toContainText('Slower: 20 % more CPU, in serve');
 
   // The server writes the link of the alert.
   await page.goto((await stored())[0].link);
   await page.getByRole('button', { name: 'Accept as the new normal' }).click();
-  await expect(fact(page, 'State')).toHaveText('accepted');
+  await expect(page.locator('.finding-head')).toContainText('Slower accepted');
   await page.getByRole('link', { name: 'Services' }).click();
-  await expect(list.getByRole('heading')).toHaveText('1 open regression');
-  await list.getByText('1 accepted or resolved').click();
-  await list.getByRole('link', { name: /^search/ }).click();
+  await expect(list.getByRole('link')).toHaveText([/^Slower cart/]);
+  await list.getByText('1 ended or accepted').click();
+  await list.getByRole('link', { name: /^Slower search/ }).click();
   await page.getByRole('button', { name: 'Open again' }).click();
-  await expect(fact(page, 'State')).toHaveText('open');
+  await expect(page.locator('.finding-head')).toContainText(/Slower began \d+ min ago/);
   expect(asked).toEqual([]);
+});
+
+test('a finding that version 0.5 has stored shows its summary', async ({ page }) => {
+  const current = async () => (await page.request.get('api/v1/regressions/current')).json();
+  await expect.poll(async () => (await current()).regressions).toHaveLength(2);
+  const json = await current();
+  const { topic, size, headline, cause, source, ...stored } = json.regressions[0];
+  const summary = 'search 2: Encode takes 40 % of CPU instead of 10 %';
+  await page.route('**/api/v1/regressions/current', (route) =>
+    route.fulfill({ json: { ...json, regressions: [{ ...stored, summary }] } }),
+  );
+  await page.goto('');
+  await attention(page)
+    .getByRole('link', { name: `Slower ${summary}` })
+    .click();
+  await expect(page.getByRole('heading', { level: 1 })).toHaveText(summary);
+  await expect(page.getByRole('application')).toBeVisible();
 });

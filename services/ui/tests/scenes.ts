@@ -102,14 +102,15 @@ export function address(page: string, from: number, length: number, others: Reco
 }
 
 /** Moves the pointer to a place in the timeline, from 0 to 1, and returns the text beside it. */
-export async function pointAt(page: Page, place: number): Promise<Locator> {
-  const chart = page.locator('.timeline .u-over').first();
+export async function pointAt(page: Page, place: number, within: Page | Locator = page): Promise<Locator> {
+  const chart = within.locator('.timeline .u-over').first();
   await expect(chart).toBeVisible();
   await loaded(page);
+  await chart.scrollIntoViewIfNeeded();
   const box = await chart.boundingBox();
   if (!box) throw new Error('the chart is not visible');
   await page.mouse.move(box.x + box.width * place, box.y + box.height / 2);
-  return page.locator('.timeline-tip').first();
+  return within.locator('.timeline-tip').first();
 }
 
 /** The cells of a row by the titles of their columns. */

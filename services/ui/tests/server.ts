@@ -15,7 +15,7 @@ export const ROOT = resolve(import.meta.dirname, '../../..');
 const START_TRIES = 4800;
 
 /** The folder of the server and of flamectl. */
-const PROGRAMS = join(process.env.CARGO_TARGET_DIR ?? join(ROOT, 'target'), 'debug');
+export const PROGRAMS = join(process.env.CARGO_TARGET_DIR ?? join(ROOT, 'target'), 'debug');
 
 /** Of real JVMs, by async-profiler. */
 export const RECORDINGS = join(ROOT, 'crates/profiles/formats/tests/fixtures/jfr');

@@ -207,3 +207,12 @@ test('a kiosk has the theme of its address, and the mean of flamectl for a range
   const printed = await shell(`flamectl --url ${server.url} query odd --from ${T0} --until ${T0 + 64} 2>&1`, {});
   expect(printed).toContain('mean 1.25 cores');
 });
+
+test('the version comes from the labels that the server is set to, whatever their names are', async ({
+  page,
+  server,
+}) => {
+  await send(server, steady('tagged.cpu{image_tag=v7,release=blue}', 1, T0, 2 * MINUTE));
+  await page.goto(address('explore', T0, 2 * MINUTE, { query: query('tagged') }));
+  await expect(page.locator('.glance')).toHaveText('version v7');
+});

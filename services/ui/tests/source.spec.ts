@@ -149,7 +149,7 @@ test('after a login, a finding leads to its line in a private repository in two 
   await page.reload();
 
   await expectReadable(page, 'source', async () => {
-    await page.locator('.regression-row').click();
+    await page.getByRole('link', { name: /^Slower / }).click();
     await expect(marked(page)).toHaveText(['', '40 %', '44', COMPILE]);
     await expect(marked(page).last()).toBeInViewport();
   });
@@ -166,9 +166,6 @@ test('after a login, a finding leads to its line in a private repository in two 
   expect(commits).toBe(`${site.gitea.url}/acme/shop/compare/v1...v2`);
   expect(await (await page.request.get(String(commits))).text()).toContain('Release 2');
 
-  await page.goto('');
-  await page.getByRole('region', { name: 'Advice' }).getByRole('link', { name: 'main.validate' }).click();
-  await expect(marked(page).last()).toHaveText(COMPILE);
   expect(errors).toEqual([]);
 });
 

@@ -3,6 +3,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Page, Request } from '@playwright/test';
+import { attention } from './attention';
 import { test as base, expect, loaded, sharedServer, WIDE_LIMITS } from './fixtures';
 import { DAY, HOUR, MINUTE, pointAt, query, type Scrape, sendPprof, T0, times } from './scenes';
 import { ROOT, type Server, start } from './server';
@@ -126,7 +127,7 @@ test('side panels wait for the graph, and only the outliers of a day need single
   });
   await page.goto(PAGES['first page, 24 h']);
   await page.getByRole('button', { name: 'Look for waste in this selection' }).click();
-  await expect(page.locator('.no-advice')).toContainText('No well-known waste');
+  await expect(attention(page)).toContainText('No well-known waste');
   await traffic.settled();
   traffic.sent.length = 0;
   await page.locator('.service', { hasText: SERVICE }).locator('.service-main').click();
@@ -157,17 +158,17 @@ test('the first page of a large fleet shows the stored advice, unless it has a f
     route.fulfill({ json: { enabled: true, evaluatedAtMs: NOW * 1000, regressions: [], advice } }),
   );
   const traffic = new Traffic(page);
-  const card = page.getByRole('region', { name: 'Advice' });
+  const card = attention(page);
   await page.goto(PAGES['first page, 24 h']);
-  await expect(card).toContainText(/The advice covers .*Logs heavily/);
+  await expect(card).toContainText(/Waste is that of .*Logs heavily/);
   await loaded(page);
   await traffic.settled();
   expect(traffic.sent.filter((line) => line.includes('api/v1/advice'))).toEqual([]);
 
   await page.goto(PAGES['first page of one zone, 30 d']);
-  await expect(page.locator('.no-advice')).toHaveText('Look for waste in this selection');
+  await expect(card.getByRole('button', { name: 'Look for waste in this selection' })).toBeVisible();
   await loaded(page);
-  await expect(card).toHaveCount(0);
+  await expect(card.getByRole('link')).toHaveCount(0);
 });
 
 test('a month of one pod gets the kinds of its code with the graph', async ({ page }) => {

@@ -29,6 +29,7 @@ export interface FileCost {
 export interface BuildCost {
   /** Differs from the titles of the other builds. */
   title: string;
+  service: string;
   repository: string;
   gitRef: string;
   rootPath: string;
@@ -88,6 +89,7 @@ export function readLines(body: unknown): Lines {
     uses.set(title, use);
     return {
       title: use > 1 ? `${title} (${use})` : title,
+      service: string(b.service),
       repository: string(b.repository),
       gitRef,
       rootPath: string(b.rootPath),
@@ -103,12 +105,4 @@ export function readLines(body: unknown): Lines {
 /** The known line with the largest total. */
 export function mostExpensive(lines: readonly LineCost[]): number | undefined {
   return lines.filter(({ line }) => line > 0).sort((a, b) => b.total - a.total)[0]?.line;
-}
-
-/** The line of a file that costs most in `calls`. Titles differ between responses, so the labels identify the build. */
-export function callLineOf(calls: Lines, build: BuildCost, { file }: FileCost): number | undefined {
-  const identity = ({ repository, gitRef, rootPath, buildId }: BuildCost) =>
-    [repository, gitRef, rootPath, buildId].join(' ');
-  const same = calls.builds.find((one) => identity(one) === identity(build));
-  return mostExpensive(same?.files.find((one) => one.file === file)?.lines ?? []);
 }

@@ -9,6 +9,8 @@ import { fields, list, number, string } from './decode';
 import { type Place, readPlace } from './place';
 
 const KINDS = ['deploy', 'change', 'growth'] as const;
+const TOPICS = ['slower', 'leak', 'lock', 'waiting', 'allocations'] as const;
+export type Topic = (typeof TOPICS)[number];
 const STATES = ['open', 'resolved', 'accepted'] as const;
 
 /** The function of a version that is slower in all functions. */
@@ -35,12 +37,23 @@ export interface Regression extends Place {
   service: string;
   type: ProfileType;
   function: string;
+  topic: Topic;
+  /** The one size, in words. A finding that version 0.5 has stored has no size and no cause, and its summary as the headline. */
+  size: string;
+  headline: string;
+  cause: string;
+  /** The line of own code that has most of the change. */
+  source: { file: string; line: number } | undefined;
+  /** The label to which the change is confined. */
+  label: { name: string; value: string } | undefined;
   /** The part of the service that was judged alone. */
   workload: string;
   /** The advice for well-known waste, if that is the cause. */
   remedy: string;
   /** It is listed, but raises no alert. */
   isNotice: boolean;
+  /** The change took days, so it has no moment. */
+  isGradual: boolean;
   /** The threads that wait in the function, in all instances. */
   waiting: { before: number; after: number } | undefined;
   /** The work of the runtime that takes more time, if nothing else does. */
@@ -64,7 +77,6 @@ export interface Regression extends Place {
   /** The unit of both. */
   unit: Unit;
   instances: { affected: number; total: number };
-  summary: string;
   baseline: QueryWindow;
   comparison: QueryWindow;
 }
@@ -101,6 +113,16 @@ export interface Report {
   checks: ServiceCheck[];
   /** The checks of the measures that only have notices, and of locks if other types were examined too. */
   otherChecks: ServiceCheck[];
+  /** The measures that the search does not examine. */
+  otherTypes: Pick<ServiceCheck, 'service' | 'type'>[];
+}
+
+/** The services of which at least one measure was examined, and the others. */
+export function countExamined({ checks, otherChecks }: Report): { examined: number; others: number } {
+  const all = [...checks, ...otherChecks];
+  const count = (some: readonly ServiceCheck[]) => new Set(some.map(({ service }) => service)).size;
+  const examined = count(all.filter(({ status }) => status === 'examined'));
+  return { examined, others: count(all) - examined };
 }
 
 export interface Deploy {
@@ -127,6 +149,11 @@ function readWindow(value: unknown): QueryWindow {
   return { query: string(query), start: number(fromMs), end: number(untilMs) };
 }
 
+/** Version 0.5 has stored findings without a topic. */
+function readTopic({ topic, kind, waiting }: Record<string, unknown>): Topic {
+  return TOPICS.find((one) => one === topic) ?? (kind === 'growth' ? 'leak' : waiting ? 'lock' : 'slower');
+}
+
 function readRegression(value: unknown): Regression {
   const r = fields(value);
   const { affected, total } = fields(r.instances);
@@ -138,10 +165,17 @@ function readRegression(value: unknown): Regression {
     service: string(r.service),
     type: profileType(string(r.profileType)),
     function: string(r.function),
+    topic: readTopic(r),
+    size: string(fields(r.size).text),
+    headline: string(r.headline) || string(r.summary),
+    cause: string(r.cause),
+    source: r.source ? { file: string(fields(r.source).file), line: number(fields(r.source).line) } : undefined,
+    label: r.label ? { name: string(fields(r.label).name), value: string(fields(r.label).value) } : undefined,
     ...readPlace(value),
     workload: string(r.workload),
     remedy: string(r.remedy),
     isNotice: r.isNotice === true,
+    isGradual: r.isGradual === true,
     waiting: r.waiting
       ? { before: number(fields(r.waiting).before), after: number(fields(r.waiting).after) }
       : undefined,
@@ -160,7 +194,6 @@ function readRegression(value: unknown): Regression {
     growthPerHour: number(r.growthPerHour),
     unit: readUnit(string(r.costUnit)),
     instances: { affected: number(affected), total: number(total) },
-    summary: string(r.summary),
     baseline: readWindow(r.baseline),
     comparison: readWindow(r.comparison),
   };
@@ -170,6 +203,17 @@ function readCheck(value: unknown): ServiceCheck {
   const c = fields(value);
   const type = profileType(string(c.profileType));
   return { service: string(c.service), type, status: string(c.status), reason: string(c.reason) };
+}
+
+export function readReport(value: unknown): Report {
+  const answer = fields(value);
+  const lists = [answer.regressions, answer.lockRegressions, answer.notices];
+  return {
+    regressions: lists.flatMap((one) => list(one, readRegression)),
+    checks: list(answer.services, readCheck),
+    otherChecks: [answer.lockServices, answer.noticeServices].flatMap((one) => list(one, readCheck)),
+    otherTypes: list(answer.otherTypes, readCheck),
+  };
 }
 
 function readDeploy(value: unknown): Deploy {
@@ -206,13 +250,9 @@ export class Regressions {
     };
   }
 
-  /** Analyses the profiles of each service that `query` selects, which takes a while. */
-  async detect(query: string, period: Period, signal: AbortSignal): Promise<Report> {
-    const answer = await this.ask('regressions', query, period, signal);
-    const lists = [answer.regressions, answer.lockRegressions, answer.notices];
-    const regressions = lists.flatMap((one) => list(one, readRegression));
-    const otherChecks = [answer.lockServices, answer.noticeServices].flatMap((one) => list(one, readCheck));
-    return { regressions, checks: list(answer.services, readCheck), otherChecks };
+  /** Analyses the profiles of each service that `query` selects, which takes a while. `readReport` reads the answer. */
+  detect(query: string, period: Period, signal: AbortSignal): Promise<unknown> {
+    return this.ask('regressions', query, period, signal);
   }
 
   /** The oldest is first. */

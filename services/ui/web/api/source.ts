@@ -7,9 +7,8 @@ import type { Selection } from './querier';
 
 export interface Source {
   path: string;
-  /** This and the commit are empty for a file from debuginfod. */
-  repository: string;
-  commit: string;
+  /** Where the text comes from, for people. */
+  origin: string;
   /** The page of the file. */
   url: string | undefined;
   lines: string[];
@@ -44,9 +43,9 @@ export async function loadSource(client: Client, address: string, signal: AbortS
   const lines = string(text)
     .replace(/\r?\n$/, '')
     .split(/\r?\n/);
-  return {
-    source: { path: string(path), repository: string(repository), commit: string(commit), url: webAddress(url), lines },
-  };
+  const place = repository ? `From ${string(repository)}` : 'From debuginfod';
+  const origin = commit ? `${string(repository)} at ${string(commit).slice(0, 10)}` : place;
+  return { source: { path: string(path), origin, url: webAddress(url), lines } };
 }
 
 export function commitsAddress(left: Selection, right: Selection): string {

@@ -1,12 +1,16 @@
+import type { ComponentChildren } from 'preact';
 import { type Comparison, unitOfSides } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
+import { FindingLink } from '../finding/link';
 import { weighted } from '../flame/graph';
+import type { CodeOf } from '../flame/kinds';
 import { functionOf } from '../flame/names';
 import { useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { href, location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
+import type { Finding } from '../state/regressions';
 import { carriedParams } from '../state/selection';
 import { querier, tenant } from '../state/session';
 import { Changes, MOST_CHANGES } from './changes';
@@ -32,6 +36,8 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
   );
   return { comparison, graph, sums, left, right };
 }
+
+export type Difference = Awaited<ReturnType<typeof load>>;
 
 export function useDifference(before: Selection | undefined, after: Selection | undefined, typeId: string) {
   const nodes = defaultNodes();
@@ -61,75 +67,132 @@ function growthAddress({ type, selector, range }: Selection): string {
   });
 }
 
-interface Props {
-  answer: ReturnType<typeof useDifference>;
-  service: string;
+export const lacksSide = ({ left, right }: Comparison) => left.coverage === 0 || right.coverage === 0;
+
+export function NothingToCompare({ comparison }: { comparison: Comparison }) {
+  return (
+    <div class="empty">
+      <h2>Nothing to compare</h2>
+      <p>
+        {comparison.right.coverage === 0 ? 'After' : 'Before'} has no profiles. Choose another time, or remove a filter.
+      </p>
+    </div>
+  );
+}
+
+interface VerdictProps {
+  difference: Difference;
+  /** The findings whose sides are compared. They keep their size. */
+  findings?: readonly Finding[];
+}
+
+export function DifferenceVerdict({ difference: { comparison, left, right }, findings = [] }: VerdictProps) {
+  const size =
+    findings.length > 0 &&
+    findings.map((finding) => (
+      <h2 key={finding.id} class="finding-size">
+        <FindingLink finding={finding} />
+      </h2>
+    ));
+  if (!lacksSamples(comparison, left, right))
+    return <Verdict comparison={comparison} growthLink={growthAddress(right)} size={size} />;
+  return (
+    <header class="card-head verdict">
+      <h2>No verdict</h2>
+      <span>One side has less than a minute of profiles, so the differences may be noise.</span>
+    </header>
+  );
+}
+
+interface TableProps {
+  difference: Difference;
+  kinds: CodeOf | undefined;
   /** The address of a function's timeline. */
   overTime(name: string): string;
 }
 
-/** The verdict of a comparison, the functions that changed, and the flame graph of the difference. */
-export function DifferenceCard({ answer, service, overTime }: Props) {
+export function DifferenceTable({ difference: { comparison, left, right }, kinds, overTime }: TableProps) {
+  const { search, arrangement } = look();
+  return (
+    <Changes
+      left={left}
+      right={right}
+      comparison={comparison}
+      search={search}
+      own={arrangement.own ? kinds : undefined}
+      overTime={overTime}
+    />
+  );
+}
+
+interface GraphProps {
+  difference: Difference;
+  kinds: CodeOf | undefined;
+  service: string;
+  table?(): ComponentChildren;
+}
+
+export function DifferenceGraph({ difference, kinds, service, table }: GraphProps) {
   const { params } = location.value;
-  const { data } = answer;
-  const kinds = useKinds(data ? [data.left, data.right] : [], data?.graph);
+  const { comparison, graph, sums, left, right } = difference;
+  return (
+    <>
+      <UnnamedFrames graph={sums} selection={left} side="left" />
+      <UnnamedFrames graph={sums} selection={right} side="right" />
+      <GraphPanel
+        graph={graph}
+        kinds={kinds}
+        selection={right}
+        causes={comparison.breakdown.causes.map(({ name }) => name)}
+        unit={unitOfSides(comparison)}
+        label={`Difference of ${comparison.type.title}`}
+        actions={{
+          sandwich: (name) => set({ fn: functionOf(name) }),
+          keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
+          hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
+        }}
+        table={table}
+        tools={(picture) => (
+          <ExportMenu
+            graph={graph}
+            sums={async () => sums}
+            selection={right}
+            baseline={left}
+            unit={comparison.type.unit}
+            name={`${service || 'all'}-difference`}
+            picture={picture}
+          />
+        )}
+      />
+    </>
+  );
+}
+
+export const useKindsOfDifference = (data: Difference | undefined) =>
+  useKinds(data ? [data.left, data.right] : [], data?.graph);
+
+interface Props extends Pick<TableProps, 'overTime'>, Pick<VerdictProps, 'findings'> {
+  answer: ReturnType<typeof useDifference>;
+  service: string;
+}
+
+/** The verdict of a comparison, the functions that changed, and the flame graph of the difference. */
+export function DifferenceCard({ answer, service, overTime, findings }: Props) {
+  const kinds = useKindsOfDifference(answer.data);
   return (
     <section class="card" aria-label="Difference">
       <Answer of={answer}>
-        {({ comparison, graph, sums, left, right }) =>
-          comparison.left.coverage === 0 || comparison.right.coverage === 0 ? (
-            <div class="empty">
-              <h2>Nothing to compare</h2>
-              <p>
-                {comparison.right.coverage === 0 ? 'After' : 'Before'} has no profiles. Choose another time, or remove a
-                filter.
-              </p>
-            </div>
+        {(difference) =>
+          lacksSide(difference.comparison) ? (
+            <NothingToCompare comparison={difference.comparison} />
           ) : (
             <>
-              {lacksSamples(comparison, left, right) ? (
-                <header class="card-head verdict">
-                  <h2>No verdict</h2>
-                  <span>One side has less than a minute of profiles, so the differences may be noise.</span>
-                </header>
-              ) : (
-                <Verdict comparison={comparison} growthLink={growthAddress(right)} />
-              )}
-              <UnnamedFrames graph={sums} selection={left} side="left" />
-              <UnnamedFrames graph={sums} selection={right} side="right" />
-              <GraphPanel
-                graph={graph}
+              <DifferenceVerdict difference={difference} findings={findings} />
+              <DifferenceGraph
+                difference={difference}
                 kinds={kinds}
-                selection={right}
-                causes={comparison.breakdown.causes.map(({ name }) => name)}
-                unit={unitOfSides(comparison)}
-                label={`Difference of ${comparison.type.title}`}
-                actions={{
-                  sandwich: (name) => set({ fn: functionOf(name) }),
-                  keep: (name) => set({ keep: [...params.getAll('keep'), name], focus: null }),
-                  hide: (name) => set({ hide: [...params.getAll('hide'), name], focus: null }),
-                }}
-                table={(text) => (
-                  <Changes
-                    left={left}
-                    right={right}
-                    comparison={comparison}
-                    search={text}
-                    own={look().arrangement.own ? kinds : undefined}
-                    overTime={overTime}
-                  />
-                )}
-                tools={(picture) => (
-                  <ExportMenu
-                    graph={graph}
-                    sums={async () => sums}
-                    selection={right}
-                    baseline={left}
-                    unit={comparison.type.unit}
-                    name={`${service || 'all'}-difference`}
-                    picture={picture}
-                  />
-                )}
+                service={service}
+                table={() => <DifferenceTable difference={difference} kinds={kinds} overTime={overTime} />}
               />
             </>
           )

@@ -1,17 +1,16 @@
 import type { Series } from '../api/quantities';
 import { type Selection, typeFields } from '../api/querier';
-import { type Deploy, ownFunction, type Regression } from '../api/regressions';
-import { shortName } from '../flame/names';
+import type { Deploy } from '../api/regressions';
+import { FindingLink } from '../finding/link';
 import { lastDeploy, type Version } from '../query/glance';
-import type { ProfileType } from '../query/profile-type';
+import { haveOneMeasure, type ProfileType } from '../query/profile-type';
 import { formatChange } from '../query/units';
 import { useGraphOutliers, useVersionNames } from '../state/glance';
 import { href } from '../state/location';
-import { regressionAddress } from '../state/regressions';
+import type { Finding } from '../state/regressions';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
 import { SAME } from '../state/sides';
 import { deployAddress } from './deploys';
-import { formatCost } from './regression-row';
 
 /** The running versions. After a deploy in the range, they lead to the comparison with the version before. */
 export function VersionLink({
@@ -45,7 +44,7 @@ interface Props {
   type: ProfileType;
   labels: readonly string[];
   deploys: readonly Deploy[];
-  open: readonly Regression[];
+  open: readonly Finding[];
   instances: readonly Series[];
 }
 
@@ -59,16 +58,14 @@ export function Glance({ labels, selection, choice, type, deploys, open, instanc
   const version = (deploy || running.length > 0) && { running, deploy };
   const { label, outliers } = useGraphOutliers(selection, labels, instances);
   const [outlier] = outliers;
-  const [first, ...more] = open;
+  const isOfType = (finding: Finding) => haveOneMeasure(finding.type, type);
+  const [first, ...more] = [...open].sort((a, b) => Number(isOfType(b)) - Number(isOfType(a)));
   const against = (op: '=' | '!=') => writeQuery(withLabel(choice, label, op, outlier?.name ?? ''));
   return (
     <ul class="glance" aria-label="Service at a glance">
       {first && (
-        <li>
-          <b class="grew">{formatCost(first)}</b>{' '}
-          <a class="clip" href={regressionAddress(first)} data-page title={first.summary}>
-            {shortName(ownFunction(first))}
-          </a>
+        <li class="glance-finding">
+          <FindingLink finding={first} />
           {more.length > 0 && (
             <a href={href('', { ...carriedParams(), find: choice.service })} data-page>
               and {more.length} more

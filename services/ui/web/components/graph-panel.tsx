@@ -254,7 +254,7 @@ export function GraphPanel(props: Props) {
           display={display}
           difference={difference}
           kinds={kinds !== undefined}
-          views={!details}
+          views={!details && table !== undefined}
           hasGraph={hasGraph}
         >
           {tools?.({ graph, focus, colorBy })}

@@ -1,6 +1,7 @@
-import { type Growth, loadGrowth } from '../api/growth';
+import { type Growth, type GrowthRow, loadGrowth } from '../api/growth';
 import { describePlace } from '../api/place';
 import type { Selection } from '../api/querier';
+import { ownFunction, type Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { columnUnit, formatSigned, type Unit } from '../query/units';
 import { useLoad } from '../state/load';
@@ -10,7 +11,15 @@ import { Answer } from './notices';
 
 const MOST_FUNCTIONS = 5;
 
-function Rows({ growth: { seconds, processes, perHour, rows, notJudged }, unit }: { growth: Growth; unit: Unit }) {
+interface Props {
+  selection: Selection;
+  unit: Unit;
+  /** The open findings of the selection. Their functions keep the size of the finding. */
+  leaks: readonly Regression[];
+}
+
+function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Growth }) {
+  const { seconds, processes, perHour, rows, notJudged } = growth;
   if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
   if (steady.length === 0) {
@@ -18,6 +27,9 @@ function Rows({ growth: { seconds, processes, perHour, rows, notJudged }, unit }
     return <p class="quiet">{notJudged || `No function grows steadily in ${read} read.`}</p>;
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
+  const sizeOf = (row: GrowthRow) =>
+    leaks.find((leak) => ownFunction(leak) === (row.caller || row.name))?.size ||
+    `${formatSigned(row.perHour, common)}/h`;
   return (
     <ul>
       {steady.map((row) => (
@@ -31,7 +43,7 @@ function Rows({ growth: { seconds, processes, perHour, rows, notJudged }, unit }
               </span>
             )}
           </span>
-          <b class="numeric grew">{formatSigned(row.perHour, common)}/h</b>
+          <b class="numeric grew">{sizeOf(row)}</b>
         </li>
       ))}
       <li class="quiet">
@@ -43,7 +55,7 @@ function Rows({ growth: { seconds, processes, perHour, rows, notJudged }, unit }
 }
 
 /** The functions whose level keeps growing. */
-export function GrowthByFunction({ selection, unit }: { selection: Selection; unit: Unit }) {
+export function GrowthByFunction({ selection, unit, leaks }: Props) {
   const { type, selector, range } = selection;
   const growth = useLoad(
     `${range.start} ${range.end}`,
@@ -56,7 +68,7 @@ export function GrowthByFunction({ selection, unit }: { selection: Selection; un
       <h3>
         Growth <span class="quiet explanation">within each process, without restarts</span>
       </h3>
-      <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} />}</Answer>
+      <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} leaks={leaks} />}</Answer>
       {growth.data && growth.data.assumedRestarts > 0 && growth.data.rows.some((row) => row.isSteady) && (
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}

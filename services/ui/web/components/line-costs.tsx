@@ -1,6 +1,6 @@
 /** The cost of a function by source line, for one build at a time. */
 
-import { type BuildCost, callLineOf, type FileCost, type Lines } from '../api/lines';
+import type { BuildCost, FileCost, Lines } from '../api/lines';
 import type { Selection } from '../api/querier';
 import type { Source } from '../api/source';
 import { shortName } from '../flame/names';
@@ -11,7 +11,7 @@ import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
 import { querier, tenant } from '../state/session';
-import { useCallLines, useSource } from '../state/source';
+import { useSource } from '../state/source';
 import { CopyButton } from './frame-actions';
 import { FunctionTable } from './function-table';
 import { costColumns } from './functions';
@@ -33,7 +33,7 @@ interface FileProps {
   file: FileCost;
   unit: Unit | undefined;
   /** The line to show first, in place of the most expensive one. */
-  callLine: number | undefined;
+  marked: number | undefined;
 }
 
 function LineTable({ build, file, unit }: FileProps) {
@@ -63,7 +63,7 @@ function LineTable({ build, file, unit }: FileProps) {
 function SourceOrigin({ source, file }: { source: Source; file: FileCost }) {
   return (
     <p class="quiet source-origin">
-      {source.commit ? `${source.repository} at ${source.commit.slice(0, 10)}` : 'From debuginfod'}
+      {source.origin}
       {source.path !== file.file && `; in the profile: ${file.file}`}
     </p>
   );
@@ -75,25 +75,27 @@ function withoutLinks(file: FileCost): FileCost {
 }
 
 function FileLines(props: FileProps) {
-  const { name, build, unit, callLine } = props;
+  const { name, build, unit, marked } = props;
   const answer = useSource(name, build, props.file);
   const source = answer.data?.source;
   const absence = answer.data?.absence;
   const file = absence?.reason === 'mismatch' ? withoutLinks(props.file) : props.file;
   const path = source?.path ?? file.file;
-  const place = file.startLine > 0 ? `${path}:${file.startLine}` : path;
+  const line = marked ?? file.startLine;
+  const place = line > 0 ? `${path}:${line}` : path;
+  const url = source ? source.url : file.url;
   return (
     <div class="costs" aria-busy={answer.loading}>
       {file.file && (
         <p class="row source">
           <span class="fill">
-            <SourceLink url={source ? source.url : file.url} text={place} />
+            <SourceLink url={(marked && file.lines.find((one) => one.line === marked)?.url) || url} text={place} />
           </span>
           <CopyButton text={place} />
         </p>
       )}
       {source && <SourceOrigin source={source} file={file} />}
-      {source && <SourceListing source={source} file={file} total={build.total} unit={unit} callLine={callLine} />}
+      {source && <SourceListing source={source} file={file} total={build.total} unit={unit} callLine={marked} />}
       {!source && file.lines.length > 0 && <LineTable {...props} file={file} />}
       {absence && absence.reason !== 'off' && (
         <p class="quiet source-origin">
@@ -143,11 +145,11 @@ interface BuildsProps {
   name: string;
   lines: Lines;
   unit: Unit | undefined;
-  /** The lines in the stacks that have a certain callee. */
-  calls?: Lines | undefined;
+  /** The line of a finding. */
+  marked?: { file: string; line: number } | undefined;
 }
 
-function Builds({ name, lines, unit, calls }: BuildsProps) {
+export function Builds({ name, lines, unit, marked }: BuildsProps) {
   if (lines.functionsOnly) {
     return <p class="quiet">The selection is too large to keep its lines. Choose a shorter time range, or a filter.</p>;
   }
@@ -166,7 +168,7 @@ function Builds({ name, lines, unit, calls }: BuildsProps) {
           build={build}
           file={file}
           unit={unit}
-          callLine={calls && callLineOf(calls, build, file)}
+          marked={file.file === marked?.file ? marked.line : undefined}
         />
       ))}
       {hasLines(build) ? (
@@ -206,18 +208,16 @@ function useLines(selection: Selection, name: string) {
   );
 }
 
-/** The lines of a function on the right side of a comparison, if it has any. Its source opens at the call of `callee`. */
-export function LinesCard({ selection, name, callee }: Omit<Props, 'whole'> & { callee?: string | undefined }) {
+/** The lines of a function on the right side of a comparison, if it has any. */
+export function LinesCard({ selection, name, marked }: Omit<Props, 'whole'> & Pick<BuildsProps, 'marked'>) {
   const { data } = useLines(selection, name);
-  const calls = useCallLines(selection, name, callee);
-  const isWaiting = callee !== undefined && !calls.data && !calls.error;
-  if (isWaiting || !data?.builds.some(hasLines)) return null;
+  if (!data?.builds.some(hasLines)) return null;
   return (
     <section class="card line-costs" aria-label="Lines">
       <h2>
         Lines of {shortName(name)} <span class="quiet">after the change</span>
       </h2>
-      <Builds name={name} lines={data} unit={undefined} calls={calls.data} />
+      <Builds name={name} lines={data} unit={undefined} marked={marked} />
     </section>
   );
 }

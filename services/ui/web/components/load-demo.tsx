@@ -1,8 +1,11 @@
 import { useRef, useState } from 'preact/hooks';
+import { DEMO, selectorOf } from '../demo/fleet';
 import type { Push } from '../demo/push';
+import { grid, HOUR } from '../query/time';
+import { analyse } from '../state/analysis';
 import { set } from '../state/location';
 import { client } from '../state/session';
-import { refresh } from '../state/time';
+import { now, refresh } from '../state/time';
 import { Problem } from './notices';
 
 async function recording(url: URL): Promise<Blob> {
@@ -18,10 +21,11 @@ async function prepare(): Promise<Push> {
   return prepareDemo({ client, now: Date.now(), pause, read: recording });
 }
 
-/** Shows the default range, which has all of the demo, and also the services that start later. */
-function openDemo() {
+/** Shows the default range, which has all of the demo. The continuous search skips the demo, so this asks for an analysis. */
+export function openDemo() {
   set({ demo: null, from: null, until: null }, 'replace');
   refresh();
+  void analyse(selectorOf(DEMO), grid(now.value - HOUR, now.value));
 }
 
 export function LoadDemo({ onStart }: { onStart?(): void }) {

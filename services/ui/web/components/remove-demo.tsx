@@ -1,4 +1,5 @@
 import { demosAmong, selectorOf } from '../demo/fleet';
+import { dropAnalysis } from '../state/analysis';
 import { client, may } from '../state/session';
 import { refresh } from '../state/time';
 import { Confirm } from './confirm';
@@ -7,6 +8,7 @@ async function remove(selectors: readonly string[]) {
   for (const query of selectors) {
     await client.fetch(`api/v1/delete?${new URLSearchParams({ query, from: '0', until: 'now' })}`, { method: 'POST' });
   }
+  dropAnalysis();
   refresh();
 }
 

@@ -1,8 +1,5 @@
 import { markedTitle } from '../api/marks';
 import { isIncomplete } from '../api/quantities';
-import { ownFunction, type Regression } from '../api/regressions';
-import { isDemo } from '../demo/fleet';
-import { shortName } from '../flame/names';
 import type { Version } from '../query/glance';
 import { formatSelector } from '../query/selector';
 import { roughly } from '../query/time';
@@ -10,17 +7,14 @@ import { formatChange, formatListed, haveOneUnit, listedUnit } from '../query/un
 import { countOf } from '../state/chart';
 import { href, location } from '../state/location';
 import { dayBefore, type Overview, type ServiceRow as Row } from '../state/overview';
-import { regressionAddress } from '../state/regressions';
 import { allMatchers, carriedParams, writeQuery } from '../state/selection';
 import { now } from '../state/time';
 import { ESTIMATE, Listed, WhileItRan } from './estimate';
 import { type Column, FunctionTable } from './function-table';
 import { VersionLink } from './glance';
 import { Marks } from './marks';
-import { formatCost } from './regression-row';
 import { formatInstances, formatScaling } from './side-summary';
 import { Sparkline } from './sparkline';
-import type { Finding } from './verdict';
 
 /** The number of instances is mentioned if it changed by more than this part. */
 const NOTABLE_INSTANCES = 0.1;
@@ -41,11 +35,10 @@ export function serviceAddress({ service, type, today }: Row, overview: Overview
   return address('explore', service, type.id, overview, today ? {} : { from: String(start), until: String(end) });
 }
 
-/** The change of the total cost, which leads to the functions behind it. Only a `finding` colours it. */
-function Change({ row, overview, finding }: { row: Row; overview: Overview; finding: Finding | undefined }) {
+/** The change of the total cost, which leads to the functions behind it. It has no colour, because more load is no fault. */
+function Change({ row, overview }: { row: Row; overview: Overview }) {
   const { service, type, today, yesterday, trend } = row;
   if (!today || trend === 'silent') {
-    if (isDemo(service)) return <span class="quiet">the demo has ended</span>;
     const since = today && roughly(Math.min(now.value, overview.range.end) - today.summary.lastTime);
     return (
       <span class="service-change">
@@ -59,22 +52,18 @@ function Change({ row, overview, finding }: { row: Row; overview: Overview; find
   const text = formatChange(yesterday.mean, mean);
   const scaled = Math.abs(instances / yesterday.instances - 1) > NOTABLE_INSTANCES;
   const notes = [
-    ...(finding?.cause ? [`${shortName(finding.cause)} ${finding.tone}`] : []),
-    // The text is about one instance, so it does not explain the total of more or fewer.
-    ...(finding && !finding.cause && !scaled ? [finding.text] : []),
     ...(scaled ? [formatScaling(yesterday.instances, instances)] : []),
     ...(isIncomplete(yesterday) ? ['baseline incomplete'] : []),
   ];
-  const tone = trend === 'usual' || finding?.tone === 'quiet' ? 'quiet' : finding?.tone === trend ? trend : '';
   return (
     <a
       class="service-change"
       href={address('diff', service, type.id, overview, { against: '1d' })}
       data-page
-      title={['The change of the total cost', ...notes].join(', ')}
+      title={`${['The change of the total cost', ...notes].join(', ')}. Click to see which functions changed`}
     >
       <span class="visually-hidden">{service}: </span>
-      <b class={tone}>{text}</b> <span class="quiet clip">{notes.join(', ')}</span>
+      <b class={trend === 'usual' ? 'quiet' : ''}>{text}</b> <span class="quiet clip">{notes.join(', ')}</span>
     </a>
   );
 }
@@ -119,14 +108,10 @@ interface Props {
   overview: Overview;
   /** In the order that holds until a column is chosen. */
   rows: readonly Row[];
-  /** The verdicts of the comparisons with yesterday that are known. */
-  findings: ReadonlyMap<string, Finding>;
   versions: ReadonlyMap<string, Version | undefined> | undefined;
-  open: readonly Regression[];
 }
 
-export function ServiceTable({ overview, rows, findings, versions, open }: Props) {
-  const openOf = (row: Row) => open.filter(({ service }) => service === row.service);
+export function ServiceTable({ overview, rows, versions }: Props) {
   const { types, withMemory } = columnsOf(overview);
   const instances = (row: Row) => row.today?.summary.instances ?? 0;
   const memoryUnit = listedUnit(
@@ -223,26 +208,7 @@ export function ServiceTable({ overview, rows, findings, versions, open }: Props
       title: 'Since yesterday',
       descending: true,
       key: ({ today, yesterday }) => (today && yesterday ? today.summary.mean / (yesterday.mean || 1) : 1),
-      cell: (row) => <Change row={row} overview={overview} finding={findings.get(row.service)} />,
-    },
-    open.length > 0 && {
-      id: 'open',
-      title: 'Open regressions',
-      descending: true,
-      minor: true,
-      key: (row) => openOf(row).length,
-      cell: (row) => {
-        const [first, ...more] = openOf(row);
-        return (
-          first && (
-            <a class="service-change" href={regressionAddress(first)} data-page title={first.summary}>
-              <b class="grew">{formatCost(first, open)}</b>{' '}
-              <span class="quiet clip">{shortName(ownFunction(first))}</span>{' '}
-              {more.length > 0 && <span class="quiet">and {more.length} more</span>}
-            </a>
-          )
-        );
-      },
+      cell: (row) => <Change row={row} overview={overview} />,
     },
   ];
   return (

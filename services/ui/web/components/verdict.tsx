@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact';
 import { type Amounts, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
 import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
@@ -8,16 +9,14 @@ import { formatInstances, formatScaling } from './side-summary';
 /** The number of instances has changed if one side has so many times those of the other. */
 const NOTABLE_SCALING = 1.05;
 
-export interface Finding {
+interface Outcome {
   text: string;
   /** The class of the text: only a cause has a colour. */
   tone: 'grew' | 'shrank' | 'quiet';
-  /** The function that changed most, if any did. */
-  cause?: string;
 }
 
 /** The verdict of a comparison in a few words. */
-export function findingOf({ verdict, isBeyondNoise, concurrent, left, rows }: Comparison): Finding {
+function outcomeOf({ verdict, isBeyondNoise, concurrent, left, rows }: Comparison): Outcome {
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   if (verdict === 'unchanged') {
     if (isBeyondNoise) return { text: 'changed, but no single function explains it', tone: 'quiet' };
@@ -25,7 +24,7 @@ export function findingOf({ verdict, isBeyondNoise, concurrent, left, rows }: Co
   }
   if (verdict === 'changed') {
     const tone = rows[0]?.kind === 'faster' ? 'shrank' : 'grew';
-    return { text: `a function ${tone}`, tone, ...(rows[0] && { cause: rows[0].caller || rows[0].name }) };
+    return { text: `a function ${tone}`, tone };
   }
   const direction = verdict === 'grew-alike' ? 'grew' : 'shrank';
   // Sides that ran at the same time had about the same load.
@@ -83,17 +82,24 @@ function explain(comparison: Comparison, unit: Unit): string {
       ...(rest.endsWith(NO_DIFFERENCE) ? [] : [rest]),
     ].join(', ');
   }
-  const { text } = findingOf(comparison);
+  const { text } = outcomeOf(comparison);
   if (verdict === 'unchanged') return text;
   if (concurrent) return `${text}, although both sides ran at the same time`;
   return type.cumulative ? `${text}, as with ${reasonOfRest(comparison) ?? 'a change of load'}` : text;
 }
 
+interface Props {
+  comparison: Comparison;
+  growthLink: string;
+  /** Stands in place of the change in per cent. */
+  size?: ComponentChildren;
+}
+
 /** The change of the total or of the cost for each instance, and its explanation. */
-export function Verdict({ comparison, growthLink }: { comparison: Comparison; growthLink: string }) {
+export function Verdict({ comparison, growthLink, size }: Props) {
   const { type, left, right, verdict, breakdown, truncated, areRuns, hasTotal, isWarmingUp } = comparison;
   if (verdict === 'no-data') return null;
-  const { tone } = findingOf(comparison);
+  const { tone } = outcomeOf(comparison);
   const each = areRuns ? breakdown.whole : { before: left.perInstance, after: right.perInstance };
   // The total of one instance would repeat its cost.
   const leadsWithTotal = hasTotal && !areRuns && Math.max(left.instances, right.instances) > NOTABLE_SCALING;
@@ -105,8 +111,11 @@ export function Verdict({ comparison, growthLink }: { comparison: Comparison; gr
   const agrees = lead.after > lead.before === (tone === 'grew');
   return (
     <header class="card-head verdict">
-      <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(lead.before, lead.after)}</h2>
-      <span>{leadsWithTotal ? describeTotal(comparison) : ofEach}</span>
+      {size || <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(lead.before, lead.after)}</h2>}
+      <span>
+        {size && 'Measured, with any change of the load: '}
+        {leadsWithTotal ? describeTotal(comparison) : ofEach}
+      </span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
       <span>
         {leadsWithTotal && <span class="quiet">{ofEach}: </span>}

@@ -32,5 +32,3 @@ export function selectorOf({ services, mark }: Demo): string {
 export function demosAmong(services: readonly string[]): Demo[] {
   return [DEMO, OLD_DEMO].filter((demo) => demo.services.some((name) => services.includes(name)));
 }
-
-export const isDemo = (service: string) => demosAmong([service]).length > 0;

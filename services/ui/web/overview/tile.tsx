@@ -76,7 +76,7 @@ export function Tile({ title, link, isBusy, points, step, summary, note, format,
       </span>{' '}
       <span class="tile-line tile-note">
         {pointer.time === undefined && findings.length > 0 ? (
-          <span class="grew clip" title={findings.map((one) => one.summary).join('\n')}>
+          <span class="grew clip" title={findings.map((one) => one.headline).join('\n')}>
             {countOf(findings.length, 'regression')}
           </span>
         ) : (

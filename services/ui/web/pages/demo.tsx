@@ -1,9 +1,8 @@
-import { LoadDemo } from '../components/load-demo';
+import { LoadDemo, openDemo } from '../components/load-demo';
 import { Answer } from '../components/notices';
 import { RemoveDemo } from '../components/remove-demo';
 import { demosAmong } from '../demo/fleet';
 import { grid, HOUR } from '../query/time';
-import { href, location } from '../state/location';
 import { useServices } from '../state/services';
 import { may, tenant } from '../state/session';
 import { now } from '../state/time';
@@ -20,9 +19,9 @@ export function DemoPage() {
           demosAmong([...found.keys()]).length > 0 ? (
             <div class="row wrapping">
               <p>The last hour has profiles of the demo.</p>
-              <a href={href('', { tenant: location.value.params.get('tenant') })} data-page>
+              <button type="button" class="primary" onClick={openDemo}>
                 Show them
-              </a>
+              </button>
               <RemoveDemo services={[...found.keys()]} />
             </div>
           ) : (

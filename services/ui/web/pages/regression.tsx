@@ -1,17 +1,25 @@
 import { ALL_FUNCTIONS, ownFunction, type QueryWindow, type Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
-import { DifferenceCard, useDifference } from '../components/difference-card';
+import {
+  DifferenceTable,
+  DifferenceVerdict,
+  lacksSide,
+  useDifference,
+  useKindsOfDifference,
+} from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { FunctionTimeline } from '../components/function-timeline';
 import { LinesCard } from '../components/line-costs';
 import { Answer } from '../components/notices';
-import { AcceptButton, RegressionFacts } from '../components/regression-facts';
-import { describeWaiting, subjectOf } from '../components/regression-row';
 import { StackFilters } from '../components/stack-filters';
-import { shortName } from '../flame/names';
+import { FindingChart } from '../finding/chart';
+import { Evidence } from '../finding/evidence';
+import { RegressionFacts } from '../finding/facts';
+import { FindingGraph } from '../finding/graph';
+import { AcceptButton, FindingHead } from '../finding/head';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
 import { useLoad } from '../state/load';
-import { href, location, set } from '../state/location';
+import { href, location } from '../state/location';
 import { findRegression, readWanted, type Wanted } from '../state/regressions';
 import { readSegments } from '../state/segments';
 import { carriedParams, readQuery, selectionOf, writeQuery } from '../state/selection';
@@ -27,13 +35,6 @@ const functionToOpen = (name: string) => (name === ALL_FUNCTIONS ? undefined : n
 function timelineRange({ since, ended }: Regression, { ranged, period }: Wanted): Range {
   const end = Math.min(now.value, ranged ? period.end : ended ? ended + HOUR : now.value);
   return readSegments(location.value.params.get('within'))[0] ?? grid(since - Math.max(HOUR, end - since), end);
-}
-
-function verbOf(regression: Regression): string {
-  const { kind, waiting, type } = regression;
-  if (kind === 'growth') return 'keeps growing';
-  if (waiting) return describeWaiting(regression);
-  return type.cumulative ? 'costs more' : 'grew';
 }
 
 interface Props {
@@ -66,61 +67,57 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
-  const lined = fn ?? functionToOpen(ownFunction(regression));
+  const own = functionToOpen(ownFunction(regression));
+  const overVersions = selectionOf(allVersions, type, range);
+  const kinds = useKindsOfDifference(difference.data);
   return (
     <div class="stack">
-      <header class="regression-title">
-        <h1>
-          {[subjectOf(regression), regression.version].filter(Boolean).join(' ')}:{' '}
-          {cause ? shortName(ownFunction(regression)) : 'every function'} {verbOf(regression)}
-        </h1>
-        {regression.remedy && <p>{regression.remedy}</p>}
-        <div class="controls">
-          {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
-          {cause && (
-            <button type="button" onClick={() => set({ fn: cause })}>
-              Callers and callees
-            </button>
-          )}
-          <StackFilters />
-          <CommitsLink left={left} right={right} />
-          <a href={href('diff', sides)} data-page>
-            Change the comparison
-          </a>
-          <a href={overTime(cause)} data-page>
-            Explore the {cause ? 'function' : 'service'}
-          </a>
-        </div>
-      </header>
-      <div class="regression-columns">
-        <div class="stack">
+      <FindingHead regression={regression}>
+        {onAccepted && <AcceptButton regression={regression} onDone={onAccepted} />}
+        <CommitsLink left={left} right={right} />
+        <a href={overTime(cause)} data-page>
+          Explore the {cause ? 'function' : 'service'}
+        </a>
+        <StackFilters />
+      </FindingHead>
+      <div class="finding-columns">
+        <FindingChart selection={overVersions} name={own} since={regression.since} />
+        {own && <LinesCard selection={right} name={own} marked={regression.source} />}
+      </div>
+      <FindingGraph answer={difference} kinds={kinds} service={service} name={own} />
+      <Evidence>
+        {fn !== null && <FunctionChangeCard left={left} right={right} name={fn} />}
+        {fn !== null && fn !== own && <LinesCard selection={right} name={fn} />}
+        <div class="finding-columns">
           <RegressionFacts regression={regression} />
           <FunctionTimeline
-            selection={selectionOf(allVersions, type, range)}
+            selection={overVersions}
             name={cause}
             group={versionLabel}
             preferred={regression.kind === 'growth' || regression.waiting ? 'amount' : 'share'}
           />
-          {lined && (
-            <LinesCard selection={right} name={lined} callee={lined === regression.caller ? cause : undefined} />
-          )}
-          <p class="quiet">
-            The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}.
-          </p>
         </div>
-        {fn === null ? (
-          <DifferenceCard answer={difference} service={service} overTime={overTime} />
-        ) : (
-          <FunctionChangeCard left={left} right={right} name={fn} />
+        <p class="quiet">
+          The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}. Unlike
+          the size of the finding, its figures include changes of the load.{' '}
+          <a href={href('diff', sides)} data-page>
+            Change the comparison
+          </a>
+        </p>
+        {difference.data && !lacksSide(difference.data.comparison) && (
+          <section class="card" aria-label="Functions before and after">
+            <DifferenceVerdict difference={difference.data} />
+            <DifferenceTable difference={difference.data} kinds={kinds} overTime={overTime} />
+          </section>
         )}
-      </div>
+      </Evidence>
     </div>
   );
 }
 
 function NotFound({ wanted: { service, function: name, query, period } }: { wanted: Wanted }) {
   return (
-    <div class="empty regression-title">
+    <div class="empty">
       <h1>This regression was not found</h1>
       <p>
         The profiles of {service} show no regression of {name} in {formatPeriod(period, utc.value)}. It may have ended,
@@ -133,7 +130,7 @@ function NotFound({ wanted: { service, function: name, query, period } }: { want
   );
 }
 
-/** One regression: its numbers and its function over time, beside the difference. Alerts link to this page. */
+/** One finding: the answer first, and the evidence below. Alerts link to this page. */
 export function RegressionPage() {
   const wanted = readWanted();
   const { period: _, ...identity } = wanted;

@@ -19,13 +19,14 @@ import { LabelsTab } from '../service/labels-tab';
 import { StacksTab } from '../service/stacks-tab';
 import { Tabs } from '../service/tabs';
 import { TimelineCard } from '../service/timeline-card';
+import { analysisOf } from '../state/analysis';
 import { useDefaultSides } from '../state/default-sides';
 import { location } from '../state/location';
 import { valuesOf } from '../state/look';
 import { useOwnStacks } from '../state/own-stacks';
 import { parsePath } from '../state/path';
 import { AUTO } from '../state/picked-sides';
-import { useCurrent } from '../state/regressions';
+import { findingsOf, useCurrent } from '../state/regressions';
 import { allMatchers, readQuery, selectionOf } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
 import { readSides, selectionOfSide } from '../state/sides';
@@ -70,8 +71,10 @@ export function ServicePage({ tab }: { tab: Tab }) {
   const listsValues = tab === 'labels' && group !== '';
   const timeline = useTimeline(charted, group, listsValues);
   const isOfService = choice.service !== '' && fn === null && !sides;
-  const current = useCurrent(isOfService ? [choice.service] : undefined);
-  const open = current.data?.regressions.filter((one) => one.state === 'open' && one.service === choice.service) ?? [];
+  const current = useCurrent(isOfService);
+  const open = findingsOf(current.data, analysisOf(range)).filter(
+    ({ state, service }) => state === 'open' && service === choice.service,
+  );
   const timeAxis = range && rangeOfTimeline(widened?.range ?? range);
   const deploys = useDeploys(isOfService ? (widened ?? chosen) : undefined, timeAxis ?? { start: 0, end: 0 });
   const [senderTitle, setSenderTitle] = useState<string>();

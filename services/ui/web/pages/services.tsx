@@ -1,40 +1,32 @@
-import { useState } from 'preact/hooks';
 import { typeFields } from '../api/querier';
-import type { Regression } from '../api/regressions';
-import { FleetAdvice, NoAdvice, useFleetAdvice } from '../components/advice';
+import { Attention } from '../attention/attention';
 import { LabelFilter } from '../components/filters';
 import { LeftOutNotes } from '../components/left-out';
 import { Answer, Problem } from '../components/notices';
 import { Picker } from '../components/picker';
 import { isQuery, openQuery } from '../components/query-text';
 import { RangePicker } from '../components/range-picker';
-import { RegressionList } from '../components/regression-list';
 import { RemoveDemo } from '../components/remove-demo';
 import { ServiceTable, serviceAddress, Totals } from '../components/service-table';
-import { type Finding, findingOf } from '../components/verdict';
-import { isDemo } from '../demo/fleet';
 import { compareTypes, typesWithSums } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import type { Trend } from '../query/trend';
+import { useFleetAdvice } from '../state/advice';
 import { countOf } from '../state/chart';
 import { useVersions } from '../state/glance';
 import { useLoad } from '../state/load';
 import { go, href, location, set } from '../state/location';
-import { dayBefore, loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
+import { loadOverview, type Overview, type ServiceRow as Row } from '../state/overview';
 import { useCurrent } from '../state/regressions';
 import { isId, requestAddress } from '../state/requests';
 import { useScrollRestoration } from '../state/scroll';
 import { allMatchers, carriedParams, readQuery } from '../state/selection';
 import { typesOf, useServices } from '../state/services';
-import { querier, tenant } from '../state/session';
+import { tenant } from '../state/session';
 import { now, resolved } from '../state/time';
 import { FirstRun } from './first-run';
 
 const MOST_SILENT_NAMES = 8;
-/** An explanation merges the stacks of two ranges. So many are loaded in one go, one after another. */
-const EXPLAINED_AT_ONCE = 5;
-/** A server with more services explains their changes on request only. */
-const MOST_SERVICES_EXPLAINED = 100;
 
 const RANKS: Record<Trend, number> = { grew: 0, shrank: 1, usual: 2, unknown: 2, silent: 3 };
 
@@ -51,32 +43,8 @@ const byCost = (a: Row, b: Row) =>
   compareTypes(a.type, b.type) || (b.today?.summary.rangeMean ?? 0) - (a.today?.summary.rangeMean ?? 0) || byName(a, b);
 const byChange = (a: Row, b: Row) => RANKS[a.trend] - RANKS[b.trend] || factor(b) - factor(a) || byCost(a, b);
 
-/** Asks the server why the first notable changes of `rows` happened. */
-function useFindings(overview: Overview, rows: readonly Row[]) {
-  const [found, setFound] = useState<ReadonlyMap<string, Finding>>(new Map());
-  const open = rows.filter((row) => isNotable(row) && !found.has(row.service));
-  const [batch, setBatch] = useState(
-    overview.rows.length > MOST_SERVICES_EXPLAINED ? [] : open.slice(0, EXPLAINED_AT_ONCE),
-  );
-  const { range, matchers } = overview;
-  const question = batch.length > 0 ? JSON.stringify(batch.map(({ service }) => service)) : undefined;
-  const progress = useLoad(question, async (signal) => {
-    for (const { service, type } of batch.filter(({ service }) => !found.has(service))) {
-      const today = {
-        ...typeFields(type),
-        selector: formatSelector(allMatchers({ type: '', service, matchers })),
-        range,
-      };
-      const comparison = await querier.compare({ ...today, range: dayBefore(range) }, today, { limit: 1 }, signal);
-      setFound((before) => new Map(before).set(service, findingOf(comparison)));
-    }
-  });
-  return { found, open: open.length, progress, explain: () => setBatch(open.slice(0, EXPLAINED_AT_ONCE)) };
-}
-
 function Silent({ overview }: { overview: Overview }) {
-  // The demo sends nothing after its history.
-  const silent = overview.rows.filter(({ service, trend }) => trend === 'silent' && !isDemo(service)).sort(byName);
+  const silent = overview.rows.filter(({ trend }) => trend === 'silent').sort(byName);
   if (silent.length === 0) return null;
   return (
     <p class="silent">
@@ -94,43 +62,26 @@ function Silent({ overview }: { overview: Overview }) {
   );
 }
 
-function List({
-  overview,
-  find,
-  regressions,
-}: {
-  overview: Overview;
-  find: string;
-  regressions: readonly Regression[];
-}) {
+function List({ overview, find }: { overview: Overview; find: string }) {
   const text = find.trim().toLowerCase();
   const rows = overview.rows.filter(({ service }) => service.toLowerCase().includes(text)).sort(byChange);
-  const { found, open, progress, explain } = useFindings(overview, rows);
   const selector = formatSelector(overview.matchers);
   const versions = useVersions(
     overview.types.map((type) => ({ ...typeFields(type), selector, range: overview.range })),
   );
   return (
-    <section class="card services" aria-label="Services" aria-busy={progress.loading || versions.loading}>
+    <section class="card services" aria-label="Services" aria-busy={versions.loading}>
       <header class="card-head">
         <Totals rows={rows} overview={overview} />
         <Silent overview={overview} />
         {(isQuery(find) || isId(find)) && <p>Press Enter to open this {isId(find) ? 'request' : 'query'}.</p>}
-        <span class="fill" />
-        {open > 0 && (
-          <button type="button" class="link" disabled={progress.loading} onClick={explain}>
-            Explain {open > EXPLAINED_AT_ONCE ? `the next ${EXPLAINED_AT_ONCE} of ` : ''}
-            {countOf(open, 'change')}
-          </button>
-        )}
       </header>
-      {progress.error && <Problem error={progress.error} retry={progress.retry} />}
-      <ServiceTable overview={overview} rows={rows} findings={found} versions={versions.data} open={regressions} />
+      <ServiceTable overview={overview} rows={rows} versions={versions.data} />
     </section>
   );
 }
 
-/** The open regressions, and all services at a glance: those that changed since yesterday first, then the costliest. */
+/** What needs attention, and all services at a glance: those that changed since yesterday first, then the costliest. */
 export function Services() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
@@ -152,19 +103,17 @@ export function Services() {
   useScrollRestoration(overview.data !== undefined);
   const types = typesWithSums(typesOf(services.data, ''));
   const names = [...(services.data?.keys() ?? [])];
-  const current = useCurrent(names);
+  const current = useCurrent();
   // The list comes first: advice reads the stacks of many services.
   const adviceRange = overview.data && !overview.stale ? range : undefined;
-  const watched = names.filter((name) => !isDemo(name)).length;
-  const advice = useFleetAdvice(formatSelector(matchers), adviceRange, watched, current.data?.advice);
-  const open = current.data?.regressions.filter(({ state }) => state === 'open') ?? [];
-  const regressions = <RegressionList current={current} services={names} range={range} find={find} />;
+  const advice = useFleetAdvice(formatSelector(matchers), adviceRange, names.length, current.data?.advice);
+  const attention = <Attention current={current} advice={advice} services={names} range={range} find={find} />;
 
   if (services.data?.size === 0 && !services.loading) {
     return (
       <>
         {/* A service that has stopped sending may still have an open regression. */}
-        {open.length > 0 && regressions}
+        {current.data?.regressions.some(({ state }) => state === 'open') && attention}
         <FirstRun />
       </>
     );
@@ -204,13 +153,9 @@ export function Services() {
       </div>
       {problem && <Problem error={new Error(problem)} />}
       {services.error && <Problem error={services.error} retry={services.retry} />}
-      {regressions}
-      <FleetAdvice of={advice} find={find} />
-      <Answer of={overview}>
-        {(data) => <List key={data.question} overview={data} find={find} regressions={open} />}
-      </Answer>
+      {attention}
+      <Answer of={overview}>{(data) => <List key={data.question} overview={data} find={find} />}</Answer>
       {overview.data && <LeftOutNotes leftOut={overview.data.leftOut} />}
-      {overview.data && <NoAdvice of={advice} />}
     </>
   );
 }

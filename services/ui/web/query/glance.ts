@@ -11,15 +11,6 @@ export interface Version {
   deploy: Deploy | undefined;
 }
 
-/** The names that agents and people give to the label of a release. */
-const VERSION_LABEL = /^(?:(?:service|app)[._])?(?:version|release|revision|commit|git[._](?:ref|commit|sha))$/;
-
-/** The label of the release among `labels`. People read a version more easily than a commit. */
-export function versionLabel(labels: readonly string[]): string | undefined {
-  const fitting = labels.filter((name) => VERSION_LABEL.test(name));
-  return fitting.find((name) => name.endsWith('version')) ?? fitting[0];
-}
-
 /** The newest deploy that has replaced a known version. */
 export function lastDeploy(deploys: readonly Deploy[]): Deploy | undefined {
   return deploys.filter((one) => one.previousVersion).sort((a, b) => b.time - a.time)[0];

@@ -2,6 +2,8 @@ import { CommitsLink } from '../components/commits-link';
 import { DifferenceCard, useDifference } from '../components/difference-card';
 import { FunctionChangeCard } from '../components/function-change';
 import { LinesCard } from '../components/line-costs';
+import { useFindingsOfSides } from '../state/findings-of-sides';
+import { useVersionLabel } from '../state/glance';
 import { href, location } from '../state/location';
 import { carriedParams, writeQuery } from '../state/selection';
 import { overTimeAddress } from '../state/sides';
@@ -14,7 +16,9 @@ export function Difference({ sides, type, selections, labels }: Compared & { lab
   const { choice, span } = sides.right;
   const { left: before, right: after } = selections;
   const answer = useDifference(before, after, type.id);
-  const overTime = (name: string) => overTimeAddress(sides, type.id, name, labels);
+  const versionLabel = useVersionLabel(labels);
+  const overTime = (name: string) => overTimeAddress(sides, type.id, name, versionLabel);
+  const findings = useFindingsOfSides(before, after, type);
   const fn = params.get('fn');
   const alone = { ...carriedParams(), ...span, query: writeQuery({ ...choice, type: type.id }), fn };
   return (
@@ -38,7 +42,7 @@ export function Difference({ sides, type, selections, labels }: Compared & { lab
       )}
       {after && fn !== null && <LinesCard selection={after} name={fn} />}
       {before && after && fn === null && (
-        <DifferenceCard answer={answer} service={choice.service} overTime={overTime} />
+        <DifferenceCard answer={answer} service={choice.service} overTime={overTime} findings={findings} />
       )}
     </>
   );

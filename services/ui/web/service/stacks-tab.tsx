@@ -1,15 +1,17 @@
 import type { Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
-import type { Deploy, Regression } from '../api/regressions';
-import { ServiceAdvice, useAdvice } from '../components/advice';
+import type { Deploy } from '../api/regressions';
+import { ServiceAdvice } from '../components/advice';
 import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
 import { GrowthByFunction } from '../components/growth';
 import { NoProfiles } from '../components/no-profiles';
 import { SandwichView } from '../components/sandwich-view';
-import type { ProfileType } from '../query/profile-type';
+import { haveOneMeasure, type ProfileType } from '../query/profile-type';
+import { useAdvice } from '../state/advice';
 import { set } from '../state/location';
 import { look } from '../state/look';
+import type { Finding } from '../state/regressions';
 import type { Choice } from '../state/selection';
 import { type Services, typesOf } from '../state/services';
 import { tenant } from '../state/session';
@@ -27,7 +29,7 @@ interface Props {
   services: Services | undefined;
   labels: readonly string[];
   deploys: readonly Deploy[];
-  open: readonly Regression[];
+  open: readonly Finding[];
   onTitle(title: string | undefined): void;
 }
 
@@ -40,8 +42,9 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
   const isWhole = !isSingle && !narrowsStacks(selection) && fn === null;
   const hasAdvice = isWhole && type.onCpu && ['both', 'table'].includes(look().view);
   const advice = useAdvice(selection.selector, hasAdvice ? selection.range : undefined);
+  const leaks = known.open.filter((one) => one.topic === 'leak' && haveOneMeasure(one.type, type));
   const growth = isWhole && choice.service !== '' && !type.cumulative && (
-    <GrowthByFunction selection={selection} unit={type.unit} />
+    <GrowthByFunction selection={selection} unit={type.unit} leaks={choice.matchers.length > 0 ? [] : leaks} />
   );
   const glance = (instances: readonly Series[]) => (
     <Glance {...known} selection={selection} choice={choice} type={type} instances={instances} />
@@ -69,7 +72,9 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
           type={type}
           name={choice.service || 'all services'}
           onTitle={onTitle}
-          findings={growth || (hasAdvice && <ServiceAdvice of={advice} withService={!choice.service} />)}
+          findings={
+            growth || (hasAdvice && <ServiceAdvice of={advice} withService={!choice.service} open={known.open} />)
+          }
           lead={growth}
           details={(name, kinds) => (
             <FunctionDetails

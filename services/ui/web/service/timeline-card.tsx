@@ -149,7 +149,7 @@ export function TimelineCard(props: Props) {
             </span>
           )}
           {open.length > 0 && (
-            <span class="grew" title={open.map((one) => one.summary).join('\n')}>
+            <span class="grew" title={open.map((one) => one.headline).join('\n')}>
               {countOf(open.length, 'regression')}
             </span>
           )}

@@ -12,7 +12,6 @@ import {
   outliersOf,
   POD_LABELS,
   type Version,
-  versionLabel,
   versionOf,
 } from '../query/glance';
 import { HOUR, MINUTE } from '../query/time';
@@ -81,9 +80,15 @@ export function useVersions(selections: readonly Selection[]): Loaded<ReadonlyMa
   return useLoad(selections.length > 0 ? JSON.stringify(selections) : undefined, ask, subject, { priority: 'side' });
 }
 
+/** The first of the tenant's version labels that is among `labels`. */
+export function useVersionLabel(labels: readonly string[]): string | undefined {
+  const { data } = useLoad('version labels', versionLabels, tenant.value, { timeless: true, priority: 'side' });
+  return data?.find((name) => labels.includes(name));
+}
+
 /** The versions in a selection, if one of `labels` names them. Unlike `useVersions`, this reads no profiles. */
 export function useVersionNames({ selector, range }: Selection, labels: readonly string[]): string[] {
-  const label = versionLabel(labels);
+  const label = useVersionLabel(labels);
   const { data = [] } = useLoad(
     label && `${range.start} ${range.end}`,
     (signal) => querier.labelValues(label ?? '', selector, range, signal),

@@ -4,6 +4,7 @@ import { effect } from '@preact/signals';
 import { Client } from '../api/client';
 import { fields } from '../api/decode';
 import { Sessions, UNRESTRICTED } from '../api/session';
+import { dropAnalysis } from './analysis';
 import { base, location, set } from './location';
 import { loginProblem, returnedFromProvider } from './provider';
 import {
@@ -54,8 +55,18 @@ function check(): Promise<void> {
   return checking;
 }
 
+/** The link of `flamectl open` has the token of its private server. No link can log in with another credential. */
+async function logInByLink() {
+  const token = /^#token=(.+)$/.exec(window.location.hash)?.[1];
+  if (!token) return;
+  history.replaceState(history.state, '', window.location.pathname + window.location.search);
+  // After a refusal, the page asks for a login.
+  await sessions.logIn('local', token).catch(() => undefined);
+}
+
 /** Asks the server for the identity, and follows its changes. */
 export async function startSession() {
+  await logInByLink();
   await loadIdentity();
   if (sessionEnded) history.replaceState(null, '');
   askLogin.value = (sessionEnded || loginProblem !== '') && identity.value.authEnabled && !identity.value.method;
@@ -90,6 +101,7 @@ export async function logOut() {
   await sessions.logOut();
   leaving = true;
   forgetUser();
+  dropAnalysis();
   tabs.postMessage('logout');
   window.location.replace(base);
 }

@@ -1,80 +1,38 @@
-/** The stored regressions, the analysis that the user has asked for, and the regression that an address names. */
+/** The findings that a page knows without reading profiles, and the one that an address names. */
 
-import { signal } from '@preact/signals';
-import type { Current, Regression, Report } from '../api/regressions';
-import { DEMO } from '../demo/fleet';
-import { demoFindings } from '../demo/incidents';
-import { HOUR, MINUTE, type Period, parseTime, type Span } from '../query/time';
+import { type Current, type Regression, readReport } from '../api/regressions';
+import { HOUR, MINUTE, type Period, parseTime } from '../query/time';
+import { type Analysis, analysisOf } from './analysis';
 import { type Loaded, useLoad } from './load';
 import { href, location } from './location';
 import { readQuery, writeQuery } from './selection';
 import { regressions, tenant, utc } from './session';
-import { now, span } from './time';
+import { now } from './time';
 
 /** The estimated start of a regression moves between analyses. A larger distance means another occurrence. */
 const SAME_START = HOUR;
 
-/** The stored regressions, and those of the demo for the `services` that the page shows. `undefined` asks nothing. */
-export function useCurrent(services: readonly string[] | undefined): Loaded<Current> {
-  const ofDemo = DEMO.services.filter((name) => services?.includes(name));
-  return useLoad(
-    services && `${tenant.value} current ${ofDemo}`,
-    async (signal) => {
-      const [stored, found] = await Promise.all([regressions.current(signal), demoFindings(ofDemo, signal)]);
-      return { ...stored, regressions: [...stored.regressions, ...found] };
-    },
-    tenant.value,
-  );
+/** The stored regressions. */
+export function useCurrent(isWanted = true): Loaded<Current> {
+  return useLoad(isWanted ? 'current' : undefined, (signal) => regressions.current(signal), tenant.value);
 }
 
-export interface Analysis {
-  /** Empty for all services. */
-  service: string;
-  period: Period;
-  report?: Report;
-  error?: Error;
+export interface Finding extends Regression {
+  /** The range of the analysis that found it. A stored one has none. */
+  period?: Period | undefined;
 }
 
-interface Run {
-  tenant: string;
-  span: Span;
-  analysis: Analysis;
-  running: AbortController;
+/** The stored findings, and the others of an analysis. One that is in both keeps its stored size. */
+export function findingsOf(current: Current | undefined, analysis: Analysis | undefined): Finding[] {
+  const stored = current?.regressions ?? [];
+  const isStored = ({ id, since }: Regression) =>
+    stored.some((one) => one.id === id && Math.abs(one.since - since) <= SAME_START);
+  const others = analysis?.report?.regressions.filter((one) => !isStored(one)) ?? [];
+  return [...stored, ...others.map((one) => ({ ...one, period: analysis?.period }))];
 }
 
-/** The last run outlives the page, so that Back returns to its result. A refresh does not repeat it. */
-const latest = signal<Run | undefined>(undefined);
-
-/** The analysis of the tenant and the time range shown, if the user has asked for one. */
-export function analysis(): Analysis | undefined {
-  const [run, { from, until }] = [latest.value, span.value];
-  return run?.tenant === tenant.value && run.span.from === from && run.span.until === until ? run.analysis : undefined;
-}
-
-export function dropAnalysis() {
-  latest.value?.running.abort();
-  latest.value = undefined;
-}
-
-export async function analyse(service: string, period: Period) {
-  dropAnalysis();
-  const started = {
-    tenant: tenant.value,
-    span: span.value,
-    analysis: { service, period },
-    running: new AbortController(),
-  };
-  latest.value = started;
-  const query = service && writeQuery({ type: '', service, matchers: [] });
-  const outcome = await regressions.detect(query, period, started.running.signal).then(
-    (report) => ({ report }),
-    (error: Error) => ({ error }),
-  );
-  if (latest.value === started) latest.value = { ...started, analysis: { service, period, ...outcome } };
-}
-
-/** `period` is the range of the analysis that found it. A stored regression has none. */
-export function regressionAddress(one: Regression, period?: Period): string {
+export function regressionAddress(one: Finding): string {
+  const { period } = one;
   const { params } = location.value;
   return href('regression', {
     service: one.service,
@@ -151,8 +109,9 @@ export async function findRegression(wanted: Wanted, signal: AbortSignal): Promi
   const current = await regressions.current(signal).catch(() => undefined);
   const stored = pick(current?.regressions ?? [], wanted);
   if (stored) return { regression: stored, stored: true };
-  const last = latest.value?.tenant === tenant.value ? latest.value.analysis : undefined;
+  const last = analysisOf(wanted.period);
   const known = last?.period.end === wanted.period.end ? pick(last.report?.regressions ?? [], wanted) : undefined;
-  const regression = known ?? pick((await regressions.detect(wanted.query, wanted.period, signal)).regressions, wanted);
-  return { regression, stored: false };
+  if (known) return { regression: known, stored: false };
+  const report = readReport(await regressions.detect(wanted.query, wanted.period, signal));
+  return { regression: pick(report.regressions, wanted), stored: false };
 }

@@ -6,7 +6,6 @@
 import { effect } from '@preact/signals';
 import type { Selection } from '../api/querier';
 import { haveOneQuery } from '../query/address';
-import { versionLabel } from '../query/glance';
 import { type ProfileType, profileType } from '../query/profile-type';
 import { formatMatcher, isFullType, type Matcher } from '../query/selector';
 import { parseDuration, type Range, type Span, shift } from '../query/time';
@@ -83,9 +82,14 @@ export function selectionOfSide({ choice, resolved }: Side, type: ProfileType): 
 
 /**
  * The address of one function over the time of both sides. It has a line for each value of the label in which the sides
- * differ, or else for each version, if one of `labels` names that.
+ * differ, or else for each version.
  */
-export function overTimeAddress({ left, right }: Sides, type: string, fn: string, labels: readonly string[]): string {
+export function overTimeAddress(
+  { left, right }: Sides,
+  type: string,
+  fn: string,
+  versionLabel: string | undefined,
+): string {
   const before = allMatchers(left.choice);
   const after = allMatchers(right.choice);
   const isIn = (all: readonly Matcher[], one: Matcher) => all.map(formatMatcher).includes(formatMatcher(one));
@@ -100,7 +104,7 @@ export function overTimeAddress({ left, right }: Sides, type: string, fn: string
     from: (a && b && a.start < b.start ? left : right).span.from,
     until: (a && b && a.end > b.end ? left : right).span.until,
     keep: [...new Set([...(carried.keep ?? []), fn])],
-    group: differing?.name ?? versionLabel(labels),
+    group: differing?.name ?? versionLabel,
   });
 }
 

@@ -1,11 +1,11 @@
-/** Loads the source text of a file, and the lines at which it opens. */
+/** Loads the source text of a file. */
 
 import { ApiError } from '../api/client';
-import type { BuildCost, FileCost, Lines } from '../api/lines';
-import type { Selection } from '../api/querier';
+import type { BuildCost, FileCost } from '../api/lines';
 import { loadSource, type SourceAnswer, sourceAddress } from '../api/source';
+import { sourceOfDemo } from '../demo/source';
 import { type Loaded, useLoad } from './load';
-import { client, querier, tenant } from './session';
+import { client, tenant } from './session';
 
 /** During an upgrade, a query-frontend may lack the route. */
 function withoutRoute(error: unknown): SourceAnswer {
@@ -20,19 +20,12 @@ export function useSource(name: string, build: BuildCost, file: FileCost): Loade
   const subject = `${tenant.value} ${sourceAddress(name, build, { ...file, lines: [] })} ${isWanted}`;
   return useLoad(
     isWanted ? address : undefined,
-    (signal) => loadSource(client, address, signal).catch(withoutRoute),
+    async (signal) => {
+      const answer = await loadSource(client, address, signal).catch(withoutRoute);
+      const source = answer.source ?? (await sourceOfDemo(build.service, file.file));
+      return source ? { source } : answer;
+    },
     subject,
     { timeless: true },
-  );
-}
-
-/** The lines of a function in the stacks that also have `callee`. Asks nothing without one. */
-export function useCallLines(selection: Selection, name: string, callee: string | undefined): Loaded<Lines> {
-  const include = [...(selection.filter?.include ?? []), callee ?? ''];
-  const filter = { exclude: [], includeRegex: [], excludeRegex: [], ...selection.filter, include };
-  return useLoad(
-    callee && `calls ${JSON.stringify(selection)}`,
-    (signal) => querier.lines({ ...selection, filter }, name, signal),
-    `${tenant.value} ${name} ${callee}`,
   );
 }

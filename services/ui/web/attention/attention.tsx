@@ -1,0 +1,99 @@
+import type { Current } from '../api/regressions';
+import { Problem } from '../components/notices';
+import { OptionList } from '../components/picker';
+import { Popover } from '../components/popover';
+import type { Period } from '../query/time';
+import { type FleetAdvice, withoutFound } from '../state/advice';
+import { analyse, analysisOf, dropAnalysis } from '../state/analysis';
+import type { Loaded } from '../state/load';
+import { findingsOf } from '../state/regressions';
+import { writeQuery } from '../state/selection';
+import { itemOfWaste, itemsOfFindings } from './items';
+import { NotExamined } from './not-examined';
+import { Rows } from './rows';
+import { describeAdvice, describeAnalysis, describeStored } from './status';
+
+function LookForRegressions({ services, range }: { services: readonly string[]; range: Period }) {
+  const options = services
+    .filter(Boolean)
+    .sort()
+    .map((service) => ({ value: service, title: service }));
+  return (
+    <Popover button="Look for regressions" align="end">
+      {(close) => (
+        <OptionList
+          label="Service to analyse in the time range shown"
+          options={[{ value: '', title: 'All services', detail: 'in the time range shown' }, ...options]}
+          onPick={(service) => {
+            close();
+            void analyse(service && writeQuery({ type: '', service, matchers: [] }), range);
+          }}
+        />
+      )}
+    </Popover>
+  );
+}
+
+interface Props {
+  current: Loaded<Current>;
+  advice: FleetAdvice;
+  services: readonly string[];
+  range: Period | undefined;
+  /** The text that the names of services must contain. */
+  find: string;
+}
+
+/** The one list of the first page: open findings, and then waste. */
+export function Attention({ current, advice, services, range, find }: Props) {
+  const analysis = analysisOf(range);
+  const isAnalysing = analysis !== undefined && !analysis.report && !analysis.error;
+  const fits = ({ service }: { service: string }) => service.toLowerCase().includes(find.trim().toLowerCase());
+  const findings = findingsOf(current.data, analysis).filter(fits);
+  const open = findings.filter(({ state }) => state === 'open');
+  const closed = findings.filter(({ state }) => state !== 'open');
+  const waste = withoutFound(advice.data?.items ?? [], open).filter(fits);
+  const accepted = closed.some(({ state }) => state === 'accepted');
+  return (
+    <section
+      class="card attention"
+      aria-label="Needs attention"
+      aria-busy={current.loading || advice.loading || isAnalysing}
+    >
+      <header class="attention-head">
+        <h2>Needs attention</h2>
+        <p class="quiet fill">
+          <span aria-live="polite">
+            {analysis && !current.error ? describeAnalysis(analysis) : describeStored(current)}
+          </span>{' '}
+          {analysis && (
+            <button type="button" class="link" onClick={dropAnalysis}>
+              {isAnalysing ? 'Cancel' : 'Forget this search'}
+            </button>
+          )}{' '}
+          {describeAdvice(advice)}{' '}
+          {advice.ask && (
+            <button type="button" class="link" onClick={advice.ask}>
+              Look for waste in this selection
+            </button>
+          )}
+        </p>
+        {range && <LookForRegressions services={services} range={range} />}
+      </header>
+      {isAnalysing && <span class="progress-bar" />}
+      {analysis?.error && <Problem error={analysis.error} retry={() => analyse(analysis.query, analysis.period)} />}
+      <Rows items={[...itemsOfFindings(open), ...waste.map(itemOfWaste)]} />
+      <div class="attention-folds">
+        {closed.length > 0 && (
+          // A search of the past may find nothing else.
+          <details class="attention-fold" open={open.length === 0 && closed.some(({ period }) => period)}>
+            <summary>
+              {closed.length} ended{accepted && ' or accepted'}
+            </summary>
+            <Rows items={itemsOfFindings(closed)} />
+          </details>
+        )}
+        <NotExamined stored={current.data} report={analysis?.report} advice={advice.data} />
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,61 @@
+/** The rows of the list "Needs attention": findings and waste, in one form. */
+
+import type { AdviceItem } from '../api/advice';
+import { describeAge, describeConfinement, TOPICS } from '../finding/words';
+import { shortName } from '../flame/names';
+import { formatInstant } from '../query/time';
+import { formatShare } from '../query/units';
+import { GARBAGE_COLLECTION, wasteAddress } from '../state/advice';
+import { countOf } from '../state/chart';
+import { type Finding, regressionAddress } from '../state/regressions';
+import { utc } from '../state/session';
+import { now } from '../state/time';
+
+export interface Item {
+  topic: string;
+  /** Something got worse, and still is. */
+  isOpen: boolean;
+  headline: string;
+  cause: string;
+  /** Only waste has it here, because a finding has a page of its own. */
+  remedy?: string;
+  age?: { text: string; title: string };
+  address: string;
+}
+
+/** Bytes and cores have no common order. A leak is first, because it ends in a crash. The causes of a deploy stay together. */
+function ordered(findings: readonly Finding[]): Finding[] {
+  const groups = new Map<string, Finding[]>();
+  for (const one of findings) groups.set(one.group, [...(groups.get(one.group) ?? []), one]);
+  const leaks = (causes: Finding[]) => Number(causes.some(({ topic }) => topic === 'leak'));
+  return [...groups.values()].sort((a, b) => leaks(b) - leaks(a)).flat();
+}
+
+export function itemsOfFindings(findings: readonly Finding[]): Item[] {
+  return ordered(findings).map((finding) => ({
+    topic: TOPICS[finding.topic],
+    isOpen: finding.state === 'open',
+    headline: finding.headline,
+    cause: finding.cause && [finding.cause, ...describeConfinement(finding)].join(', '),
+    age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.since, utc.value)}` },
+    address: regressionAddress(finding),
+  }));
+}
+
+function describeWaste({ rule, title, caller, otherCallers }: AdviceItem): string {
+  if (!caller) return title;
+  if (rule === GARBAGE_COLLECTION) return `${title}. Most is allocated in ${shortName(caller)}`;
+  const others = otherCallers > 0 ? `, like ${countOf(otherCallers, 'other function')}` : '';
+  return `${shortName(caller)} ${title.charAt(0).toLowerCase()}${title.slice(1)}${others}`;
+}
+
+export function itemOfWaste(waste: AdviceItem): Item {
+  return {
+    topic: 'Waste',
+    isOpen: false,
+    headline: `${waste.service} spends ${formatShare(waste.share, 1)} of its CPU on needless work`,
+    cause: describeWaste(waste),
+    remedy: waste.remedy,
+    address: wasteAddress(waste),
+  };
+}

@@ -1,0 +1,68 @@
+/** What the list "Needs attention" may lack. */
+
+import type { Advice } from '../api/advice';
+import { type Current, countExamined, type Report } from '../api/regressions';
+import { listServices } from '../components/left-out';
+import { countOf } from '../state/chart';
+
+const MOST_GAPS = 100;
+const LIMITS_OF_SEARCH =
+  'The search can miss a small change, or one in a single instance. It also misses one that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost while each instance got less load. Compare shows those.';
+
+function gapsOfStored({ notJudged, notJudgedNames }: Current): string[] {
+  if (notJudged === 0) return [];
+  return [`Too new, or too little data to find a change: ${listServices(notJudgedNames, notJudged)}.`];
+}
+
+function gapsOfReport({ checks, otherChecks, otherTypes }: Report): string[] {
+  const ofChecks = [...checks, ...otherChecks]
+    .filter(({ reason }) => reason)
+    .map(({ service, type, reason }) => `${service || 'without a name'}, ${type.title}: ${reason}`);
+  const servicesByTitle = new Map<string, Set<string>>();
+  for (const { service, type } of otherTypes) {
+    servicesByTitle.set(type.title, (servicesByTitle.get(type.title) ?? new Set<string>()).add(service));
+  }
+  const ofTypes = [...servicesByTitle].map(
+    ([title, services]) => `${title} is not searched for changes: ${listServices([...services])}.`,
+  );
+  return [...ofChecks, ...ofTypes];
+}
+
+function gapsOfAdvice({ items, matched, notJudged, skipped, withUnknownCode }: Advice): string[] {
+  return [
+    matched > items.length && `Of ${matched} cases of waste, only the ${items.length} most expensive are listed.`,
+    notJudged.length > 0 && `Too little data to find waste: ${listServices(notJudged)}.`,
+    withUnknownCode.length > 0 &&
+      `Waste may be missed in code of unknown origin, such as a bundle without a source map: ${listServices(withUnknownCode)}.`,
+    skipped.length > 0 && `Not searched for waste: ${listServices(skipped)}. Open a service for its advice.`,
+  ].filter((text) => text !== false);
+}
+
+interface Props {
+  stored: Current | undefined;
+  report: Report | undefined;
+  advice: Advice | undefined;
+}
+
+export function NotExamined({ stored, report, advice }: Props) {
+  const gaps = [
+    ...(stored ? gapsOfStored(stored) : []),
+    ...(report ? gapsOfReport(report) : []),
+    ...(advice ? gapsOfAdvice(advice) : []),
+  ];
+  if (gaps.length === 0 && !report) return null;
+  // An analysis is of the range that is shown, so its count replaces that of the continuous search.
+  const services = report ? countExamined(report).others : (stored?.notJudged ?? 0);
+  return (
+    <details class="attention-fold">
+      <summary>Not examined{services > 0 && `: ${countOf(services, 'service')}`}</summary>
+      <ul class="gaps">
+        {gaps.slice(0, MOST_GAPS).map((text) => (
+          <li key={text}>{text}</li>
+        ))}
+        {gaps.length > MOST_GAPS && <li>{gaps.length - MOST_GAPS} more</li>}
+        <li>{LIMITS_OF_SEARCH}</li>
+      </ul>
+    </details>
+  );
+}

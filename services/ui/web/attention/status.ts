@@ -1,0 +1,44 @@
+/** Says what was searched, and when. An empty list is called good news only if a service could be examined. */
+
+import { isUnreachable } from '../api/client';
+import { type Current, countExamined } from '../api/regressions';
+import { formatPeriod, MINUTE, roughly } from '../query/time';
+import type { FleetAdvice } from '../state/advice';
+import type { Analysis } from '../state/analysis';
+import { countOf } from '../state/chart';
+import type { Loaded } from '../state/load';
+import { utc } from '../state/session';
+import { now } from '../state/time';
+
+export function describeStored({ data, error }: Loaded<Current>): string {
+  // The page tells of a lost connection once.
+  if (error) return `The stored regressions are not available. ${isUnreachable(error) ? '' : error.message}`;
+  if (!data) return '';
+  if (!data.enabled) return 'The continuous search for regressions is off.';
+  if (!data.evaluatedAt) return 'The first search for regressions is still to come.';
+  const age = now.value - data.evaluatedAt;
+  const when = age < MINUTE ? 'just now' : `${roughly(age)} ago`;
+  const isClear = data.regressions.every(({ state }) => state !== 'open');
+  if (data.judged === 0 && isClear) return 'No service has enough recent profiles to find a regression.';
+  const services = data.judged ? countOf(data.judged, 'service') : 'the services';
+  return isClear ? `No regression in ${services}, examined ${when}.` : `Examined ${services} ${when}.`;
+}
+
+export function describeAnalysis({ period, report, error }: Analysis): string {
+  if (error) return 'The search for regressions failed.';
+  if (!report) return 'Looking for regressions…';
+  const { examined } = countExamined(report);
+  const services = countOf(examined, 'service');
+  const time = formatPeriod(period, utc.value);
+  if (report.regressions.length > 0) return `Examined ${services} for ${time}.`;
+  return examined > 0 ? `No regression in ${services} for ${time}.` : `No service could be examined for ${time}.`;
+}
+
+export function describeAdvice({ data, error, loading, ask }: FleetAdvice): string {
+  if (error) return isUnreachable(error) ? '' : `Waste could not be searched. ${error.message}`;
+  if (!data) return loading ? 'Looking for waste…' : '';
+  const storedPeriod = ask ? formatPeriod(data.period, utc.value) : '';
+  if (data.items.length > 0) return storedPeriod && `Waste is that of ${storedPeriod}.`;
+  if (data.judged === 0) return '';
+  return `No well-known waste in ${countOf(data.judged, 'service')}${storedPeriod && ` for ${storedPeriod}`}.`;
+}

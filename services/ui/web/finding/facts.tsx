@@ -1,0 +1,81 @@
+/** The figures behind a finding. */
+
+import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
+import { Facts } from '../components/facts';
+import { FunctionLink } from '../components/function-name';
+import { formatInstant } from '../query/time';
+import { formatChange, formatShare, formatSides, formatValue } from '../query/units';
+import { countOf } from '../state/chart';
+import { utc } from '../state/session';
+
+function describeOnset({ kind, version, previousVersion, growthPerHour, unit }: Regression): string {
+  if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
+  return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)}/h per instance` : 'without a deploy';
+}
+
+function describeAffected({ instances: { affected, total }, instanceNames }: Regression): string {
+  const count = `${affected.toLocaleString('en')} of ${countOf(total, 'instance')}`;
+  return instanceNames.length > 0 ? `${count}: ${instanceNames.join(', ')}` : count;
+}
+
+const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
+
+/** The effects of a finding on the runtime, or a doubt. */
+function notesOf({ function: name, runtimeWork, allocations, effects, unit }: Regression): string[] {
+  const work = nameOfWork(runtimeWork);
+  return [
+    name === ALL_FUNCTIONS ? 'may also have more load' : '',
+    allocations ? `adds ${formatShare(allocations, 1)} to the allocations, so that ${work} costs more` : work,
+    ...effects.map((effect) => `${nameOfWork(effect.work)} +${formatValue(effect.cost, unit)}`),
+  ].filter(Boolean);
+}
+
+function describeState({ state, ended, acceptedBy }: Regression): string {
+  if (state === 'accepted') return `accepted${acceptedBy && ` by ${acceptedBy}`}`;
+  return state === 'resolved' && ended ? `resolved ${formatInstant(ended, utc.value)}` : state;
+}
+
+function sizeOf(regression: Regression): [title: string, text: string] {
+  const { before, after, waiting, unit } = regression;
+  if (waiting) return ['Waiting', formatSides(waiting.before, waiting.after, unit)];
+  if (regression.function === ALL_FUNCTIONS)
+    return ['Increase', `${formatChange(before.share, after.share)} per instance`];
+  return [
+    'Share of the service',
+    `${formatShare(before.share, 1)} → ${formatShare(after.share, 1)} ± ${formatShare(after.error, 1)}`,
+  ];
+}
+
+export function RegressionFacts({ regression }: { regression: Regression }) {
+  const { type, kind, since, state, caller, endpoint, waiting, cost, unit, isNotice } = regression;
+  const everywhere = regression.function === ALL_FUNCTIONS;
+  const notes = notesOf(regression).join(' · ');
+  const call = regression.call || (caller && regression.function);
+  return (
+    <section class="card regression-facts" aria-label="Facts">
+      <Facts
+        of={[
+          ['Cost of all instances', `+${formatValue(cost, unit)}`],
+          [
+            'State',
+            <span key="state" class={state === 'open' ? 'grew' : ''}>
+              {describeState(regression)}
+            </span>,
+          ],
+          sizeOf(regression),
+          [kind === 'deploy' ? 'Deploy' : 'Change', describeOnset(regression)],
+          ['Affected', describeAffected(regression)],
+          ['Since', formatInstant(since, utc.value)],
+          ['Profile', type.title],
+          ...(isNotice ? [['Alert', 'none, because this is a notice'] as const] : []),
+          ...(call ? [['Calls', <FunctionLink key="call" name={call} />] as const] : []),
+          ...(endpoint ? [['Endpoint', endpoint] as const] : []),
+          ...(notes ? [[everywhere ? 'Note' : 'Runtime', notes] as const] : []),
+        ]}
+      />
+      {!everywhere && !waiting && (
+        <p class="quiet">The share is that of {regression.function} with its callees. ± is the 95 % interval.</p>
+      )}
+    </section>
+  );
+}

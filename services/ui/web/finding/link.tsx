@@ -1,0 +1,18 @@
+import { ALL_FUNCTIONS, ownFunction } from '../api/regressions';
+import { shortName } from '../flame/names';
+import { type Finding, regressionAddress } from '../state/regressions';
+import { TOPICS } from './words';
+
+/** A finding on the page of its service: its topic, its size and its function. */
+export function FindingLink({ finding }: { finding: Finding }) {
+  const { topic, size, headline } = finding;
+  const name = finding.function === ALL_FUNCTIONS ? '' : shortName(ownFunction(finding));
+  return (
+    <>
+      <b class="grew">{TOPICS[topic]}:</b>{' '}
+      <a class="clip" href={regressionAddress(finding)} data-page title={headline}>
+        {[size, name].filter(Boolean).join(', in ') || headline}
+      </a>
+    </>
+  );
+}

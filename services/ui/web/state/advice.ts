@@ -1,0 +1,70 @@
+/** Loads the advice about well-known waste, and links to its stacks. */
+
+import { useState } from 'preact/hooks';
+import { type Advice, type AdviceItem, loadAdvice } from '../api/advice';
+import { ownFunction, type Regression } from '../api/regressions';
+import { rangeOfAdvice } from '../query/summary-ranges';
+import type { Period } from '../query/time';
+import { type Loaded, useLoad } from './load';
+import { changed, href, location } from './location';
+import { client, tenant } from './session';
+import { now } from './time';
+
+/** With more services, the server stores the advice of a recent hour. */
+const FEW_SERVICES = 10;
+/** Its caller is the own function that allocates most. */
+export const GARBAGE_COLLECTION = 'garbage-collection';
+
+/** The advice for a selection of so many services. Asks nothing without a period. */
+export function useAdvice(selector: string, period: Period | undefined, services = 1): Loaded<Advice> {
+  const range = period && rangeOfAdvice(period, services, now.value);
+  return useLoad(
+    range && `${range.start} ${range.end}`,
+    (signal) => {
+      if (!range) throw new Error('Nothing is selected.');
+      return loadAdvice(client, selector, range, signal);
+    },
+    `${tenant.value} ${selector}`,
+    { priority: 'side' },
+  );
+}
+
+export interface FleetAdvice extends Pick<Loaded<Advice>, 'data' | 'error' | 'loading'> {
+  /** Asks for the advice of the selection. Is absent once that is shown. */
+  ask?: () => void;
+}
+
+/** The advice of the first page. A large fleet shows the stored one, because its stacks take seconds to read. */
+export function useFleetAdvice(
+  selector: string,
+  period: Period | undefined,
+  services: number,
+  stored: Advice | undefined,
+): FleetAdvice {
+  const [isAsked, setAsked] = useState(false);
+  const computes = isAsked || services <= FEW_SERVICES;
+  const computed = useAdvice(selector, computes ? period : undefined, services);
+  if (computes) return computed;
+  return { data: selector === '{}' ? stored : undefined, error: undefined, loading: false, ask: () => setAsked(true) };
+}
+
+/** Leaves out the waste that is an open finding too, and would give it a second size. */
+export function withoutFound(items: readonly AdviceItem[], open: readonly Regression[]): AdviceItem[] {
+  const isFinding = ({ service, caller, remedy }: AdviceItem) =>
+    open.some((one) => one.service === service && ownFunction(one) === caller && one.remedy.includes(remedy));
+  return items.filter((item) => !isFinding(item));
+}
+
+export function stacksAddress({ stacks }: AdviceItem): string {
+  const { params } = location.value;
+  return href('explore', changed(stacks, { tenant: params.get('tenant'), utc: params.get('utc') }));
+}
+
+/** The page has only the stacks of the waste, or the allocations, so the most expensive line of the caller is the cause. */
+export function wasteAddress(item: AdviceItem): string {
+  if (!item.caller) return stacksAddress(item);
+  const query = item.stacks.get('query') ?? '';
+  const allocations = { query: query.replace(/^[^{]*/, 'alloc_space'), keep: null };
+  const changes = { fn: item.caller, ...(item.rule === GARBAGE_COLLECTION && allocations) };
+  return stacksAddress({ ...item, stacks: changed(item.stacks, changes) });
+}
