@@ -67,14 +67,17 @@ async function fleet(url: string) {
   ]);
 }
 
-const PRICES = `${WIDE_LIMITS}
+/** A stored finding would change the pages, and only a slow run lasts until the first evaluation. */
+const CONFIGURATION = `${WIDE_LIMITS}
   price_core_month: 30
   price_gib_month: 4
   price_currency: EUR
+regressions:
+  enabled: false
 `;
 
 const test = base.extend<{ clicks: () => Promise<number> }, { server: Server }>({
-  server: sharedServer(PRICES, fleet),
+  server: sharedServer(CONFIGURATION, fleet),
   context: async ({ context }, use) => {
     await context.clock.setFixedTime(END * 1000);
     await use(context);
@@ -257,6 +260,19 @@ test('the hottest function of a trace takes one click, and its difference from u
   await expect(request.getByRole('heading')).toHaveText('Trace with 2 spans');
   await expect(request.locator('tbody tr').first()).toContainText('outside of spans');
   await expect(request).toContainText('a usual POST /pay');
+});
+
+test('a change of tabs keeps the filter of a span or a trace', async ({ page }) => {
+  for (const [kind, id] of Object.entries({ span: SPAN, trace: TRACE })) {
+    await page.goto(address('explore', TRACED, MINUTE, { query: query('api'), [kind]: id }));
+    for (const tab of ['Labels', 'Compare', 'Endpoints', 'Functions']) {
+      await link(page, tab).click();
+      await expect(link(page, tab)).toHaveAttribute('aria-current', 'page');
+      await loaded(page);
+    }
+    await expect(page.getByRole('button', { name: `Remove the ${kind} ${id}` })).toBeVisible();
+    await expect(page.locator('.functions tbody tr').first()).toContainText('main.checkFraud');
+  }
 });
 
 test('an endpoint lists its most expensive spans, and each has its pod and time', async ({ page }) => {

@@ -151,12 +151,14 @@ test('readers and editors are offered their tenants and actions only', async ({ 
   await expect(page).toHaveURL(/tenant=bank/);
   const file = { name: 'one.txt', mimeType: 'text/plain', buffer: Buffer.from('main;work 3\n') };
   await page.getByLabel('Profiles to upload').setInputFiles(file);
+  await page.getByRole('link', { name: 'All files' }).click();
   await expect(page.getByRole('button', { name: 'Delete one.txt' })).toBeVisible();
 
   await context.clearCookies();
   await page.reload();
   await logIn(page, 'ann');
-  await expect(page.getByRole('button', { name: 'one.txt' })).toHaveText(['one.txt']);
+  await expect(page.getByRole('link', { name: 'one.txt' })).toBeVisible();
+  await expect(page.getByRole('button', { name: 'Delete one.txt' })).toHaveCount(0);
   await expect(page.getByLabel('Profiles to upload')).toHaveCount(0);
   await page.getByRole('button', { name: 'Menu' }).click();
   await page.getByRole('link', { name: 'Status' }).click();

@@ -2,9 +2,12 @@
 
 import type { FunctionValue } from '../flame/functions';
 import { type FlameGraph, fromLevels } from '../flame/graph';
+import type { FunctionOrigin } from '../flame/kinds';
 import { type Unit, unitOfRendered } from '../query/units';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
+import { type Lines, readLines } from './lines';
+import { readOrigin } from './querier';
 
 const SERVICE = 'adhocprofiles.v1.AdHocProfileService/';
 const MOST_FUNCTIONS = 10_000;
@@ -23,6 +26,8 @@ export interface AdhocProfile {
   graph: FlameGraph;
   /** The functions of the whole file, also those that the graph has in `other`. Version 0.4 sends none. */
   functions: FunctionValue[] | undefined;
+  /** Version 0.5 sends none. */
+  origins: FunctionOrigin[];
 }
 
 /** The JSON text of a rendered flame graph. */
@@ -51,12 +56,20 @@ function readFunction(value: unknown): FunctionValue {
   };
 }
 
+const optionsOf = (type: string, maxNodes: number) => ({
+  maxNodes,
+  maxFunctions: MOST_FUNCTIONS,
+  origins: true,
+  ...(type && { profileType: type }),
+});
+
 function profile(body: unknown): AdhocProfile {
   const answer = fields(body);
   const types = list(answer.profileTypes, string);
   const type = string(answer.profileType) || (types[0] ?? '');
   const functions = answer.functions ? list(fields(answer.functions).functions, readFunction) : undefined;
-  return { name: string(answer.name), type, types, functions, ...rendered(answer.flamebearerProfile) };
+  const origins = list(answer.origins, readOrigin);
+  return { name: string(answer.name), type, types, functions, origins, ...rendered(answer.flamebearerProfile) };
 }
 
 async function base64(file: Blob): Promise<string> {
@@ -92,9 +105,13 @@ export class Adhoc {
   }
 
   async get(id: string, type: string, maxNodes: number, signal?: AbortSignal): Promise<AdhocProfile> {
-    return profile(
-      await this.ask('Get', { id, maxNodes, maxFunctions: MOST_FUNCTIONS, ...(type && { profileType: type }) }, signal),
-    );
+    return profile(await this.ask('Get', { id, ...optionsOf(type, maxNodes) }, signal));
+  }
+
+  /** The lines of a function. Version 0.5 sends none. */
+  async lines(id: string, type: string, name: string, signal?: AbortSignal): Promise<Lines | null> {
+    const { lines } = fields(await this.ask('Get', { id, profileType: type, maxNodes: 1, linesOf: name }, signal));
+    return lines ? readLines(JSON.parse(string(lines))) : null;
   }
 
   async diff(
@@ -104,12 +121,6 @@ export class Adhoc {
     maxNodes: number,
     signal?: AbortSignal,
   ): Promise<AdhocProfile> {
-    return profile(
-      await this.ask(
-        'Diff',
-        { leftId, rightId, maxNodes, maxFunctions: MOST_FUNCTIONS, ...(type && { profileType: type }) },
-        signal,
-      ),
-    );
+    return profile(await this.ask('Diff', { leftId, rightId, ...optionsOf(type, maxNodes) }, signal));
   }
 }

@@ -223,7 +223,7 @@ interface GraphOptions {
   groups?: { groupBy: readonly string[]; step: number; limit: number } | undefined;
 }
 
-function readOrigin(value: unknown): FunctionOrigin {
+export function readOrigin(value: unknown): FunctionOrigin {
   const origin = fields(value);
   return {
     name: string(origin.name),

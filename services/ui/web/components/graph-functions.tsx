@@ -16,8 +16,9 @@ interface Props {
   exact?: readonly FunctionValue[] | undefined;
   unit: Unit;
   search: string;
-  /** A graph that came from a file has none, and its functions cannot be opened. */
-  kinds?: CodeOf | undefined;
+  kinds: CodeOf | undefined;
+  /** False where the page cannot show the details of a function. */
+  hasLinks?: boolean;
   /** The titles of the sides of a difference. */
   sides?: SideTitles;
 }
@@ -28,10 +29,10 @@ const ofSelf = (row: FunctionValue) => row.rightSelf - row.leftSelf;
 const rank = (row: FunctionValue) => ofTotal(row) + ofSelf(row);
 
 /** The functions of a graph, searched and sorted in the browser. */
-export function GraphFunctions({ graph, exact, unit, search, kinds, sides }: Props) {
+export function GraphFunctions({ graph, exact, unit, search, kinds, hasLinks = true, sides }: Props) {
   const own = look().arrangement.own ? kinds : undefined;
   const rows = useMemo(() => {
-    const all = exact ?? functionsOf(own ? layOut(ownCode(treeOf(graph), own), 'name') : graph);
+    const all = own ? functionsOf(layOut(ownCode(treeOf(graph), own), 'name')) : (exact ?? functionsOf(graph));
     return [...all].sort((a, b) => rank(b) - rank(a));
   }, [graph, exact, own]);
   const columns = graph.difference
@@ -51,7 +52,7 @@ export function GraphFunctions({ graph, exact, unit, search, kinds, sides }: Pro
           title: 'Function',
           key: (row) => row.name,
           cell: ({ name }) =>
-            kinds && name !== TRUNCATED && name !== OUTSIDE ? (
+            hasLinks && name !== TRUNCATED && name !== OUTSIDE ? (
               <FunctionLink name={name} kinds={graph.difference ? undefined : kinds} />
             ) : (
               <FunctionName name={name} />

@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks';
 import type { Selection } from '../api/querier';
+import type { Sandwich } from '../api/sandwich';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
 import type { ProfileType, Unit } from '../query/profile-type';
@@ -71,33 +72,38 @@ export function useSandwich(selection: Selection, name: string, type: ProfileTyp
 }
 
 interface CallsProps {
-  of: ReturnType<typeof useSandwich>;
+  sandwich: Sandwich;
+  unit: Unit;
   name: string;
   kinds: CodeOf | undefined;
 }
 
-export function CallersAndCallees({ of, name, kinds }: CallsProps) {
+export function Calls({ sandwich: { total, self, callers, callees }, unit, name, kinds }: CallsProps) {
+  if (total === 0) {
+    return (
+      <div class="empty">
+        <p>No stack of this selection holds the function.</p>
+      </div>
+    );
+  }
   return (
-    <Answer of={of}>
-      {({ total, self, callers, callees, unit }) =>
-        total === 0 ? (
-          <div class="empty">
-            <p>No stack of this selection holds the function.</p>
-          </div>
-        ) : (
-          <>
-            <p class="quiet pad">
-              {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} itself.
-            </p>
-            <h3>Callers</h3>
-            <Half graph={callers} kinds={kinds} unit={unit} upwards label={`Callers of ${name}`} />
-            <h3>Callees</h3>
-            <Half graph={callees} kinds={kinds} unit={unit} upwards={false} label={`Callees of ${name}`} />
-          </>
-        )
-      }
-    </Answer>
+    <>
+      <p class="quiet pad">
+        {formatValue(total, unit)} with everything it calls, {formatValue(self, unit)} itself.
+      </p>
+      <h3>Callers</h3>
+      <Half graph={callers} kinds={kinds} unit={unit} upwards label={`Callers of ${name}`} />
+      <h3>Callees</h3>
+      <Half graph={callees} kinds={kinds} unit={unit} upwards={false} label={`Callees of ${name}`} />
+    </>
   );
+}
+
+export function CallersAndCallees({
+  of,
+  ...others
+}: Pick<CallsProps, 'name' | 'kinds'> & { of: ReturnType<typeof useSandwich> }) {
+  return <Answer of={of}>{(data) => <Calls sandwich={data} unit={data.unit} {...others} />}</Answer>;
 }
 
 /** A function between everything that calls it and everything that it calls, beside its lines. */

@@ -3,8 +3,15 @@ import { useEffect, useRef, useState } from 'preact/hooks';
 import { ToolsPlace } from '../components/tab-tools';
 import { TABS, type Tab, tabAddress } from '../state/tabs';
 
+interface Props {
+  current: Tab;
+  /** The default is all. */
+  tabs?: readonly Tab[];
+  children: ComponentChildren;
+}
+
 /** The row of tabs, and below it the content of the `current` one. Tabs are links, because each has an address. */
-export function Tabs({ current, children }: { current: Tab; children: ComponentChildren }) {
+export function Tabs({ current, tabs = Object.keys(TABS) as Tab[], children }: Props) {
   const [tools, setTools] = useState<HTMLElement | null>(null);
   const nav = useRef<HTMLElement>(null);
   // On a phone the row is wider than the screen.
@@ -17,7 +24,7 @@ export function Tabs({ current, children }: { current: Tab; children: ComponentC
     <div class="tabbed">
       <div class="tab-row">
         <nav class="tabs" aria-label="Tabs" ref={nav}>
-          {(Object.keys(TABS) as Tab[]).map((tab) => (
+          {tabs.map((tab) => (
             <a key={tab} href={tabAddress(tab)} data-page aria-current={tab === current ? 'page' : undefined}>
               {TABS[tab]}
             </a>

@@ -9,7 +9,7 @@ import type { ProfileType } from '../query/profile-type';
 import { location, set } from './location';
 import { kiosk } from './time';
 
-/** Only a service has a `tree`. There, `both` is the graph with the functions in its side panel. */
+/** Only a page with a side panel has a `tree`. There, `both` is the graph with the functions in its side panel. */
 export type View = 'graph' | 'both' | 'table' | 'tree';
 
 export interface Look {
@@ -34,17 +34,22 @@ wideScreen.addEventListener('change', ({ matches }) => {
   isWide.value = matches;
 });
 
+/** Whether the page shows the stacks of a service or of one file, which have three tabs and a side panel. */
+export function hasSidePanel(): boolean {
+  const { page, params } = location.value;
+  return page === 'explore' || (page === 'adhoc' && params.has('id') && !params.has('with'));
+}
+
 /** The graph of a service has the full width, unless the screen has room to spare. A kiosk could not close the panel. */
-export const defaultView = (): View =>
-  location.value.page === 'explore' && (kiosk.value || !isWide.value) ? 'graph' : 'both';
+export const defaultView = (): View => (hasSidePanel() && (kiosk.value || !isWide.value) ? 'graph' : 'both');
 
 export function look(): Look {
-  const { page, params } = location.value;
+  const { params } = location.value;
   const one = <T extends string>(name: string, allowed: readonly T[], otherwise: T): T =>
     allowed.find((value) => value === params.get(name)) ?? otherwise;
   const inverted = params.get('invert') === '1';
   return {
-    view: one<View>('view', page === 'explore' ? [...VIEWS, 'tree'] : VIEWS, defaultView()),
+    view: one<View>('view', hasSidePanel() ? [...VIEWS, 'tree'] : VIEWS, defaultView()),
     arrangement: {
       inverted,
       collapse: COLLAPSES.filter((kind) => params.getAll('collapse').includes(kind)),

@@ -1,10 +1,11 @@
-/** The selected frame of a graph. On the page of a service, the side panel follows it. */
+/** The selected frame of a graph. On the page of a service or a file, the side panel follows it. */
 
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Folded } from '../flame/fold';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
 import { OUTSIDE } from '../flame/kinds';
 import { location } from './location';
+import { hasSidePanel } from './look';
 import { openFunction } from './tabs';
 
 /** The details of a function are several queries, so a frame that the arrow keys only pass starts none. */
@@ -34,7 +35,7 @@ export function useSelectedFrame(whole: FlameGraph, { graph, sourceOf, shownAs }
     setMarked(node === undefined ? undefined : { graph: whole, node: sourceOf(node) });
     if (!hasPanel) return;
     const name = functionAt(graph, node);
-    const follow = () => location.value.page === 'explore' && openFunction(name, 'replace');
+    const follow = () => hasSidePanel() && openFunction(name, 'replace');
     clearTimeout(timer.current);
     if (name === null) follow();
     else timer.current = setTimeout(follow, REST_MS);

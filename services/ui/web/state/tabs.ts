@@ -1,7 +1,7 @@
 /** The tabs of a service. Each has an address of its own, which was that of a page in earlier releases. */
 
 import { changed, go, href, location, type Page, set } from './location';
-import { look } from './look';
+import { hasSidePanel, look } from './look';
 import { AUTO } from './picked-sides';
 
 export const TABS = {
@@ -23,13 +23,16 @@ const PAGES: Record<Tab, Page> = {
   labels: 'label-explorer',
 };
 
+/** The tab of a page that shows stacks. */
+export function tabOfView(): Tab {
+  const { view } = look();
+  return view === 'both' ? 'graph' : view;
+}
+
 /** `undefined` on the other pages. */
 export function currentTab(): Tab | undefined {
   const { page, params } = location.value;
-  if (page === 'explore') {
-    const { view } = look();
-    return view === 'both' ? 'graph' : view;
-  }
+  if (page === 'explore') return tabOfView();
   if (page === 'diff' || page === 'compare') return 'compare';
   if (page === 'request') return params.get('id') ? undefined : 'endpoints';
   return page === 'label-explorer' ? 'labels' : undefined;
@@ -47,14 +50,28 @@ export function openFunction(fn: string | null, how: 'push' | 'replace' = 'push'
   set({ fn, panel: isBeside ? '1' : null }, how);
 }
 
-const KEPT = ['from', 'until', 'tenant', 'utc', 'refresh', 'widen', 'keep', 'hide', 'stacks', 'group', 'chart'];
+const KEPT = [
+  'from',
+  'until',
+  'tenant',
+  'utc',
+  'refresh',
+  'widen',
+  'keep',
+  'hide',
+  'stacks',
+  'span',
+  'trace',
+  'group',
+  'chart',
+];
 
 /** The address of a tab for the selection that is shown. */
 export function tabAddress(tab: Tab): string {
   const { page, params } = location.value;
   const view = tab === 'tree' || tab === 'table' ? tab : null;
   // The three views of the stacks share their search, their zoom and their side panel.
-  if (page === 'explore' && PAGES[tab] === page)
+  if (hasSidePanel() && PAGES[tab] === 'explore')
     return href(page, changed(params, { view, sort: null, ...(enlargedFunction() !== null && { fn: null }) }));
   if (tab === currentTab() && tab === 'compare') return href(page, changed(params, { fn: null }));
   return href(PAGES[tab], {
