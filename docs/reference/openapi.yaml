@@ -172,7 +172,7 @@ paths:
         |---|---|
         | `advice[].service`, `rule`, `title`, `remedy` | the service, and the rule with its words |
         | `advice[].function`, `caller`, `otherCallers` | the function that does the work, its nearest own caller or `null`, and the number of further callers in the item |
-        | `advice[].cost`, `share` | the cores of all instances as a mean over the range, as in [costs](../using/costs.md), and their part of the service |
+        | `advice[].cost`, `share` | the cores of all instances as a mean over the range, as in [costs](../using/advice.md#add-up-the-fleet), and their part of the service |
         | `advice[].costWhileRunning` | the mean over the time in which the service ran. The page of a service shows this one, like its flame graph |
         | `advice[].isEstimate` | the profiles are [estimates](quantities.md#estimates), or only a part of the range was read |
         | `advice[].functionPattern` | a regular expression for the functions that do the work, if there are several. `link` has it in place of `function` |
@@ -207,7 +207,7 @@ paths:
         | field | meaning |
         |---|---|
         | `processes`, `seconds` | the number of processes that were read, and their time together. 0 means too little data |
-        | `assumedRestarts` | the number of those that start with [an assumed restart](../using/compare.md#limits-of-growth) |
+        | `assumedRestarts` | the number of those that start with [an assumed restart](analyses.md#growth) |
         | `instances`, `unreadInstances` | the number of instances that were ranked by their totals, and that of those whose stacks were not searched |
         | `notJudged` | set if the profiler cannot see a leak, with the reason |
         | `perHour` | the growth of the mean instance, in `unit` |
@@ -234,7 +234,7 @@ paths:
       description: |
         | field | meaning |
         |---|---|
-        | `rows[].cost`, `earlier` | its [cost](../using/costs.md) in `unit`, now and in the earlier range. `earlier` is absent if the service ran then for less than 90 % of the time that it runs now. `isEstimate` marks an estimate |
+        | `rows[].cost`, `earlier` | its [cost](../using/advice.md#add-up-the-fleet) in `unit`, now and in the earlier range. `earlier` is absent if the service ran then for less than 90 % of the time that it runs now. `isEstimate` marks an estimate |
         | `rows[].spans`, `usual`, `isUsualBelowSample` | the number of spans that have samples, and their mean in the unit of `profileType` |
         | `rows[].slowest` | its three most expensive spans, as the rows of `/api/v1/spans` |
         | `matched`, `omittedServices` | the number of rows before `limit`, and that of the services beyond the 50 most expensive ones, which are not read |
@@ -384,7 +384,7 @@ paths:
         | `rows[].earlier` | `self` and `total` in the earlier range |
         | `profilesFromMs` | before this time, only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain |
         | `estimatedShare`, `earlierEstimatedShare` | the share of the cost whose division among the rows is estimated from the time around it; absent if none is. A part of an hour whose profiles have expired is always estimated |
-        | `price` | `perMonth` and `currency` of one core or one byte, if a [price](../using/costs.md#prices) is set |
+        | `price` | `perMonth` and `currency` of one core or one byte, if a [price](../using/advice.md#prices) is set |
         | `matched` | the number of rows before `limit` was applied. Those of only the earlier range count if the others are fewer than `limit` |
         | `profileTypes` | the types that were added up |
         | `leftOut` | the [types](api-extensions.md#short-profile-types) that were not added, or only for a part of the range, each with its services |
@@ -462,7 +462,7 @@ paths:
       tags: [query]
       summary: Get the text of a profiled file at the profiled revision
       description: |
-        The parameters are fields of a response of `/api/v1/lines`. [The guide](../using/lines.md#if-there-is-no-text) explains each `reason`.
+        The parameters are fields of a response of `/api/v1/lines`. [The guide](source.md#if-there-is-no-text) explains each `reason`.
       parameters:
         - { name: file, in: query, required: true, schema: { type: string }, example: /app/cart/cart.go, description: "As the profile names it." }
         - { name: repository, in: query, schema: { type: string }, example: git.example.org/acme/shop }
@@ -541,7 +541,7 @@ paths:
         | `unnamedSelf`, `unnamedTotal` | the value of the stacks that end in a frame without a name, and of those that have one |
         | `uploadsEnabled` | whether the server accepts debug information |
         | `functionsOnly` | a merge was too large, so binaries are missing from the list |
-        | `binaries[]` | at most 100, by `self` and then by `total` of their frames without names: `name`, `buildId` if it is a GNU build id, and `stored`, the [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses |
+        | `binaries[]` | at most 100, by `self` and then by `total` of their frames without names: `name`, `buildId` if it is a GNU build id, and `stored`, the [quality](debug-info.md#upload-files) of a stored file that lacks the addresses |
         | `omittedBinaries` | the number of the others |
       parameters:
         - { $ref: "#/components/parameters/query" }
@@ -599,7 +599,7 @@ paths:
         at `until`.
 
         When a request has used 80 % of `querier.timeout`, its remaining services are `skipped`. Select fewer services then, or read the findings of the
-        [continuous evaluation](../using/regressions.md#continuous-evaluation).
+        [continuous evaluation](findings.md#continuous-evaluation).
       parameters:
         - { $ref: "#/components/parameters/services" }
         - { $ref: "#/components/parameters/from" }
@@ -618,7 +618,7 @@ paths:
         It reads no profiles. `evaluatedAtMs` is `null` before the first evaluation, and for a tenant
         without recent profiles or findings. `services` counts the services in `judged` and `notJudged`, and has up to 20 `notJudgedNames`.
 
-        A tenant with many services also has `advice`, the [stored advice](../using/advice.md#many-services) of a recent hour.
+        A tenant with many services also has `advice`, the [stored advice](analyses.md#stored-advice) of a recent hour.
       responses:
         "200":
           description: Open, accepted and resolved findings, each by cost.

@@ -177,7 +177,10 @@ fn the_example_queries_print_what_the_page_shows() {
 
     let without_times = |line: &str| TIME.replace_all(line.trim_end(), "TIME").into_owned();
     for step in steps(PAGE) {
-        let printed: Vec<_> = terminal.run(&step.command).lines().map(without_times).collect();
+        let output = terminal.run(&step.command);
+        // The page leaves out the link that follows a push.
+        let lines = output.lines().filter(|line| !line.starts_with("flamectl: flame graph: "));
+        let printed: Vec<_> = lines.map(without_times).collect();
         let expected: Vec<_> = step.output.iter().map(|line| without_times(line)).collect();
         assert_eq!(printed, expected, "{PAGE}: {}", step.command);
     }
