@@ -1,6 +1,7 @@
 //! Compares the manual with the product.
 
 mod commands;
+mod figures;
 mod links;
 mod messages;
 mod openapi;
