@@ -26,6 +26,7 @@ pub(crate) mod mcp;
 mod memory_limits;
 mod metrics;
 mod native;
+mod notices;
 mod otel_variables;
 mod otlp;
 mod own_code;

@@ -7,12 +7,12 @@ use serde_json::{Value, json};
 
 const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 
-fn start(more: &[&str]) -> Server {
+pub(super) fn start(more: &[&str]) -> Server {
     Server::start(&[&FLAGS[..], more].concat())
 }
 
 /// Returns some fields of each item of a list.
-fn fields(list: &Value, names: &[&str]) -> Value {
+pub(super) fn fields(list: &Value, names: &[&str]) -> Value {
     let pick = |item: &Value| names.iter().map(|name| item[*name].clone()).collect::<Value>();
     list.as_array().expect("a list").iter().map(pick).collect()
 }

@@ -290,6 +290,14 @@ fn stored_findings_keep_the_locks_that_version_0_5_adds() {
 }
 
 #[test]
+fn stored_findings_keep_the_notices_that_version_0_6_adds() {
+    let findings = current(&server_with_sample("1-with-notices.json").client()).unwrap();
+    assert_eq!(findings["regressions"], json!([]));
+    let notice = ["function", "topic", "headline"].map(|field| &findings["notices"][0][field]);
+    assert_eq!(json!(notice), json!(["main.acquire", "waiting", "shop waits 27.0 s more a minute"]));
+}
+
+#[test]
 fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
     let (runtime, (sender, received)) = (tokio::runtime::Runtime::new().unwrap(), std::sync::mpsc::channel());
     let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();

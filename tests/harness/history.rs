@@ -108,7 +108,11 @@ impl Past {
         minutes: Range<i64>,
         stacks: impl Fn(i64) -> String,
     ) {
-        let units = if name.ends_with(".cpu") { "sampleRate=100" } else { "units=bytes" };
+        let units = match name.rsplit('.').next() {
+            Some("cpu" | "wall") => "sampleRate=100",
+            Some("goroutines") => "units=goroutines",
+            _ => "units=bytes",
+        };
         for minute in minutes.step_by(INTERVAL as usize) {
             for pod in 0..PODS {
                 let labels = if version.is_empty() {

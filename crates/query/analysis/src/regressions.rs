@@ -65,7 +65,7 @@ fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool, has_more_episod
         limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
     }
     if has_more_episodes {
-        limits.push("only the clearest of many episodes are listed: use a shorter range");
+        limits.push("not all short episodes could be examined: use a shorter range");
     }
     if history.mixes_workloads {
         limits.push("its many workloads are examined together: select one by its label");

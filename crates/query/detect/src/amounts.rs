@@ -133,10 +133,13 @@ async fn causes<H: History>(
         if after < rise.demand.factor * before || after - before < rise.demand.added {
             continue;
         }
-        if method != RateMethod::Locks && (is_background(&new, function) || is_renamed(&old, &new, function)) {
+        let is_deploy = rise.replaced.is_some();
+        let is_harmless = || is_background(&new, function) || is_renamed(&old, &new, function, is_deploy);
+        if method != RateMethod::Locks && is_harmless() {
             continue;
         }
-        if method == RateMethod::Waits && before == 0.0 && is_whole_threads(after, reader.measure) {
+        let is_new_loop = || before == 0.0 && idle::is_loop_of_threads(&new_tree, function);
+        if method == RateMethod::Waits && is_whole_threads(after, reader.measure) && is_new_loop() {
             continue;
         }
         let old_share = old_cell.share(&[Key::total(function)]);
@@ -178,15 +181,19 @@ fn is_background(all: &AmountsByPlace, function: &str) -> bool {
     all.has_own_code() && !all.is_own_code(function)
 }
 
-/// New threads that wait all the time are idle, such as a loop that sleeps between its rounds.
+/// A new loop that sleeps between its rounds waits with whole threads. So do handlers that hang.
 fn is_whole_threads(amount: f64, measure: ValueMeaning) -> bool {
     let threads = amount * measure.unit_seconds.unwrap_or(1.0);
     (threads - threads.round()).abs() <= MAX_WORK_OF_IDLE_THREADS
 }
 
-/// Returns whether a place is new, and one with about its amount is gone.
-fn is_renamed(old: &AmountsByPlace, new: &AmountsByPlace, function: &str) -> bool {
-    let is_replaced = |other: &str| new.amount(other) == 0.0 && old.amount(other) >= new.amount(function) / 2.0;
+/// Returns whether a place is new, and one with about its amount is gone. That also happens if all handlers hang in the new
+/// place, so without a known deploy, both must call the same library function.
+fn is_renamed(old: &AmountsByPlace, new: &AmountsByPlace, function: &str, is_deploy: bool) -> bool {
+    let nothing = AmountsByPlace::default();
+    let has_same_call = |other: &str| old.neighbour(other, &nothing).call == new.neighbour(function, &nothing).call;
+    let is_gone = |other: &str| new.amount(other) == 0.0 && old.amount(other) >= new.amount(function) / 2.0;
+    let is_replaced = |other: &str| is_gone(other) && (is_deploy || has_same_call(other));
     old.amount(function) == 0.0 && old.functions().any(is_replaced)
 }
 

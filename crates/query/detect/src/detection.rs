@@ -38,7 +38,7 @@ pub struct Detection {
     /// Large changes that are too young, too short or too gradual to be regressions.
     pub notices: Vec<Detected>,
     pub sufficiency: Sufficiency,
-    /// Only the clearest of many episodes were examined.
+    /// Not all episodes were examined.
     pub has_more_episodes: bool,
     /// The end of the newest data.
     pub last_data_ms: Option<i64>,
@@ -266,7 +266,10 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
     let deploys = deploys::compare(reader, windows, &grid).await?;
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
-    let notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await?;
+    // Alerts and gates depend on the regressions, so a failed search for notices must not discard them.
+    let notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await;
+    reader.has_more_episodes |= notices.is_err();
+    let notices = notices.unwrap_or_default();
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use flamestore_compare::HEAP_SAMPLE_BYTES;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::fleet::{Fleet, floor_to, usual_length};
@@ -12,10 +13,10 @@ use crate::restarts::{restarts, sudden_falls};
 
 /// A shorter life cannot tell a leak from warming up.
 pub(crate) const MIN_LIFE_MS: i64 = 2 * HOUR_MS;
-/// A fast leak needs only this time. It has added this part of the level of its process, and this many bytes.
+/// A fast leak needs only this time. It has added this part of the level of its process, and this many samples.
 pub(crate) const MIN_FAST_LIFE_MS: i64 = 25 * MINUTE_MS;
 const MIN_FAST_GROWTH: f64 = 0.4;
-const MIN_FAST_BYTES: f64 = (64 << 20) as f64;
+const MIN_FAST_SAMPLES: f64 = 128.0;
 /// Maximum number of runs in which the previous life is searched.
 const MAX_SEARCHED_RUNS: usize = 4;
 /// Maximum number of lives that cover the time, the latest first, and that of the steepest instances beside them.
@@ -99,7 +100,11 @@ impl Rise {
 
 /// Returns the growth from which a leak in a process of some level is fast.
 pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
-    measure.unit_bytes.map_or(f64::INFINITY, |bytes| (MIN_FAST_BYTES / bytes).max(MIN_FAST_GROWTH * level))
+    match measure.unit_bytes {
+        Some(bytes) => (MIN_FAST_SAMPLES * HEAP_SAMPLE_BYTES / bytes).max(MIN_FAST_GROWTH * level),
+        // Goroutines and threads follow the load more closely than memory does, so they must double.
+        None => MIN_FAST_SAMPLES.max(level),
+    }
 }
 
 /// Returns a life, and then ever shorter ends of it. A recent leak is too small a part of the whole.

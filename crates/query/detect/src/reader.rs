@@ -16,7 +16,7 @@ pub(crate) struct Reader<'a, H> {
     pub(crate) measure: ValueMeaning,
     /// The memory for one comparison.
     pub(crate) max_bytes: usize,
-    /// The search has left out episodes, because there are too many.
+    /// The search has left out episodes, because there are too many or a read has failed.
     pub(crate) has_more_episodes: bool,
     cells: HashMap<HistoryScope, Arc<Cell>>,
     bytes: usize,

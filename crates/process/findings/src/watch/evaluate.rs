@@ -203,7 +203,7 @@ impl<'a> Evaluation<'a> {
         Ok(())
     }
 
-    /// A service is judged if it has a finding, or if one of its rates has a baseline and enough samples. Levels, locks and
+    /// A service is judged if it has a regression, or if one of its rates has a baseline and enough samples. Levels, locks and
     /// further measures count only for a service without other rates.
     fn watched(
         &self,
@@ -216,12 +216,13 @@ impl<'a> Evaluation<'a> {
             is_main && QuantityKind::of(&subject.profile_type) == QuantityKind::Rate
         };
         let with_rates: BTreeSet<&str> = subjects.values().filter(|it| is_rate(it)).map(|it| &*it.service).collect();
-        let mut judged: BTreeSet<&str> = known.iter().map(|tracked| &*tracked.regression.service).collect();
+        let mut findings = Vec::from_iter(known.iter().map(|tracked| &tracked.regression));
         for observation in &self.observations {
             if let Observation::Analysis(found) = observation {
-                judged.extend(found.iter().filter(|it| !has_ended(it)).map(|it| &*it.regression.service));
+                findings.extend(found.iter().filter(|it| !has_ended(it)).map(|it| &it.regression));
             }
         }
+        let mut judged: BTreeSet<&str> = findings.iter().filter(|it| !it.is_notice).map(|it| &*it.service).collect();
         for (key, subject) in subjects.iter().filter(|(key, it)| is_rate(it) || !with_rates.contains(&*key.service)) {
             let is_judged = screens.get(key).is_some_and(|screened| {
                 screened.judged_from_ms.is_some_and(|from_ms| from_ms <= self.until_ms)
@@ -249,7 +250,7 @@ impl<'a> Evaluation<'a> {
     async fn analyse_due(&mut self, screens: &mut Screens, subjects: &BTreeMap<SubjectKey, Subject>) {
         let mut due: Vec<(Due, &SubjectKey, &Subject)> =
             subjects.iter().filter_map(|(key, subject)| Some((screens.get(key)?.due?, key, subject))).collect();
-        due.sort();
+        due.sort_by_key(|(reason, key, subject)| (subject.is_further_measure, *reason, *key));
         let clock = &self.context.clock;
         let mut catching_up = Duration::ZERO;
         for wave in due.chunks(self.queriers.processes()) {

@@ -60,7 +60,13 @@ impl StoredHistory<'_> {
             described.push((found.clone(), self.describe(found, &detection.regressions).await?));
         }
         for found in &detection.notices {
-            described.push((found.clone(), Regression { is_notice: true, ..self.describe(found, &[]).await? }));
+            match self.describe(found, &[]).await {
+                Ok(notice) => described.push((found.clone(), Regression { is_notice: true, ..notice })),
+                Err(fault) => {
+                    tracing::warn!(%fault, "cannot describe a notice");
+                    detection.has_more_episodes = true;
+                }
+            }
         }
         Ok(Described {
             found: described,

@@ -33,10 +33,25 @@ enum Position {
 /// Returns the self values without the workers whose loop waits for a queue. A handler that waits for a channel has a
 /// framework above it, so it stays.
 pub(super) fn without_idle_workers(tree: &Tree) -> Vec<i64> {
-    let mut values = tree.self_values().to_vec();
+    let values = tree.self_values().iter().zip(positions(tree));
+    values.map(|(value, position)| if position == Position::Idle { 0 } else { *value }).collect()
+}
+
+/// Returns whether a function is called only at the start of threads of its own. So it handles no request.
+pub(super) fn is_loop_of_threads(tree: &Tree, function: &str) -> bool {
+    let mut of_function = (0..).zip(positions(tree)).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
+    let has_own_code = || (1..tree.parents().len() as u32).any(|node| is_own(tree, node));
+    of_function.all(|(_, position)| position != Position::Work) || !has_own_code()
+}
+
+fn is_own(tree: &Tree, node: u32) -> bool {
+    tree.origin(node).is_some_and(|origin| origin.kind == CodeKind::Own)
+}
+
+fn positions(tree: &Tree) -> Vec<Position> {
     let mut positions = vec![Position::Start];
-    for (node, value) in (0..).zip(&mut values).skip(1) {
-        let is_own = tree.origin(node).is_some_and(|origin| origin.kind == CodeKind::Own);
+    for node in 1..tree.parents().len() as u32 {
+        let is_own = is_own(tree, node);
         let position = match positions[tree.parents()[node as usize] as usize] {
             Position::Start if is_own => Position::Entry,
             Position::Start if starts_threads(tree, node) => Position::Start,
@@ -46,11 +61,8 @@ pub(super) fn without_idle_workers(tree: &Tree) -> Vec<i64> {
             _ => Position::Work,
         };
         positions.push(position);
-        if position == Position::Idle {
-            *value = 0;
-        }
     }
-    values
+    positions
 }
 
 fn starts_threads(tree: &Tree, node: u32) -> bool {
@@ -71,12 +83,22 @@ mod tests {
 
     use super::*;
 
-    fn is_idle(stack: &str) -> bool {
+    fn tree(stack: &str) -> Tree {
         let mut merger = TreeMerger::default();
         let (callers, leaf) = stack.rsplit_once(';').unwrap();
         let caller = callers.split(';').fold(0, |node, name| merger.add_child(node, name, 0));
         merger.add_child(caller, leaf, 1);
-        without_idle_workers(&merger.finish().with_origins(OwnCode::default())).iter().all(|value| *value == 0)
+        merger.finish().with_origins(OwnCode::default())
+    }
+
+    fn is_idle(stack: &str) -> bool {
+        without_idle_workers(&tree(stack)).iter().all(|value| *value == 0)
+    }
+
+    #[test]
+    fn a_handler_is_no_loop_of_a_thread() {
+        assert!(is_loop_of_threads(&tree("main.main.func1;main.refresh;time.Sleep"), "main.refresh"));
+        assert!(!is_loop_of_threads(&tree("net/http.(*conn).serve;main.pay;runtime.chanrecv1"), "main.pay"));
     }
 
     #[test]

@@ -13,12 +13,13 @@ const MAX_WAIT_FACTOR: f64 = 100.0;
 
 impl Regression {
     /// Sets the topic, the size and all texts. `change` is the increase of the cost of an affected instance, as a part of its
-    /// baseline. `waste` is the title of the rule of advice that matches.
+    /// baseline. `waste` is the title of the rule of advice that matches. The remedy of such a rule stays.
     pub fn put_into_words(&mut self, change: f64, waste: Option<&str>) {
         let topic = self.find_topic();
         self.topic = Some(topic);
         self.size = Some(self.find_size(topic, change));
         self.cause = Some(self.find_cause(topic, waste));
+        self.remedy = self.remedy.take().or_else(|| self.usual_remedy(topic).map(str::to_owned));
         self.renew_sentence();
     }
 
@@ -66,7 +67,7 @@ impl Regression {
             let factor = after / before;
             Size { text: format!("waits {factor:.0} times as long{object}"), change: Some(factor - 1.0) }
         } else {
-            Size { text: format!("waits {} more a minute{object}", time_in_a_minute(after - before)), change: None }
+            Size { text: format!("waits {}{object}", more_waiting(after - before)), change: None }
         }
     }
 
@@ -119,8 +120,23 @@ impl Regression {
             Topic::Slower => format!("{place} spends it{callee}"),
             Topic::Leak if self.cost_unit != BYTES => format!("they stay in {place}"),
             Topic::Leak | Topic::Allocations => format!("{place} allocates it{callee}"),
+            // Go's profile of mutexes has the stack that has made others wait.
+            Topic::Lock if callee.contains("Unlock") => format!("{place} holds the lock"),
             Topic::Lock | Topic::Waiting => format!("{place} waits{callee}"),
         }
+    }
+
+    fn usual_remedy(&self, topic: Topic) -> Option<&'static str> {
+        Some(match topic {
+            Topic::Slower => return None,
+            Topic::Leak if self.cost_unit == BYTES => {
+                "Find what still refers to these objects. Release them, or limit their number."
+            }
+            Topic::Leak => "Find what they wait for. Make them end, for example with a timeout or a cancellation.",
+            Topic::Lock => "Hold the lock for a shorter time, and do slow work outside of it.",
+            Topic::Waiting => "Check the service, the pool or the other resource for which this call waits.",
+            Topic::Allocations => "Reuse these objects, or create fewer of them.",
+        })
     }
 
     /// Returns the library code below the place, such as ` in xml.Encode`. It can be empty.
@@ -143,12 +159,12 @@ impl Regression {
             headline += &format!(" (container {container})");
         }
         let has_ended = self.ended_ms.is_some();
-        let (verb, rest) = match size.text.split_once(' ') {
-            Some(("grows", rest)) => (if has_ended { "grew" } else { "grows" }, rest),
-            Some(("waits", rest)) => (if has_ended { "waited" } else { "waits" }, rest),
-            _ => (if has_ended { "needed" } else { "needs" }, &*size.text),
+        let (present, past) = match self.find_topic() {
+            Topic::Leak => ("grows ", "grew "),
+            Topic::Lock | Topic::Waiting => ("waits ", "waited "),
+            Topic::Slower | Topic::Allocations => ("needs ", "needed "),
         };
-        headline += &format!(" {verb} {rest}");
+        headline += &format!(" {}{}", if has_ended { past } else { present }, size.text.trim_start_matches(present));
         if let Some(version) = &self.version {
             headline += &format!(" {} {version}", if has_ended { "with" } else { "since" });
         }
@@ -170,7 +186,7 @@ impl Regression {
 
     fn cost_and_time(&self) -> String {
         let mut text = match self.waiting {
-            Some(_) => format!("{} more a minute in all", time_in_a_minute(self.cost)),
+            Some(_) => format!("{} in all", more_waiting(self.cost)),
             None => format!("{} more in all", self.amount(self.cost)),
         };
         for RuntimeEffect { work, cost } in &self.effects {
@@ -183,9 +199,12 @@ impl Regression {
     }
 }
 
-/// Formats the time that a mean number of threads waits in a minute.
-fn time_in_a_minute(threads: f64) -> String {
-    Measure::Time(1.0).show_mean(threads * 60.0)
+/// Formats a mean number of further waiting threads. Less than one is given as the time that it waits in a minute.
+fn more_waiting(threads: f64) -> String {
+    if threads < 1.0 {
+        return format!("{} more a minute", Measure::Time(1.0).show_mean(threads * 60.0));
+    }
+    format!("with {} more threads", number(threads))
 }
 
 fn time(ms: i64) -> String {
@@ -262,6 +281,7 @@ mod tests {
             size("goroutines:goroutine:count:goroutine:count", "count", leak(1520.0)),
             size("wall:wall:nanoseconds:wall:nanoseconds", "seconds/s", wait(0.1, 0.61)),
             size("mutex:delay:nanoseconds:contentions:count", "seconds/s", wait(0.0, 0.219)),
+            size("wall:wall:nanoseconds:wall:nanoseconds", "seconds/s", wait(0.0, 12.5)),
             size("memory:alloc_space:bytes:space:bytes", "bytes/s", slower()),
         ];
         let expected = [
@@ -269,6 +289,7 @@ mod tests {
             (Topic::Leak, "grows by 1520 goroutines an hour"),
             (Topic::Waiting, "waits 6 times as long"),
             (Topic::Lock, "waits 13.1 s more a minute for a lock"),
+            (Topic::Waiting, "waits with 12.5 more threads"),
             (Topic::Allocations, "9.3 % more allocated memory"),
         ];
         assert_eq!(found, expected.map(|(topic, text)| (topic, text.to_owned())));

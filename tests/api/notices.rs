@@ -1,0 +1,92 @@
+//! Tests the findings that are listed, but alert and fail a rollout only on request.
+
+use flamestore_tests::history::{END, FLAGS, Past, USUAL, Work};
+use flamestore_tests::{Client, Server, until};
+use serde_json::{Value, json};
+
+use super::regressions::{fields, start};
+use crate::flamectl::run;
+
+const HANDLER: &str = "net/http.(*conn).serve";
+/// The samples of a thread in one profile.
+const THREAD: i64 = 30_000;
+
+/// Pushes a service whose wall time gets further stacks 40 minutes before the end. Its query ends then if `hangs`.
+fn push_waiting(client: &Client, past: &Past, service: &str, further: &str, hangs: bool) {
+    past.push(client, service, "", 120..END, USUAL);
+    past.push_each(client, &format!("{service}.wall"), "", 120..END, |minute| {
+        let is_late = minute >= END - 40;
+        let query = if is_late && hangs { 0 } else { THREAD * 4 / 3 + minute };
+        let usual = format!("main.main;net/http.Serve {THREAD}\n{HANDLER};main.list;database/sql.(*DB).Query {query}");
+        format!("{usual}\n{}", if is_late { further } else { "" })
+    });
+}
+
+fn pool(threads: i64) -> String {
+    format!("{HANDLER};main.checkout;main.acquire;runtime.chanrecv1 {}\n", threads * THREAD)
+}
+
+#[test]
+fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    push_waiting(&client, &past, "some", &pool(4), false);
+    push_waiting(&client, &past, "all", &pool(2), true);
+    push_waiting(&client, &past, "sleeps", &format!("main.main.func1;main.refresh;time.Sleep {THREAD}\n"), false);
+
+    let report = past.get(&client, "regressions", 120..END, "");
+    let expected = json!([["some", "main.acquire", "waiting"], ["all", "main.acquire", "waiting"]]);
+    assert_eq!(fields(&report["notices"], &["service", "function", "topic"]), expected, "{report:#}");
+    assert_eq!(report["regressions"], json!([]));
+
+    let from = past.time_ms(120).to_string();
+    let gate = |option| run(&server, &["regressions", "some", "--from", &from, option]);
+    assert!(gate("--fail").text().contains("main.acquire"));
+    assert_eq!(gate("--fail-on-notices").code, Some(1));
+}
+
+#[test]
+fn a_fast_leak_of_goroutines_is_listed_after_half_an_hour() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    past.push(&client, "app", "", 170..END, USUAL);
+    let stacks = |leaked: i64| format!("main.worker;runtime.gopark 35\nmain.watchPrice;runtime.gopark {leaked}\n");
+    past.push_each(&client, "app.goroutines", "", 170..END, |minute| stacks(1 + 24 * (minute - 200).max(0)));
+    let report = past.get(&client, "regressions", 170..END, "");
+    assert_eq!(fields(&report["notices"], &["function", "topic"]), json!([["main.watchPrice", "leak"]]), "{report:#}");
+}
+
+#[test]
+fn an_episode_that_has_ended_is_listed_with_its_times_and_is_not_open() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    for (minutes, extra) in [(0..120, 0.0), (120..160, 0.8), (160..END, 0.0)] {
+        past.push(&client, "app", "", minutes, Work { extra, ..USUAL });
+    }
+    let report = past.get(&client, "regressions", 60..END, "");
+    let listed = [&report["regressions"], &report["notices"]].map(|list| list.as_array().cloned().unwrap_or_default());
+    let expected = json!([["resolved", past.time_ms(120), past.time_ms(160)]]);
+    assert_eq!(fields(&json!(listed.concat()), &["state", "sinceMs", "endedMs"]), expected, "{report:#}");
+}
+
+#[test]
+fn a_notice_has_the_metric_of_alerts_only_with_its_setting() {
+    let past = Past::start();
+    let mut server = Server::start(&[&FLAGS[..], &["-regressions.enabled=false"]].concat());
+    push_waiting(&server.client(), &past, "shop", &pool(4), false);
+    for alerts in [false, true] {
+        server.stop();
+        let flags =
+            ["-regressions.evaluation-interval=1s".to_owned(), format!("-regressions.alert-on-notices={alerts}")];
+        server.set_flags(flags.to_vec());
+        server.start_again();
+        let client = server.client();
+        let metrics = until("an evaluation with a notice", || {
+            let current: Value = client.get("/api/v1/regressions/current")?.parse().expect("JSON");
+            let metrics = client.get("/metrics")?;
+            let is_done = current["notices"][0]["state"] == "open" && metrics.contains("flamestore_regressions_open{");
+            if is_done { Ok(metrics) } else { Err(current.to_string()) }
+        });
+        assert_eq!(metrics.contains(r#"function="main.acquire""#), alerts, "{metrics}");
+    }
+}
