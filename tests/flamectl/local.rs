@@ -14,6 +14,7 @@ use flamestore_tests::{Client, Server, until};
 use tempfile::TempDir;
 
 use super::Ran;
+use super::fake::serve;
 
 const SECOND: i64 = 1_000_000_000;
 /// The first second of 2020.
@@ -117,18 +118,71 @@ fn two_files_are_the_whole_gate_of_a_build() {
     assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: whole run +60.0%"), "{report}");
     assert!(report.contains("| `main.price` | slower | 3.00 s | 9.00 s | +6.00 s |"), "{report}");
     assert_eq!(gate("before.pb.gz").code, Some(0));
+    desk.write("other.folded", b"serve;render 900\n");
+    gate("other.folded").failed(9, "almost no function in common");
 }
 
 #[test]
 fn mistakes_with_files_are_named_and_leave_nothing_behind() {
     let desk = Desk::new();
     desk.write("cut.pb.gz", &run_of(3)[..40]);
-    desk.run(&["query", "missing.pb.gz"]).failed(6, "missing.pb.gz");
+    desk.run(&["query", "./missing.pb.gz"]).failed(6, "missing.pb.gz");
+    desk.run(&["query", "missing.pb.gz"]).failed(4, "there is no file missing.pb.gz");
     desk.run(&["open", "cut.pb.gz"]).failed(2, "cut.pb.gz");
-    desk.run(&["diff", "before.pb.gz", "checkout"]).failed(2, "give two files or two selectors");
+    desk.run(&["diff", "before.pb.gz", "checkout"]).failed(6, "there is no file checkout");
     desk.run(&["query", "after.pb.gz", "--from", "now-5m"]).failed(2, "is read as a whole");
     desk.run(&["query", "after.pb.gz", "--file", "graph.png"]).failed(2, "cannot write that format");
     assert_eq!(desk.leftovers(), [] as [PathBuf; 0]);
+}
+
+#[test]
+fn a_heap_profile_shows_the_type_that_it_names_or_else_the_memory_in_use() {
+    let desk = Desk::new();
+    for (default, total) in [("", 30), ("alloc_space", 500)] {
+        let mut out = PprofWriter::new();
+        out.sample_type("alloc_space", "bytes");
+        out.sample_type("inuse_space", "bytes");
+        out.period("space", "bytes", 1);
+        out.default_sample_type(default);
+        let frame = out.frame("main.load");
+        out.sample(&[frame], &[500, 30], &[]);
+        desk.write("heap.pprof", &out.finish());
+        assert_eq!(desk.run(&["query", "heap.pprof", "-o", "json"]).json()["total"], total);
+    }
+}
+
+#[test]
+fn three_more_samples_of_allocations_fail_no_build() {
+    const SAMPLE: i64 = 512 << 10;
+    let desk = Desk::new();
+    for (file, of_init) in [("before.pprof", 2), ("after.pprof", 5)] {
+        let mut out = PprofWriter::new();
+        out.sample_type("alloc_space", "bytes");
+        out.period("space", "bytes", SAMPLE);
+        for (place, samples) in (0..).zip([of_init, 26, 1, 1, 2, 3, 1, 4, 1, 2]) {
+            let frame = out.frame(&format!("main.place{place}"));
+            out.sample(&[frame], &[samples * (SAMPLE + 7 * place + 1)], &[]);
+        }
+        desk.write(file, &out.finish());
+    }
+    desk.run(&["diff", "before.pprof", "after.pprof", "--fail-if", "regression>5%"]).text();
+}
+
+#[test]
+fn a_web_page_is_no_answer_to_a_push() {
+    let page = "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 6\r\nConnection: close\r\n\r\n<html>";
+    let url = serve(move |_| page.into());
+    Desk::new().run(&["--url", &url, "push", "after.pb.gz", "--service", "shop"]).failed(3, "answers with a web page");
+}
+
+#[test]
+fn counts_of_samples_take_their_rate_from_an_option() {
+    let desk = Desk::new();
+    desk.write("stacks.txt", b"main;work 1000\n");
+    assert_eq!(desk.run(&["query", "stacks.txt", "--sample-rate=500", "-o", "json"]).json()["total"], 2 * SECOND);
+    desk.run(&["query", "after.pb.gz", "--file", "times.folded"]).text();
+    desk.run(&["query", "times.folded"]).failed(2, "--units nanoseconds");
+    assert_eq!(desk.run(&["query", "times.folded", "--units=nanoseconds", "-o", "json"]).json()["total"], 16 * SECOND);
 }
 
 #[test]
@@ -183,7 +237,7 @@ fn a_push_prints_its_link_and_names_the_way_in_for_an_old_file() {
     };
     let refused = push(&[]);
     refused.failed(3, "flamectl open after.pb.gz");
-    refused.failed(3, "--from");
+    refused.failed(3, "--from now");
     let pushed = push(&["--from", "now-1m"]);
     assert!(pushed.err.contains("/explore?query=%7Bservice_name%3D%22shop%22%7D&from="), "{pushed:?}");
 }

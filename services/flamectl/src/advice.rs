@@ -12,6 +12,7 @@ use crate::failure::{Exit, Failure};
 use crate::local::{Loaded, Subject, TakesFiles};
 use crate::output::Output;
 use crate::paint::Paint;
+use crate::push::FileOptions;
 use crate::selector;
 use crate::series::write_json;
 use crate::times::{self, RangeArgs};
@@ -29,6 +30,9 @@ pub(crate) struct Advice {
     #[command(flatten)]
     range: RangeArgs,
 
+    #[command(flatten)]
+    file_options: FileOptions,
+
     /// Number of rows.
     #[arg(long, short = 'n', value_name = "ROWS", default_value_t = 30)]
     limit: usize,
@@ -44,7 +48,7 @@ pub(crate) struct Advice {
 impl TakesFiles for Advice {
     fn subject(&self) -> Subject<'_> {
         let arguments = Vec::from_iter(self.selector.as_deref());
-        Subject { arguments, profile_type: None, has_times: self.range.is_given() }
+        Subject { arguments, profile_type: None, options: &self.file_options, has_times: self.range.is_given() }
     }
 
     fn select(&mut self, loaded: &[Loaded]) {

@@ -162,6 +162,7 @@ pub(crate) mod tests {
                 labels: r#"{service_name="checkout"}"#.into(),
                 range,
                 samples: Default::default(),
+                file: None,
             },
             tree,
             quantity: None,

@@ -55,8 +55,7 @@ pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     let sandwich = selection.sandwich(client, &function, weights)?;
 
     let mut out = Output::open(None)?;
-    writeln!(out, "{}", plain(&format!("{} {}{}", selection.type_id(), selection.labels, selection.samples)))?;
-    writeln!(out, "{range}, {}", values.summary())?;
+    writeln!(out, "{}{}", selection.heading(), values.summary())?;
     let [total, own] = [sandwich.total, sandwich.self_].map(|value| values.show(value));
     writeln!(out, "{}: {total} with callees, {own} self", plain(&function))?;
     for (title, half) in [("CALLER", sandwich.callers), ("CALLEE", sandwich.callees)] {

@@ -9,6 +9,7 @@ mod tls;
 mod transport;
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::io::Read;
 use std::net::IpAddr;
 use std::thread;
@@ -62,6 +63,8 @@ pub(crate) struct Client {
     rng: SeededRng,
     /// The completeness of all responses so far.
     completeness: RefCell<Completeness>,
+    /// The names of the files in a private server, by their selectors.
+    pub(crate) files: BTreeMap<String, String>,
 }
 
 /// An unsuccessful response, and whether to retry.
@@ -151,7 +154,7 @@ impl Client {
         let config = if connection.is_private { config.proxy(None) } else { config };
         let agent = transport::agent(config.build(), tls);
         let rng = SeededRng::from_system();
-        Client { agent, url, headers, login, rng, completeness: RefCell::default() }
+        Client { agent, url, headers, login, rng, completeness: RefCell::default(), files: BTreeMap::new() }
     }
 
     pub(crate) fn url(&self) -> &str {
@@ -218,7 +221,7 @@ impl Client {
 
     /// Calls an RPC method without a result. The error tells whether the same call may succeed later.
     pub(crate) fn call_once<Q: Message>(&self, method: &str, request: &Q) -> Result<(), (Failure, bool)> {
-        let answer = self.answered(self.post_message(method, request));
+        let answer = self.accepted(self.post_message(method, request));
         answer.map(drop).map_err(|Refused { failure, later }| {
             let is_temporary = later.is_some() || failure.exit != Exit::Refused;
             (failure, is_temporary)
@@ -271,7 +274,7 @@ impl Client {
             let timeout = self.agent.config().timeouts().global.map(|timeout| timeout.max(LARGE_UPLOAD_TIMEOUT));
             post = post.header(EXPECT, "100-continue").config().timeout_global(timeout).build();
         }
-        let response = self.answered(post.send(SendBody::from_reader(&mut body)))?;
+        let response = self.accepted(post.send(SendBody::from_reader(&mut body)))?;
         Ok(Kept::of(response.headers()))
     }
 
@@ -352,6 +355,16 @@ impl Client {
         let _ = body.into_with_config().limit(MAX_REFUSAL_BYTES).reader().read_to_end(&mut text);
         let failure = Failure { status: Some(parts.status), ..refusal(parts.status, &text, self.login.as_ref()) };
         Err(Refused { failure, later: Later::of(parts.status, &parts.headers) })
+    }
+
+    /// A page for a login, or another application on that port, has stored nothing although its status is 200.
+    fn accepted(&self, sent: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Refused> {
+        let response = self.answered(sent)?;
+        if response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind.as_bytes().starts_with(b"text/html")) {
+            let message = format!("{} answers with a web page, such as a login: check --url and --token", self.url);
+            return Err(Refused { failure: Failure::new(Exit::Refused, message), later: None });
+        }
+        Ok(response)
     }
 
     fn unreachable(&self, error: &ureq::Error) -> Failure {

@@ -17,6 +17,7 @@ use crate::local::{Loaded, Subject, TakesFiles};
 use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
+use crate::push::FileOptions;
 use crate::selector::Wanted;
 use crate::times::{self, RangeArgs};
 use crate::{profile_type, query, selector};
@@ -56,6 +57,9 @@ pub(crate) struct Diff {
 
     #[command(flatten)]
     range: RangeArgs,
+
+    #[command(flatten)]
+    file_options: FileOptions,
 
     /// Moves the time range of the baseline back: `7d`, `1h30m`.
     #[arg(long, value_name = "DURATION", value_parser = times::parse_duration, conflicts_with_all = ["left_from", "left_until"])]
@@ -143,7 +147,8 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     }
     let mut out = Output::open_painted(args.file.as_deref())?;
     let mut right = Selection::of(client, wanted_right, right).map_err(|e| e.at("right"))?;
-    let mut left = Selection { range: left, labels: wanted_left.labels.clone(), ..right.clone() };
+    let file = client.files.get(&wanted_left.labels).cloned();
+    let mut left = Selection { range: left, labels: wanted_left.labels.clone(), file, ..right.clone() };
     if wanted_left.type_word.is_some() {
         left = Selection::of(client, wanted_left, left.range).map_err(|e| e.at("left"))?;
     }
@@ -163,8 +168,10 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         report => report,
     };
     // The requests for sums also report an empty side or an invalid query.
-    let needs_sums =
-        report.is_err() || matches!(form, Form::Sums | Form::Json) || args.fail_if.iter().any(Condition::compares_sums);
+    let needs_sums = right.file.is_some()
+        || report.is_err()
+        || matches!(form, Form::Sums | Form::Json)
+        || args.fail_if.iter().any(Condition::compares_sums);
     let compared = if needs_sums {
         let sums =
             |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
@@ -177,6 +184,14 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     } else {
         Compared { left, right, changes: Changes::default() }
     };
+    // A wrong baseline would keep a build green, because no function of it gets slower.
+    if compared.right.file.is_some() && compared.changes.are_of_different_programs() {
+        let why = "the files have almost no function in common, so they are of different programs or profilers";
+        if !args.fail_if.is_empty() {
+            return Err(Failure::new(Exit::Partial, format!("the conditions cannot be judged: {why}")));
+        }
+        eprintln!("flamectl: warning: {why}");
+    }
     let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
         Ok(report) if report.warnings.contains(&Warning::UnequalSides) && !report.is_of_runs() => {
@@ -193,7 +208,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         (Form::Table, Ok(report)) => {
             table::write(&mut out, [&compared.left, &compared.right], report, args.limit, paint)?
         }
-        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right.profile_type, report, &verdicts)?,
+        (Form::Markdown, Ok(report)) => markdown::write(&mut out, &compared.right, report, &verdicts)?,
         (Form::Markdown, Err(failure)) => {
             return Err(Failure::new(failure.exit, format!("-o markdown needs /api/v1/compare: {failure}")));
         }
@@ -231,6 +246,7 @@ impl TakesFiles for Diff {
         Subject {
             arguments: [&self.left].into_iter().chain(&self.right).map(String::as_str).collect(),
             profile_type: self.profile_type.as_deref(),
+            options: &self.file_options,
             has_times: self.range.is_given() || self.offset.is_some() || of_sides.iter().any(|time| time.is_some()),
         }
     }
@@ -239,6 +255,7 @@ impl TakesFiles for Diff {
         let (before, after) = (&loaded[0], &loaded[loaded.len() - 1]);
         self.left.clone_from(&before.selector);
         self.right = Some(after.selector.clone());
+        self.profile_type.clone_from(&after.profile_type);
         self.range = after.range_args();
         let RangeArgs { from, until } = before.range_args();
         self.left_from = Some(from);
@@ -250,7 +267,7 @@ impl Diff {
     fn form(&self) -> Result<Form, Failure> {
         let (None, Some(path)) = (self.output, &self.file) else { return Ok(self.output.unwrap_or(Form::Table)) };
         match Ending::of(path) {
-            None => Ok(Form::Table),
+            None | Some(Ending::Text) => Ok(Form::Table),
             Some(Ending::Json) => Ok(Form::Json),
             Some(Ending::Markdown) => Ok(Form::Markdown),
             Some(_) => Err(ending::unsupported(path, ".txt, .md or .json")),

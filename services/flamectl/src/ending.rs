@@ -13,6 +13,7 @@ pub(crate) enum Ending {
     Dot,
     Arrow,
     Markdown,
+    Text,
     /// A format that no command writes.
     Foreign,
 }
@@ -21,12 +22,15 @@ impl Ending {
     /// Returns `None` if the ending names no format.
     pub(crate) fn of(path: &Path) -> Option<Ending> {
         Some(match &*path.extension()?.to_string_lossy().to_ascii_lowercase() {
+            // Only a pprof is written with gzip.
+            "gz" if Ending::of(&path.with_extension("")).is_some_and(|inner| inner != Ending::Pprof) => Ending::Foreign,
             "gz" | "pb" | "pprof" | "prof" | "pgo" => Ending::Pprof,
             "svg" => Ending::Svg,
             "folded" | "collapsed" => Ending::Collapsed,
             "json" => Ending::Json,
             "dot" | "gv" => Ending::Dot,
             "arrow" | "arrows" => Ending::Arrow,
+            "txt" => Ending::Text,
             "md" => Ending::Markdown,
             "html" | "htm" | "png" | "jpg" | "jpeg" | "pdf" | "csv" | "jfr" | "cpuprofile" | "speedscope" => {
                 Ending::Foreign

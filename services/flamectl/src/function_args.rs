@@ -7,6 +7,7 @@ use flamestore_model::MillisRange;
 use crate::failure::Failure;
 use crate::local::{Loaded, Subject, TakesFiles};
 use crate::profile_type;
+use crate::push::FileOptions;
 use crate::selector::{self, Wanted};
 use crate::times::{self, RangeArgs};
 
@@ -23,6 +24,9 @@ pub(crate) struct FunctionArgs {
 
     #[command(flatten)]
     range: RangeArgs,
+
+    #[command(flatten)]
+    file_options: FileOptions,
 }
 
 impl FunctionArgs {
@@ -36,11 +40,17 @@ impl FunctionArgs {
 impl TakesFiles for FunctionArgs {
     fn subject(&self) -> Subject<'_> {
         let arguments = vec![&*self.selector];
-        Subject { arguments, profile_type: self.profile_type.as_deref(), has_times: self.range.is_given() }
+        Subject {
+            arguments,
+            profile_type: self.profile_type.as_deref(),
+            options: &self.file_options,
+            has_times: self.range.is_given(),
+        }
     }
 
     fn select(&mut self, loaded: &[Loaded]) {
         self.selector.clone_from(&loaded[0].selector);
+        self.profile_type.clone_from(&loaded[0].profile_type);
         self.range = loaded[0].range_args();
     }
 }

@@ -7,19 +7,16 @@ use std::path::Path;
 
 use crate::cli::Connection;
 use crate::client::Client;
-use crate::failure::Failure;
+use crate::failure::{Exit, Failure};
 use crate::push::FileOptions;
 use crate::times::RangeArgs;
 
 pub(crate) use files::{Loaded, load};
 pub(crate) use server::{PrivateServer, find_program};
 
-/// No service has a name with one of these endings.
-const PROFILE_ENDINGS: [&str; 9] =
-    [".pb.gz", ".pprof", ".jfr", ".cpuprofile", ".heapprofile", ".folded", ".collapsed", ".speedscope.json", ".binpb"];
-/// A name with one of these is a file only if it exists.
-const OTHER_ENDINGS: [&str; 13] =
-    ["pb", "gz", "prof", "pgo", "out", "txt", "json", "jsonl", "csv", "heap", "perf", "script", "otlp"];
+/// An argument with one of these endings is a file if it exists.
+const ENDINGS: &str = "binpb collapsed cpuprofile csv data folded gz heap heapprofile jfr json jsonl lines otlp out pb \
+                       perf pgo pprof prof script speedscope tree trie txt";
 
 /// The arguments of a command that takes files in place of selectors.
 pub(crate) trait TakesFiles {
@@ -33,6 +30,7 @@ pub(crate) struct Subject<'a> {
     /// The selectors or the files.
     pub(crate) arguments: Vec<&'a str>,
     pub(crate) profile_type: Option<&'a str>,
+    pub(crate) options: &'a FileOptions,
     pub(crate) has_times: bool,
 }
 
@@ -48,32 +46,48 @@ pub(crate) fn with_server<A: TakesFiles, T>(
     mut args: A,
     run: impl FnOnce(&Client, &A) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
-    let Subject { arguments, profile_type, has_times } = args.subject();
+    let Subject { arguments, profile_type, options, has_times } = args.subject();
     let Some(file) = arguments.iter().find(|argument| is_file(argument)) else {
-        return run(&Client::new(connection)?, &args);
+        return run(&Client::new(connection)?, &args).map_err(|mut failure| {
+            let hint = arguments.iter().copied().find_map(hint);
+            if let (Some(hint), Exit::Unreachable | Exit::Nothing) = (hint, failure.exit) {
+                failure.message = format!("{}; {hint}", failure.message);
+            }
+            failure
+        });
     };
     if let Some(other) = arguments.iter().find(|argument| !is_file(argument) && !Path::new(argument).is_file()) {
-        return Err(Failure::usage(format!("{file} is a file, and {other} is none: give two files or two selectors")));
+        return Err(Failure::new(Exit::File, format!("there is no file {other}: compare {file} with a second file")));
     }
     if has_times {
         return Err(Failure::usage(format!("{file} is read as a whole: omit the options for times")));
     }
     let server = PrivateServer::start(None)?;
-    let options = FileOptions { profile_type: profile_type.map(str::to_owned), ..FileOptions::default() };
-    let loaded = load(&server, &arguments, &options)?;
+    let loaded = load(&server, &arguments, profile_type, options)?;
+    let mut client = server.client()?;
+    client.files.extend(loaded.iter().zip(arguments).map(|(one, name)| (one.selector.clone(), name.to_owned())));
     args.select(&loaded);
-    run(&server.client()?, &args)
+    run(&client, &args)
 }
 
 /// `shop/web` is a service, and so is `/web`, the name of a container, unless there is such a file.
 fn is_file(argument: &str) -> bool {
     let path = Path::new(argument);
-    let lower = argument.to_ascii_lowercase();
-    let has_ending = lower.rsplit_once('.').is_some_and(|(_, ending)| OTHER_ENDINGS.contains(&ending));
     argument == "-"
         || ["./", "../"].iter().any(|start| argument.starts_with(start))
-        || (PROFILE_ENDINGS.iter().any(|ending| lower.ends_with(ending)) && !argument.contains('{'))
-        || ((path.is_absolute() || has_ending) && path.exists() && !path.is_dir())
+        || ((path.is_absolute() || has_ending(argument)) && path.exists() && !path.is_dir())
+}
+
+fn has_ending(argument: &str) -> bool {
+    argument.rsplit_once('.').is_some_and(|(_, ending)| ENDINGS.split(' ').any(|it| it.eq_ignore_ascii_case(ending)))
+}
+
+/// Returns what to tell if an argument may have been meant as a file, and the server has nothing for it.
+fn hint(argument: &str) -> Option<String> {
+    if Path::new(argument).is_file() {
+        return Some(format!("for the file {argument}, write ./{argument}"));
+    }
+    has_ending(argument).then(|| format!("there is no file {argument}, so it was taken for a service"))
 }
 
 #[cfg(test)]
@@ -82,11 +96,13 @@ mod tests {
 
     #[test]
     fn files_are_told_from_services() {
-        for file in ["./web", "../a/b", "cpu.pb.gz", "Run.JFR", "-", "/dev/null"] {
+        for file in ["./web", "../a/b", "-", "/dev/null"] {
             assert!(is_file(file), "{file}");
         }
-        for service in ["checkout", "shop/web", "/no-such-container", "/tmp", "rates.json", "Cargo.toml", "{a=\"b\"}"] {
+        for service in ["checkout", "shop/web", "/no-such-container", "/tmp", "shop.jfr", "Cargo.toml", "{a=\"b\"}"] {
             assert!(!is_file(service), "{service}");
         }
+        assert!(has_ending("Run.JFR"));
+        assert_eq!(hint("Cargo.toml").unwrap(), "for the file Cargo.toml, write ./Cargo.toml");
     }
 }

@@ -3,6 +3,7 @@
 use std::io::{Cursor, Read};
 
 use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::Measure;
 use flamestore_model::short_types::UncountedServices;
@@ -17,6 +18,7 @@ use prost::Message;
 
 use crate::answer::{Functions, Stacks};
 use crate::client::Client;
+use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::profile_type::{self, ResolvedType};
 use crate::progress;
@@ -47,6 +49,8 @@ pub(crate) struct Selection {
     pub(crate) labels: String,
     pub(crate) range: MillisRange,
     pub(crate) samples: SampleFilter,
+    /// The name of its file. The labels and the range are then those in a private server, and mean nothing to the user.
+    pub(crate) file: Option<String>,
 }
 
 impl Selection {
@@ -72,10 +76,22 @@ impl Selection {
         let word = wanted.type_word.as_deref();
         let ResolvedType { profile_type, short_type, left_out } =
             profile_type::resolve(client, word, &wanted.labels, range)?;
-        Ok((
-            Selection { profile_type, short_type, labels: wanted.labels, range, samples: SampleFilter::default() },
-            left_out,
-        ))
+        let file = client.files.get(&wanted.labels).cloned();
+        let samples = SampleFilter::default();
+        Ok((Selection { profile_type, short_type, labels: wanted.labels, range, samples, file }, left_out))
+    }
+
+    /// Returns a line with the type and the selector, and the start of a second one with the range.
+    pub(crate) fn heading(&self) -> String {
+        let Selection { labels, range, samples, file, .. } = self;
+        let first = plain(&format!("{} {}{samples}", self.type_id(), file.as_ref().unwrap_or(labels))).to_string();
+        if file.is_some() { format!("{first}\n") } else { format!("{first}\n{range}, ") }
+    }
+
+    /// Returns the explanations of some marks, without those that ask a sender for what a file lacks.
+    pub(crate) fn notes(&self, marks: Marks) -> impl Iterator<Item = String> {
+        let is_for_senders = |mark: &Mark| [Mark::GUESSED_DURATION.id, Mark::ASSUMED_RATE.id].contains(&mark.id);
+        Marks::from_iter(marks.iter().filter(|mark| self.file.is_none() || !is_for_senders(mark))).notes()
     }
 
     /// The type as requests name it.

@@ -26,6 +26,10 @@ pub(crate) struct Open {
     /// The file to compare with the first.
     after: Option<String>,
 
+    /// Profile type to show. A file without types is read as this one. Default: cpu, or the most useful one.
+    #[arg(long = "type", value_name = "TYPE")]
+    profile_type: Option<String>,
+
     #[command(flatten)]
     options: FileOptions,
 
@@ -41,10 +45,10 @@ pub(crate) struct Open {
 pub(crate) fn run(args: &Open) -> Result<Exit, Failure> {
     let server = start_server(args.source.clone())?;
     let names = Vec::from_iter([&args.file].into_iter().chain(&args.after).map(String::as_str));
-    let loaded = local::load(&server, &names, &args.options)?;
+    let loaded = local::load(&server, &names, args.profile_type.as_deref(), &args.options)?;
     let client = server.client()?;
     let last = &loaded[loaded.len() - 1];
-    let profile_type = shown_type(&client, last, args.options.profile_type.as_deref())?;
+    let profile_type = shown_type(&client, last)?;
     let query = |one: &Loaded| links::query(&one.selector, Some(&profile_type));
     let link = match &loaded[..] {
         [before, after] => links::to_comparison(&server.url, [before, after].map(|one| (query(one), one.range))),
@@ -62,8 +66,8 @@ pub(crate) fn start_server(source: Option<PathBuf>) -> Result<PrivateServer, Fai
     PrivateServer::start(source.as_deref())
 }
 
-fn shown_type(client: &Client, loaded: &Loaded, word: Option<&str>) -> Result<String, Failure> {
-    let resolved = profile_type::resolve(client, word, &loaded.selector, loaded.range)?;
+fn shown_type(client: &Client, loaded: &Loaded) -> Result<String, Failure> {
+    let resolved = profile_type::resolve(client, loaded.profile_type.as_deref(), &loaded.selector, loaded.range)?;
     Ok(resolved.short_type.unwrap_or_else(|| resolved.profile_type.to_string()))
 }
 

@@ -47,8 +47,14 @@ pub(crate) fn run(client: &Client, args: &Pgo) -> Result<Exit, Failure> {
     }
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
     let profile_type = ProfileType::parse(CPU).map_err(Failure::usage)?;
-    let selection =
-        Selection { profile_type, short_type: None, labels: wanted.labels, range, samples: SampleFilter::default() };
+    let selection = Selection {
+        profile_type,
+        short_type: None,
+        labels: wanted.labels,
+        range,
+        samples: SampleFilter::default(),
+        file: None,
+    };
     let mut out = Output::open(Some(&args.file))?;
 
     let pprof = selection.for_go_pgo(client, GoPgo { keep_locations: KEEP_LOCATIONS, aggregate_callees: true })?;

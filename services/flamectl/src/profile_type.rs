@@ -73,6 +73,20 @@ pub(crate) fn resolve(
     Ok(resolved)
 }
 
+/// Returns the type that a file names as its default, or else its most useful one if the default of services is missing.
+pub(crate) fn of_file(
+    client: &Client,
+    default_sample_type: &str,
+    labels: &str,
+    range: MillisRange,
+) -> Result<Option<String>, Failure> {
+    let stored = stored(client, labels, range)?;
+    let all = stored.all();
+    let has_usual = TypeWanted::parse(None).is_ok_and(|usual| choose(&usual, &stored).is_ok());
+    let named = all.iter().find(|one| one.sample_type == default_sample_type);
+    Ok(named.or_else(|| most_useful(&all)).filter(|_| !has_usual).map(ToString::to_string))
+}
+
 /// Returns the failure for a selector without profiles whose service is the value of a stored label `service`.
 fn hidden_label(client: &Client, labels: &str, range: MillisRange) -> Option<Failure> {
     let hidden = hidden_selector(&labels.replace("service_name=", "service="))?;

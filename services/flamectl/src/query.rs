@@ -16,6 +16,7 @@ use crate::merged::{Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::progress;
+use crate::push::FileOptions;
 use crate::quantity::Quantity;
 use crate::sample_filter::SampleFilter;
 use crate::series::write_json;
@@ -52,6 +53,9 @@ pub(crate) struct Query {
 
     #[command(flatten)]
     range: RangeArgs,
+
+    #[command(flatten)]
+    file_options: FileOptions,
 
     #[command(flatten)]
     samples: SampleFilter,
@@ -104,11 +108,17 @@ enum Form {
 impl TakesFiles for Query {
     fn subject(&self) -> Subject<'_> {
         let arguments = Vec::from_iter(self.selector.as_deref());
-        Subject { arguments, profile_type: self.profile_type.as_deref(), has_times: self.range.is_given() }
+        Subject {
+            arguments,
+            profile_type: self.profile_type.as_deref(),
+            options: &self.file_options,
+            has_times: self.range.is_given(),
+        }
     }
 
     fn select(&mut self, loaded: &[Loaded]) {
         self.selector = Some(loaded[0].selector.clone());
+        self.profile_type.clone_from(&loaded[0].profile_type);
         self.range = loaded[0].range_args();
     }
 }
@@ -117,7 +127,7 @@ impl Query {
     fn form(&self) -> Result<Form, Failure> {
         let (None, Some(path)) = (self.output, &self.file) else { return Ok(self.output.unwrap_or(Form::Table)) };
         match Ending::of(path) {
-            None => Ok(Form::Table),
+            None | Some(Ending::Text) => Ok(Form::Table),
             Some(Ending::Pprof) => Ok(Form::Pprof),
             Some(Ending::Svg) => Ok(Form::Svg),
             Some(Ending::Collapsed) => Ok(Form::Collapsed),
@@ -158,7 +168,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
     let cut = |max_nodes: Option<i64>| {
         let stacks = stacks(client, selection.cut(client, max_nodes, weights)?)?;
         note_sums(weights, stacks.quantity);
-        note_marks(stacks.quantity);
+        note_marks(&selection, stacks.quantity);
         Ok::<Stacks, Failure>(stacks)
     };
     match form {
@@ -176,7 +186,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Table => {
             let functions = functions(client, &selection, weights)?;
             note_sums(weights, functions.quantity);
-            note_marks(functions.quantity);
+            note_marks(&selection, functions.quantity);
             table::write(&mut out, &functions, args.limit, paint)?;
         }
         Form::Json => {
@@ -218,9 +228,9 @@ pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
     }
 }
 
-fn note_marks(quantity: Option<Quantity>) {
+fn note_marks(selection: &Selection, quantity: Option<Quantity>) {
     let Some(quantity) = quantity else { return };
-    for note in quantity.marks.notes() {
+    for note in selection.notes(quantity.marks) {
         eprintln!("flamectl: {note}");
     }
 }

@@ -30,6 +30,7 @@ use crate::record::destination::Destination;
 use crate::{push, times};
 
 pub(crate) use command::{Exec, exec};
+pub(crate) use system::ignored_signals;
 
 const SCRIPT_LABEL: &str = "script";
 const POLL: Duration = Duration::from_millis(50);
@@ -166,8 +167,16 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let Some(launched) = &mut launched else { return destination.finish(&status, range) };
     let ended = launched.wait();
     remove_node_files(Path::new("."), from_ms * 1_000_000);
+    // With --open, Ctrl-C ends flamectl later, and decides its exit code.
+    if let Some(status) = ended.as_ref().ok().filter(|status| args.open && !status.success()) {
+        say(&format!("the command has failed: {status}"));
+    }
     let outcome = destination.finish(&status, range);
     let ended = ended?;
+    // The next step of a script would read a file that is missing or old.
+    if ended.success() && outcome.as_ref().is_err_and(|failure| failure.exit == Exit::File) {
+        return outcome;
+    }
     // A command that could not start has said so.
     let is_news = |failure: &&Failure| failure.exit != Exit::Nothing || !matches!(ended.code(), Some(126 | 127));
     outcome.as_ref().err().filter(is_news).inspect(|failure| say(&failure.message));
@@ -290,7 +299,7 @@ fn finish(recorder: Arc<TargetRecorder>, patience: Duration, signals: &mut Signa
             break;
         }
         if poll == 60 {
-            say("waiting for the last profile; Ctrl-C drops it");
+            say("waiting for the last profile; Ctrl-C stops waiting");
         }
         thread::sleep(POLL);
     }

@@ -119,11 +119,13 @@ impl Comparer {
             by_instance: Split::new(instances, setting.instances.into(), setting.same_instances),
         };
         let has_variation = splits.by_time.is_measured() || splits.by_instance.is_measured();
-        let heap_unit = setting.unit_bytes.filter(|_| self.quantity == QuantityKind::Level);
+        let is_level = self.quantity == QuantityKind::Level;
+        // The variation of allocations shows their noise. Without it, they are as coarse as the heap.
+        let heap_unit = setting.unit_bytes.filter(|_| is_level || !has_variation);
         let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
         let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
-        let heap = heap_sample.map(|sample| HeapSampling::new(sample, &setting));
+        let heap = heap_sample.filter(|_| is_level).map(|sample| HeapSampling::new(sample, &setting));
         let noise = Noise::new(&stacks, &sums, weight, heap, splits, self.quantity, setting.is_waiting);
         let mut comparison = Comparison::new(stacks, names, keys, sums, &noise, &setting);
         comparison.is_truncated = is_truncated;

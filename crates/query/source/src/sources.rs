@@ -90,8 +90,9 @@ impl Sources {
     }
 
     async fn checked_text(&self, tenants: &[Arc<Limits>], wanted: &Wanted) -> Result<SourceText, Absence> {
+        let is_failure = |absence: &Absence| absence.reason.is_temporary() || absence.reason == AbsenceReason::Denied;
         let source = match (self.ask_all(tenants, wanted).await, &self.settings.local_dir) {
-            (Err(_), Some(folder)) => self.read_local(folder, &wanted.file).await?,
+            (Err(absence), Some(folder)) if !is_failure(&absence) => self.read_local(folder, &wanted.file).await?,
             (asked, _) => asked?,
         };
         let function = wanted.function.clone();

@@ -50,6 +50,12 @@ pub(crate) struct Changes {
 }
 
 impl Changes {
+    /// Returns whether no function has a twentieth of both sides. Versions of one program share at least their entry.
+    pub(crate) fn are_of_different_programs(&self) -> bool {
+        let is_common = |total: Pair| total.left >= self.whole.left / 20 && total.right >= self.whole.right / 20;
+        !self.rows.iter().any(|row| is_common(row.total))
+    }
+
     pub(crate) fn of(left: &FunctionTable, right: &FunctionTable) -> Changes {
         let mut by_name: BTreeMap<&str, (Pair, Pair)> = BTreeMap::new();
         for row in &left.rows {

@@ -2,7 +2,6 @@
 
 use std::io::{self, Write};
 
-use flamestore_model::ProfileType;
 use flamestore_model::meaning::Meaning;
 use flamestore_model::measure::Column;
 use flamestore_report::{CostChange, Report, Warning};
@@ -10,6 +9,7 @@ use flamestore_report::{CostChange, Report, Warning};
 use super::table::result;
 use super::verdict::Verdict;
 use crate::columns::plain;
+use crate::merged::Selection;
 
 /// A job finds its earlier message by this first line.
 const MARK: &str = "<!-- flamectl diff -->";
@@ -17,16 +17,19 @@ const MAX_CAUSES: usize = 10;
 
 pub(super) fn write(
     out: &mut dyn Write,
-    profile_type: &ProfileType,
+    selection: &Selection,
     report: &Report,
     verdicts: &[Verdict],
 ) -> io::Result<()> {
+    let profile_type = &selection.profile_type;
     let title = Meaning::of(profile_type).map(|meaning| meaning.title).filter(|title| !title.is_empty());
     let title = title.map_or_else(|| code(&profile_type.sample_type), str::to_owned);
     writeln!(out, "{MARK}\n### {title}: {}\n", result(report))?;
     let gauge = report.gauge(profile_type);
     if let Some(total) = report.total_words(gauge) {
-        writeln!(out, "{total} (noise ±{:.1}%)\n", report.noise * 100.0)?;
+        // Otherwise the title has the noise.
+        let noise = report.is_of_runs().then(|| format!(" (noise ±{:.1}%)", report.noise * 100.0));
+        writeln!(out, "{total}{}\n", noise.unwrap_or_default())?;
     }
     for verdict in verdicts {
         let word = match (verdict.holds, verdict.is_known) {
@@ -55,7 +58,7 @@ pub(super) fn write(
     if report.warnings.contains(&Warning::Truncated) {
         writeln!(out, "\n**The stacks exceed the memory of a query: some functions count as their callers.**")?;
     }
-    let marks = (report.left.marks | report.right.marks).notes().into_iter().map(|note| note.to_string());
+    let marks = selection.notes(report.left.marks | report.right.marks);
     for note in marks.chain(report.caveats().into_iter().map(str::to_owned)) {
         writeln!(out, "\n<sub>{note}</sub>")?;
     }
@@ -84,7 +87,7 @@ mod tests {
     #[test]
     fn a_comparison_has_its_mark_its_noise_and_its_causes() {
         let mut out = Vec::new();
-        write(&mut out, &compared().right.profile_type, &report(), &[]).unwrap();
+        write(&mut out, &compared().right, &report(), &[]).unwrap();
         let text = String::from_utf8(out).unwrap();
         assert!(
             text.starts_with("<!-- flamectl diff -->\n### CPU time: cost per instance +20.0% (noise ±2.7%)"),

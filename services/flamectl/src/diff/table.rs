@@ -30,17 +30,17 @@ pub(crate) fn write(
     let gauge = Gauge::of(&right.profile_type, report.quantity == QuantityKind::Rate);
     writeln!(out, "{}", plain(&right.type_id()))?;
     for (name, selection, side) in [("before", left, report.left), ("after ", right, report.right)] {
+        if let Some(file) = selection.file.as_ref().filter(|_| report.is_of_runs()) {
+            writeln!(out, "{name} {}{}", plain(file), side.marks.clause())?;
+            continue;
+        }
+        let source = selection.file.clone().unwrap_or_else(|| format!("{} {}", selection.labels, selection.range));
         let cost = gauge.show(side.cost);
         let instances = instances(side.instances);
-        let gaps = if report.is_of_runs() { String::new() } else { gaps(side.coverage) };
+        let gaps = if report.is_of_runs() || selection.file.is_some() { String::new() } else { gaps(side.coverage) };
         let marks = side.marks.clause();
         let estimated = if side.estimated { " (estimated)" } else { "" };
-        writeln!(
-            out,
-            "{name} {} {}, {cost} per instance{estimated}, {instances}{gaps}{marks}",
-            plain(&selection.labels),
-            selection.range
-        )?;
+        writeln!(out, "{name} {}, {cost} per instance{estimated}, {instances}{gaps}{marks}", plain(&source))?;
     }
     let gauge = report.gauge(&right.profile_type);
     if let Some(total) = report.total_words(gauge) {

@@ -21,8 +21,7 @@ pub(super) struct Listing<'a> {
 impl Listing<'_> {
     pub(super) fn write(&self, out: &mut impl Write, selection: &Selection) -> io::Result<()> {
         let Listing { report, paint, .. } = *self;
-        writeln!(out, "{} {}{}", selection.type_id(), selection.labels, plain(&selection.samples.to_string()))?;
-        writeln!(out, "{}, total {}", selection.range, self.show(report.total))?;
+        writeln!(out, "{}total {}", selection.heading(), self.show(report.total))?;
         for build in &report.builds {
             writeln!(out, "\n{}", paint.head(&plain(&self.title(build))))?;
             let part = |value| format!("{} ({:.2}%)", self.show(value), percent(value, report.total));

@@ -13,7 +13,7 @@ use super::PrivateServer;
 use crate::columns::plain;
 use crate::failure::Failure;
 use crate::push::{FileOptions, LocalFile};
-use crate::{debuginfo, times};
+use crate::{debuginfo, profile_type, times};
 
 const SIDES: [&str; 2] = ["before", "after"];
 const GAP_MS: i64 = 1000;
@@ -23,14 +23,21 @@ const GAP_MS: i64 = 1000;
 pub(crate) struct Loaded {
     pub(crate) selector: String,
     pub(crate) range: MillisRange,
+    /// The one that was asked for, or that suits the file. `None` is the default of services.
+    pub(crate) profile_type: Option<String>,
 }
 
 /// The files get consecutive recent times. Their range is three times as long, so that short ones count as runs.
-pub(crate) fn load(server: &PrivateServer, names: &[&str], options: &FileOptions) -> Result<Vec<Loaded>, Failure> {
+pub(crate) fn load(
+    server: &PrivateServer,
+    names: &[&str],
+    asked_type: Option<&str>,
+    options: &FileOptions,
+) -> Result<Vec<Loaded>, Failure> {
     let mut files = Vec::new();
     for (at, name) in names.iter().enumerate() {
         let path = readable_twice(name, &server.folder.join(format!("input-{at}")))?;
-        files.push(LocalFile::read(name, path, options)?);
+        files.push(LocalFile::read(name, path, asked_type, options)?);
     }
     let length_ms: i64 = files.iter().map(|file| file.duration_ms + GAP_MS).sum();
     let now_ms = times::now_nanos() / MILLISECOND_NANOS;
@@ -46,14 +53,25 @@ pub(crate) fn load(server: &PrivateServer, names: &[&str], options: &FileOptions
         }
         debuginfo::upload_local(&client, &file.binaries);
         start_ms += file.duration_ms + GAP_MS;
-        loaded.push(if file.is_otlp() {
+        let (selector, range) = if file.is_otlp() {
             let others = version.map_or(String::new(), |_| format!("version!={:?}", SIDES[1 - at]));
-            Loaded { selector: format!("{{{others}}}"), range: own_range(file)? }
+            (format!("{{{others}}}"), own_range(file)?)
         } else {
             let of_service = Selector::default().and(Matcher::equal(SERVICE_NAME, &*service));
             let selector = version.into_iter().fold(of_service, |it, side| it.and(Matcher::equal("version", side)));
-            Loaded { selector: selector.to_string(), range }
-        });
+            (selector.to_string(), range)
+        };
+        let profile_type = match asked_type {
+            Some(word) => Some(word.to_owned()),
+            None => profile_type::of_file(&client, &file.default_sample_type, &selector, range)?,
+        };
+        loaded.push(Loaded { selector, range, profile_type });
+    }
+    if let [before, after] = &loaded[..]
+        && before.profile_type != after.profile_type
+    {
+        let names = names.join(" and ");
+        return Err(Failure::usage(format!("{names} have different profile types: select a common one with --type")));
     }
     let of_otlp = loaded.iter_mut().zip(&files).filter(|(_, file)| file.is_otlp());
     extend_apart(of_otlp.map(|(one, _)| &mut one.range).collect())?;

@@ -20,6 +20,7 @@ use tempfile::TempDir;
 use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
+use crate::record::ignored_signals;
 
 const PROGRAM: &str = "flamestore";
 const FOLDER_PREFIX: &str = "flamectl-server-";
@@ -98,7 +99,7 @@ impl PrivateServer {
         let program = find_program()?;
         remove_abandoned_folders();
         let token = new_token().map_err(|error| Failure::new(Exit::File, error.to_string()))?;
-        let temporary = env::temp_dir().display().to_string();
+        let temporary = format!("the folder for temporary files, {} (TMPDIR)", env::temp_dir().display());
         let (folder, lock) = create_folder(&token).map_err(|error| Failure::file(&temporary, &error))?;
         let path = folder.path().to_owned();
         // Cookies ignore the port, so only a path keeps the session apart from those of other servers on this machine.
@@ -148,7 +149,8 @@ impl PrivateServer {
     }
 
     fn end_with_signals(&self) -> io::Result<()> {
-        let mut signals = Signals::new([SIGHUP, SIGINT, SIGTERM])?;
+        let is_after_nohup = ignored_signals() >> (SIGHUP - 1) & 1 == 1;
+        let mut signals = Signals::new([SIGINT, SIGTERM].into_iter().chain((!is_after_nohup).then_some(SIGHUP)))?;
         let running = self.running.clone();
         thread::spawn(move || {
             for signal in signals.forever() {

@@ -21,24 +21,24 @@ use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
 use crate::failure::Failure;
 use crate::times;
 
-/// The facts that a file may lack.
-#[derive(Debug, Clone, Default, Args)]
-pub(crate) struct FileOptions {
-    /// Profile type to show. A file without types is read as this one. Default: cpu, or the most useful one.
-    #[arg(long = "type", value_name = "TYPE")]
-    pub(crate) profile_type: Option<String>,
+/// Five million samples in one stack are rather a time, as `flamectl query -o collapsed` writes it.
+const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
+const HEADING: &str = "Options for files";
 
-    /// Format of the files.
-    #[arg(long, value_enum, default_value = "auto")]
-    pub(crate) format: Choice,
+/// The facts that a file may lack.
+#[derive(Debug, Clone, Args)]
+pub(crate) struct FileOptions {
+    /// Format of the files, as for `push`.
+    #[arg(long, value_enum, default_value = "auto", help_heading = HEADING, hide_possible_values = true)]
+    format: Choice,
 
     /// Samples per second, for files that contain only counts. Default: 100, and 1000 for Python's own sampler.
-    #[arg(long, value_name = "HZ", value_parser = request::parse_rate)]
-    pub(crate) sample_rate: Option<f64>,
+    #[arg(long, value_name = "HZ", value_parser = request::parse_rate, help_heading = HEADING)]
+    sample_rate: Option<f64>,
 
     /// Unit of the numbers in folded text, such as microseconds, if they are no sample counts.
-    #[arg(long)]
-    pub(crate) units: Option<String>,
+    #[arg(long, help_heading = HEADING)]
+    units: Option<String>,
 }
 
 pub(crate) struct LocalFile {
@@ -48,27 +48,46 @@ pub(crate) struct LocalFile {
     format: Format,
     args: Push,
     pub(crate) duration_ms: i64,
+    /// The sample type that a pprof asks to be shown first.
+    pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
 }
 
 impl LocalFile {
-    pub(crate) fn read(name: &str, path: String, options: &FileOptions) -> Result<LocalFile, Failure> {
+    /// A file without types is read as `profile_type`, which is a word or a whole id.
+    pub(crate) fn read(
+        name: &str,
+        path: String,
+        profile_type: Option<&str>,
+        options: &FileOptions,
+    ) -> Result<LocalFile, Failure> {
         let unreadable = |error| Failure::file(name, &error);
         let mut input = File::open(&path).map_err(unreadable)?;
         let mut bytes = Vec::new();
         input.by_ref().take(START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
         let format = options.format.format(name, &bytes).map_err(|failure| failure.at(name))?;
-        let is_of_locks = |word: &String| format == Format::Pprof && matches!(&**word, "block" | "mutex");
-        let is_needed = |word: &String| is_of_locks(word) || (!format.says_its_types() && !word.contains(':'));
+        let word = if format.says_its_types() {
+            let name = profile_type.and_then(|id| id.split(':').next());
+            name.filter(|name| format == Format::Pprof && matches!(*name, "block" | "mutex"))
+        } else {
+            profile_type.map(|id| id.split(':').nth(1).unwrap_or(id))
+        };
         let args = Push {
-            profile_type: options.profile_type.clone().filter(is_needed),
+            profile_type: word.map(str::to_owned),
             format: options.format,
             sample_rate: options.sample_rate,
             units: options.units.clone(),
             ..Push::default()
         };
-        let mut file =
-            LocalFile { name: name.to_owned(), path, format, args, duration_ms: 0, binaries: BTreeSet::new() };
+        let mut file = LocalFile {
+            name: name.to_owned(),
+            path,
+            format,
+            args,
+            duration_ms: 0,
+            default_sample_type: String::new(),
+            binaries: BTreeSet::new(),
+        };
         if file.is_otlp() {
             file.args.profile_type = None;
             return Ok(file);
@@ -82,8 +101,14 @@ impl LocalFile {
             input.take(MAX_FILE_BYTES - START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
             Converted::of_file(&request, bytes.into())
         };
-        for profile in converted.map_err(|failure| failure.at(name))?.profiles.values() {
+        let converted = converted.map_err(|failure| failure.at(name))?;
+        for profile in converted.profiles.values() {
+            if converted.assumed.rate_hz.is_some() && profile.values.iter().any(|nanos| *nanos > MAX_STACK_NANOS) {
+                let advice = "name their unit, as in --units nanoseconds, or give --sample-rate";
+                return Err(Failure::usage(format!("{name}: its numbers are too large for samples: {advice}")));
+            }
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
+            profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));
         }
         if file.duration_ms == 0 {
@@ -115,7 +140,8 @@ impl LocalFile {
             Sender { client, file: &self.path, retry_for: Duration::from_secs(60), bar: &ProgressBar::hidden() };
         let name = &self.name;
         let kept = push_one(&sender, &args).map_err(|failure| failure.at(name))?.kept;
-        let rate = kept.assumed.rate_hz.map(|hz| format!("{name} has no rate, so {hz} Hz is assumed"));
+        let rate =
+            kept.assumed.rate_hz.map(|hz| format!("{name} has no rate, so {hz} Hz is assumed: see --sample-rate"));
         let left_out = (!kept.left_out.is_empty()).then(|| format!("{name}: left out: {}", kept.left_out));
         Ok(rate.into_iter().chain(left_out).collect())
     }

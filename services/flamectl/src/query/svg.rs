@@ -63,10 +63,10 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Stacks) -> io::Result<()> {
          <style>rect{{stroke:#fff;stroke-width:.5}}g:hover rect{{stroke:#000;stroke-width:1}}text{{pointer-events:none}}</style>\n\
          <rect width=\"100%\" height=\"100%\" fill=\"#fff\"/>\n\
          <text x=\"{MARGIN}\" y=\"22\" font-size=\"15\" font-weight=\"bold\">{}</text>\n\
-         <text x=\"{MARGIN}\" y=\"42\">{}, {}, {}</text>\n",
-        escape(&selection.labels),
+         <text x=\"{MARGIN}\" y=\"42\">{}, {}{}</text>\n",
+        escape(selection.file.as_ref().unwrap_or(&selection.labels)),
         escape(&selection.profile_type.to_string()),
-        selection.range,
+        if selection.file.is_some() { String::new() } else { format!("{}, ", selection.range) },
         escape(&shown.summary()),
     )?;
     out.write_all(boxes.as_bytes())?;

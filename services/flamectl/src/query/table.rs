@@ -6,7 +6,7 @@ use flamestore_flamegraph::FunctionTableRow;
 use flamestore_model::measure::percent;
 
 use crate::answer::Functions;
-use crate::columns::{Lines, plain};
+use crate::columns::Lines;
 use crate::paint::Paint;
 
 /// Writes the selection and the `limit` functions with the largest self values. If `limit` is 0, writes all functions.
@@ -14,8 +14,7 @@ pub(crate) fn write(out: &mut dyn Write, answer: &Functions, limit: usize, paint
     let Functions { selection, table, .. } = answer;
     let values = answer.values();
     let whole = table.total;
-    writeln!(out, "{}", plain(&format!("{} {}{}", selection.type_id(), selection.labels, selection.samples)))?;
-    writeln!(out, "{}, {}, {} functions", selection.range, values.summary(), table.functions)?;
+    writeln!(out, "{}{}, {} functions", selection.heading(), values.summary(), table.functions)?;
     writeln!(out)?;
     let shown = if limit == 0 { table.rows.len() } else { limit.min(table.rows.len()) };
     let rows = &table.rows[..shown];

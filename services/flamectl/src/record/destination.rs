@@ -69,7 +69,13 @@ impl<'a> Destination<'a> {
     pub(super) fn finish(mut self, status: &Status, range: MillisRange) -> Result<Exit, Failure> {
         let &Status { pushed, dropped, .. } = status;
         if pushed == 0 && dropped == 0 {
-            return Err(Failure::nothing("no samples were recorded"));
+            return Err(match self.file.filter(|file| file.path.is_file()) {
+                Some(old) => {
+                    let message = format!("no samples were recorded, so {} is still the old file", old.path.display());
+                    Failure::new(Exit::File, message)
+                }
+                None => Failure::nothing("no samples were recorded"),
+            });
         }
         let around = MillisRange { from_ms: range.from_ms - MARGIN_MS, until_ms: range.until_ms + MARGIN_MS };
         let profiles = self.kept.sums()?;
@@ -78,30 +84,33 @@ impl<'a> Destination<'a> {
         }
         // The first profile is the only one, unless a program has sent another type than was asked for.
         let mut undelivered = &profiles[..];
+        if self.opens && self.file.is_none() {
+            say("the recording lasts until Ctrl-C; to keep it, export it from the page, or record with --output");
+        }
         if let (Some(file), [first, others @ ..]) = (self.file.take(), undelivered) {
             let path = file.path;
-            file.write(first, self.selector.clone(), range).inspect_err(|_| self.save(&profiles, range))?;
+            file.write(first, self.selector.clone(), range)
+                .or_else(|failure| self.save(&profiles, range).and(Err(failure)))?;
             say(&format!("wrote {}", path.display()));
             undelivered = others;
         }
         let shown = self.opens.then(|| self.show(&profiles, around));
-        self.save(undelivered, range);
+        self.save(undelivered, range)?;
         shown.transpose()?;
         if dropped > 0 {
             let last_exit = self.server.and_then(|server| *server.last_exit.lock().ok()?);
-            let message = format!("{dropped} of {} profiles were not stored", pushed + dropped);
+            let message = format!("{dropped} of {} profiles were not stored in the server", pushed + dropped);
             return Err(Failure::new(last_exit.unwrap_or(Exit::Unreachable), message));
         }
         Ok(Exit::Done)
     }
 
-    fn save(&self, profiles: &[Recorded], range: MillisRange) {
+    fn save(&self, profiles: &[Recorded], range: MillisRange) -> Result<(), Failure> {
         for profile in profiles {
-            match kept::save(profile, &self.service, range.from_ms) {
-                Ok(path) => say(&format!("saved what was not delivered; to see it: flamectl open {}", path.display())),
-                Err(failure) => say(&failure.message),
-            }
+            let path = kept::save(profile, &self.service, range.from_ms)?;
+            say(&format!("saved what was not delivered; to see it: flamectl open {}", path.display()));
         }
+        Ok(())
     }
 
     fn show(&self, profiles: &[Recorded], range: MillisRange) -> Result<(), Failure> {

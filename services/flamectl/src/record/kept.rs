@@ -5,7 +5,9 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use flamestore_flamegraph::collapsed::Lines;
 use flamestore_model::labels::names::PROFILE_NAME;
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, MillisRange};
 use flamestore_record::{Recorded, Stacks};
 use flate2::Compression;
@@ -70,16 +72,30 @@ impl<'a> OutputFile<'a> {
         let stacks = || {
             let (profile_type, tree) = merged::most_useful_stacks(kind_of(profile), &profile.pprof)?;
             let samples = Default::default();
-            let selection = merged::Selection { profile_type, short_type: None, labels: selector, range, samples };
+            let selection =
+                merged::Selection { profile_type, short_type: None, labels: selector, range, samples, file: None };
             Ok::<_, Failure>(answer::Stacks { selection, tree, quantity: None })
         };
         match Ending::of(self.path) {
             Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks()?)?,
-            Some(Ending::Collapsed) => query::collapsed::write(&mut self.output, &stacks()?.tree)?,
+            Some(Ending::Collapsed) => write_folded(&mut self.output, &stacks()?)?,
             _ => self.output.write_all(&profile.pprof)?,
         }
         self.output.finish()
     }
+}
+
+/// Folded text has no unit, and its readers take the numbers for samples at 100 Hz. So times are written as those.
+fn write_folded(out: &mut dyn Write, stacks: &answer::Stacks) -> io::Result<()> {
+    let sample = if stacks.selection.profile_type.sample_unit == "nanoseconds" { 10 * MILLISECOND_NANOS } else { 1 };
+    for line in Lines::of(&stacks.tree) {
+        let Some((stack, value)) = line.trim_end().rsplit_once(' ') else { continue };
+        let count = (value.parse().unwrap_or(0) + sample / 2) / sample;
+        if count > 0 {
+            writeln!(out, "{stack} {count}")?;
+        }
+    }
+    Ok(())
 }
 
 /// Writes a profile to a new file in the current folder, or else in the one for temporary files.
@@ -93,9 +109,10 @@ pub(super) fn save(profile: &Recorded, service: &str, from_ms: i64) -> Result<Pa
         let mut file = tempfile::Builder::new().prefix(&prefix).suffix(&suffix).rand_bytes(4).tempfile_in(folder)?;
         file.write_all(&profile.pprof)?;
         let (_, path) = file.keep()?;
-        Ok::<_, io::Error>(folder.join(path.file_name().unwrap_or_default()))
+        Ok::<_, io::Error>(path)
     };
     write_in(Path::new("."))
+        .map(|path| PathBuf::from(path.file_name().unwrap_or_default()))
         .or_else(|_| write_in(&std::env::temp_dir()))
         .map_err(|error| Failure::new(Exit::File, format!("the recording cannot be saved: {error}")))
 }

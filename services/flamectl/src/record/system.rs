@@ -1,9 +1,9 @@
 //! The parts of `record` that depend on the operating system. Only Linux runs commands: elsewhere, a URL is the only target.
 
 #[cfg(target_os = "linux")]
-pub(super) use linux::*;
+pub(crate) use linux::*;
 #[cfg(not(target_os = "linux"))]
-pub(super) use other::*;
+pub(crate) use other::*;
 
 pub(super) const OWN_PROGRAM: &str = "/proc/self/exe";
 
