@@ -16,7 +16,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
 use flamestore_analysis::QueryLimits;
-use flamestore_analysis::lines::LineReport;
+use flamestore_analysis::lines::report_of_profile;
 use flamestore_clock::{Clock, Rng};
 use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, ListedOrigin};
 use flamestore_limits::Overrides;
@@ -28,6 +28,7 @@ use flamestore_objstore::{Bucket, Object, sealed};
 use flamestore_proto::adhocprofiles::v1 as wire;
 use flamestore_proto::adhocprofiles::v1::ad_hoc_profile_service_server::AdHocProfileService;
 use flamestore_proto::querier::v1::FunctionOrigin;
+use flamestore_report::lines::LineReport;
 use flamestore_rpc::{request_budget, to_status};
 use flamestore_tasks::blocking;
 use futures::TryStreamExt;
@@ -310,7 +311,7 @@ fn shown_origins<'a>(origins: Vec<ListedOrigin>, names: impl Iterator<Item = &'a
 
 fn line_report(opened: &Opened, function: &str) -> LineReport {
     let unit = if let DeclaredUnit::Unit(unit) = &opened.unit { unit } else { "samples" };
-    LineReport::from_profile(&opened.with_lines, function, unit)
+    report_of_profile(&opened.with_lines, function, unit)
 }
 
 fn metadata(opened: &Opened, format: &'static str) -> Metadata {

@@ -8,7 +8,7 @@ use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, Regressio
 use flamestore_model::{Fault, FaultId};
 use flamestore_report::advice::AdviceReport;
 use flamestore_report::regressions::{
-    CheckStatus, DeployMark, Regression, RegressionReport, RegressionState, is_lock_time,
+    CheckStatus, DeployReport, Regression, RegressionReport, RegressionState, is_lock_time,
 };
 use flamestore_server::Context;
 use futures::stream::{self, StreamExt};
@@ -86,12 +86,8 @@ pub async fn advice(context: &Context, caller: &Caller, request: AdviceRequest) 
     Ok(report)
 }
 
-/// Returns the deploys in a range by time, and whether some may be missing.
-pub async fn deploys(
-    context: &Context,
-    caller: &Caller,
-    request: &RegressionRequest,
-) -> Result<(Vec<DeployMark>, bool), Fault> {
+/// Returns the deploys in a range by time.
+pub async fn deploys(context: &Context, caller: &Caller, request: &RegressionRequest) -> Result<DeployReport, Fault> {
     let deadline = deadline(context);
     let list = |subject| within(deadline, caller.run(DeploysRequest { request: request.clone(), subject }));
     let calls: Vec<_> = caller.subjects_with_versions(request).await?.into_iter().map(list).collect();
@@ -103,7 +99,7 @@ pub async fn deploys(
         report.deploys.extend(listed.transpose()?.unwrap_or_default());
     }
     report.sort();
-    Ok((report.deploys, is_late || caller.report.lacks_data()))
+    Ok(DeployReport { deploys: report.deploys, partial: is_late || caller.report.lacks_data() })
 }
 
 fn deadline(context: &Context) -> Instant {

@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
-use flamestore_analysis::lines::{Build, LineReport, LinesRequest, SourceFile, SourceLine};
+use flamestore_analysis::lines::LinesRequest;
 use flamestore_analysis::quantities::{WeightedTree, without_end};
 use flamestore_flamegraph::FunctionTable;
 use flamestore_model::Fault;
 use flamestore_model::frame::{function_of, without_position};
+use flamestore_report::lines::{Build, LineReport, SourceFile, SourceLine};
 use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use flamestore_analysis::lines::{Build, SourceFile};
+use flamestore_report::lines::{Build, SourceFile};
 use flamestore_source::{AbsenceReason, SourceAnswer, Wanted};
 
 use crate::page::{Table, fraction, header, percentage};

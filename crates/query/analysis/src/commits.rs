@@ -1,20 +1,12 @@
 //! Handles `/api/v1/commits`: the link to the commits between the two sides of a comparison.
 
 use flamestore_model::{Fault, QueryText, Select, value_of};
+use flamestore_report::commits::Commits;
 use flamestore_report::regressions::QueryWindow;
 use flamestore_source::Repository;
-use serde::Serialize;
 
 use crate::caller::Caller;
 use crate::lines::{GIT_REF, REPOSITORY};
-
-#[derive(Debug, Serialize)]
-pub struct Commits {
-    pub repository: String,
-    pub from: String,
-    pub to: String,
-    pub url: String,
-}
 
 struct BuildLabels {
     repository: Repository,

@@ -8,6 +8,7 @@ use flamestore_flamegraph::{BinaryLines, CodeCost, FileLines, ProfileMerge};
 use flamestore_limits::source_hosts::SourceHosts;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Labels, TimeRange};
+use flamestore_report::lines::{Build, LineReport, SourceFile, SourceLine, Sums};
 use flamestore_source::{FileOrigin, Repository};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -26,83 +27,6 @@ const MAX_FILES: usize = 20;
 const MAX_LINES: usize = 500;
 /// Longer paths and build ids are cut in a response, and longer links are omitted.
 const MAX_TEXT_BYTES: usize = 1024;
-
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct LineReport {
-    function: String,
-    unit: String,
-    /// Of the whole selection.
-    pub total: i64,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    version_label: String,
-    /// The most expensive first.
-    pub builds: Vec<Build>,
-    pub omitted_builds: usize,
-    pub has_lines: bool,
-    pub functions_only: bool,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Build {
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub service: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub version: String,
-    pub build_ids: Vec<String>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub repository: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub git_ref: String,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub root_path: String,
-    #[serde(flatten)]
-    pub sums: Sums,
-    pub files: Vec<SourceFile>,
-    pub omitted_lines: usize,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct SourceFile {
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    pub file: String,
-    /// The path in the repository.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub path: Option<String>,
-    /// Whether the file is known to belong to a standard library or a dependency.
-    external: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    start_line: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    url: Option<String>,
-    #[serde(flatten)]
-    sums: Sums,
-    pub lines: Vec<SourceLine>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub struct SourceLine {
-    pub line: i64,
-    #[serde(flatten)]
-    pub sums: Sums,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub url: Option<String>,
-}
-
-#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
-pub struct Sums {
-    #[serde(rename = "self")]
-    pub own: i64,
-    pub total: i64,
-}
-
-impl From<CodeCost> for Sums {
-    fn from(cost: CodeCost) -> Self {
-        Sums { own: cost.self_value, total: cost.total }
-    }
-}
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct LinesRequest {
@@ -139,75 +63,75 @@ impl Session {
             found.truncate(MAX_BUILDS);
         }
         for (labels, binary) in found {
-            report.add(&labels, binary, &self.limits.source_hosts);
+            add_build(&mut report, &labels, binary, &self.limits.source_hosts);
         }
         Ok(report)
     }
 }
 
-impl LineReport {
-    /// Returns the report of a profile without labels, such as an uploaded file.
-    pub fn from_profile(profile: &ProfileMerge, function: &str, unit: &str) -> LineReport {
-        let binaries = profile.lines(function);
-        let mut report = LineReport {
-            function: function.to_owned(),
-            unit: unit.to_owned(),
-            total: profile.total(),
-            omitted_builds: binaries.len().saturating_sub(MAX_BUILDS),
-            ..LineReport::default()
-        };
-        for binary in binaries.into_iter().take(MAX_BUILDS) {
-            report.add(&Labels::default(), binary, &SourceHosts::default());
-        }
-        report
+/// Returns the report of a profile without labels, such as an uploaded file.
+pub fn report_of_profile(profile: &ProfileMerge, function: &str, unit: &str) -> LineReport {
+    let binaries = profile.lines(function);
+    let mut report = LineReport {
+        function: function.to_owned(),
+        unit: unit.to_owned(),
+        total: profile.total(),
+        omitted_builds: binaries.len().saturating_sub(MAX_BUILDS),
+        ..LineReport::default()
+    };
+    for binary in binaries.into_iter().take(MAX_BUILDS) {
+        add_build(&mut report, &Labels::default(), binary, &SourceHosts::default());
     }
+    report
+}
 
-    fn add(&mut self, labels: &Labels, binary: BinaryLines, hosts: &SourceHosts) {
-        self.has_lines |= binary.has_line_numbers();
-        let build = Build::new(self, labels, binary, hosts);
-        self.builds.push(build);
+fn add_build(report: &mut LineReport, labels: &Labels, binary: BinaryLines, hosts: &SourceHosts) {
+    report.has_lines |= binary.has_line_numbers();
+    let build = build_of(report, labels, binary, hosts);
+    report.builds.push(build);
+}
+
+fn build_of(report: &LineReport, labels: &Labels, mut binary: BinaryLines, hosts: &SourceHosts) -> Build {
+    let label = |name: &str| labels.get(name).unwrap_or_default();
+    let repository = Repository::parse(label(REPOSITORY));
+    let link = repository.as_ref().and_then(|repository| repository.links(label(GIT_REF), hosts));
+    if !binary.has_line_numbers() {
+        binary.files.iter_mut().for_each(|file| file.lines.clear());
+    }
+    let omitted_lines = binary.truncate(MAX_FILES, MAX_LINES);
+    let function = report.function.as_str();
+    let root_path = label(ROOT_PATH);
+    let origin = FileOrigin { function, binary: &binary.binary, root_path };
+    let source_file = |FileLines { file, start_line, cost, lines }: &FileLines| {
+        let external = origin.is_external(file);
+        let is_wanted = !external && file.len() <= MAX_TEXT_BYTES;
+        let path = repository.as_ref().filter(|_| is_wanted).and_then(|own| origin.path_in(own, file));
+        let url = |line: i64| {
+            let url = link.as_ref()?.to(path.as_deref()?, line);
+            (line > 0 && url.len() <= MAX_TEXT_BYTES).then_some(url)
+        };
+        let start_line = Some(*start_line).filter(|line| *line > 0);
+        let first_line = start_line.or(lines.iter().map(|(line, _)| *line).find(|line| *line > 0));
+        let line = |&(line, cost): &(i64, CodeCost)| SourceLine { line, sums: sums(cost), url: url(line) };
+        let url = url(first_line.unwrap_or(1));
+        let lines = lines.iter().map(line).collect();
+        SourceFile { file: clipped(file), path, external, start_line, url, sums: sums(*cost), lines }
+    };
+    Build {
+        service: label(SERVICE_NAME).to_owned(),
+        version: label(&report.version_label).to_owned(),
+        build_ids: Some(clipped(&binary.build_id)).into_iter().filter(|id| !id.is_empty()).collect(),
+        repository: repository.as_ref().map(Repository::to_string).unwrap_or_default(),
+        git_ref: label(GIT_REF).to_owned(),
+        root_path: root_path.to_owned(),
+        sums: sums(binary.cost),
+        files: binary.files.iter().map(source_file).collect(),
+        omitted_lines,
     }
 }
 
-impl Build {
-    fn new(report: &LineReport, labels: &Labels, mut binary: BinaryLines, hosts: &SourceHosts) -> Build {
-        let label = |name: &str| labels.get(name).unwrap_or_default();
-        let repository = Repository::parse(label(REPOSITORY));
-        let link = repository.as_ref().and_then(|repository| repository.links(label(GIT_REF), hosts));
-        if !binary.has_line_numbers() {
-            binary.files.iter_mut().for_each(|file| file.lines.clear());
-        }
-        let omitted_lines = binary.truncate(MAX_FILES, MAX_LINES);
-        let function = report.function.as_str();
-        let root_path = label(ROOT_PATH);
-        let origin = FileOrigin { function, binary: &binary.binary, root_path };
-        let source_file = |FileLines { file, start_line, cost, lines }: &FileLines| {
-            let external = origin.is_external(file);
-            let is_wanted = !external && file.len() <= MAX_TEXT_BYTES;
-            let path = repository.as_ref().filter(|_| is_wanted).and_then(|own| origin.path_in(own, file));
-            let url = |line: i64| {
-                let url = link.as_ref()?.to(path.as_deref()?, line);
-                (line > 0 && url.len() <= MAX_TEXT_BYTES).then_some(url)
-            };
-            let start_line = Some(*start_line).filter(|line| *line > 0);
-            let first_line = start_line.or(lines.iter().map(|(line, _)| *line).find(|line| *line > 0));
-            let line = |&(line, cost): &(i64, CodeCost)| SourceLine { line, sums: cost.into(), url: url(line) };
-            let url = url(first_line.unwrap_or(1));
-            let lines = lines.iter().map(line).collect();
-            SourceFile { file: clipped(file), path, external, start_line, url, sums: (*cost).into(), lines }
-        };
-        Build {
-            service: label(SERVICE_NAME).to_owned(),
-            version: label(&report.version_label).to_owned(),
-            build_ids: Some(clipped(&binary.build_id)).into_iter().filter(|id| !id.is_empty()).collect(),
-            repository: repository.as_ref().map(Repository::to_string).unwrap_or_default(),
-            git_ref: label(GIT_REF).to_owned(),
-            root_path: root_path.to_owned(),
-            sums: binary.cost.into(),
-            files: binary.files.iter().map(source_file).collect(),
-            omitted_lines,
-        }
-    }
+pub(crate) fn sums(cost: CodeCost) -> Sums {
+    Sums { own: cost.self_value, total: cost.total }
 }
 
 /// Keeps the end of a long text, which is the more useful part of a path.

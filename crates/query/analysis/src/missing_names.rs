@@ -1,42 +1,15 @@
 //! Handles `/api/v1/debuginfo/missing`: the binaries whose frames have no names, by cost.
 
 use flamestore_model::{BuildId, Fault, TimeRange};
+use flamestore_report::missing_names::{Binary, MissingNames};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::lines::{Sums, clipped};
+use crate::lines::{clipped, sums};
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
 const MAX_BINARIES: usize = 100;
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct MissingNames {
-    unit: String,
-    total: i64,
-    unnamed_self: i64,
-    unnamed_total: i64,
-    /// The query-frontend sets this.
-    pub uploads_enabled: bool,
-    functions_only: bool,
-    pub binaries: Vec<Binary>,
-    omitted_binaries: usize,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Binary {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub build_id: Option<String>,
-    #[serde(default, skip_serializing_if = "String::is_empty")]
-    name: String,
-    #[serde(flatten)]
-    sums: Sums,
-    /// The quality of the stored file. The query-frontend sets this.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub stored: Option<String>,
-}
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct MissingNamesRequest {
@@ -52,9 +25,10 @@ impl Session {
         let binaries = unnamed.binaries.iter().take(MAX_BINARIES).map(|binary| Binary {
             build_id: BuildId::parse(&binary.build_id).ok().map(|id| id.to_string()),
             name: clipped(&binary.name),
-            sums: binary.cost.into(),
+            sums: sums(binary.cost),
             stored: None,
         });
+        // The query-frontend sets `uploads_enabled`, and `stored` of each binary.
         Ok(MissingNames {
             unit: request.wanted.profile_type.sample_unit,
             total,

@@ -1,4 +1,4 @@
-//! Finds regressions in stored profiles. `docs/reference/openapi.yaml` describes the API.
+//! Finds regressions in stored profiles.
 //!
 //! [`subjects`] lists the services and profile types to examine. For each, [`history`] feeds the detection with
 //! ordinary queries, and [`describe`] turns its results into the response. [`screen`] has the requests of the continuous

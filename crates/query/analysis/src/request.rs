@@ -13,6 +13,8 @@ use flamestore_report::advice::AdviceReport;
 use flamestore_report::costs::CostReport;
 use flamestore_report::endpoints::EndpointReport;
 use flamestore_report::growth::GrowthReport;
+use flamestore_report::lines::LineReport;
+use flamestore_report::missing_names::MissingNames;
 use flamestore_report::regressions::{DeployMark, RegressionReport};
 use flamestore_report::spans::SpanReport;
 use futures::FutureExt;
@@ -27,9 +29,9 @@ use crate::endpoints::EndpointsRequest;
 use crate::heatmap::HeatmapRequest;
 use crate::history::ExpiredRequest;
 use crate::limits::QueryLimits;
-use crate::lines::{LineReport, LinesRequest};
+use crate::lines::LinesRequest;
 use crate::metadata::{BoundsRequest, CostRequest};
-use crate::missing_names::{MissingNames, MissingNamesRequest};
+use crate::missing_names::MissingNamesRequest;
 use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
 use crate::regressions::{
     AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, GrowthRequest, RecheckRequest, ScreenOutcome,

@@ -2,11 +2,16 @@
 //! The API, MCP and flamectl share them.
 
 pub mod advice;
+pub mod commits;
 mod comparison;
 pub mod costs;
+pub mod current;
 pub mod endpoints;
 pub mod growth;
+pub mod lines;
+pub mod missing_names;
 pub mod regressions;
+pub mod source;
 pub mod spans;
 pub mod targets;
 pub mod wording;

@@ -405,6 +405,12 @@ pub enum CheckStatus {
     Skipped,
 }
 
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct DeployReport {
+    pub deploys: Vec<DeployMark>,
+    pub partial: bool,
+}
+
 /// The start of a version, or its return after a rollback.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]

@@ -39,9 +39,8 @@ async fn deploys(
     RawQuery(query): RawQuery,
 ) -> Response {
     let answer = async {
-        let (deploys, partial) =
-            search::deploys(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
-        json(&serde_json::json!({"deploys": deploys, "partial": partial}))
+        let report = search::deploys(&frontend.context, &caller, &request(query, caller.limits.now_ms)?).await?;
+        json(&report)
     };
     answer.await.unwrap_or_else(refused)
 }

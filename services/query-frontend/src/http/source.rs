@@ -5,6 +5,7 @@ use std::sync::Arc;
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
 use flamestore_model::Fault;
+use flamestore_report::commits::CommitReport;
 use flamestore_report::regressions::QueryWindow;
 use flamestore_source::Wanted;
 
@@ -61,7 +62,8 @@ pub(super) async fn commits(FromCaller(caller): FromCaller, RawQuery(query): Raw
             let side = parameters.side(side, caller.limits.now_ms)?;
             Ok::<_, Fault>(QueryWindow { query: side.query, from_ms: side.from_ms, until_ms: side.until_ms })
         };
-        json(&serde_json::json!({ "commits": caller.commits(&window("left")?, &window("right")?).await? }))
+        let commits = caller.commits(&window("left")?, &window("right")?).await?;
+        json(&CommitReport { commits })
     };
     answer.await.unwrap_or_else(refused)
 }

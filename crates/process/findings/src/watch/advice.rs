@@ -76,8 +76,9 @@ fn keep_only(report: &mut AdviceReport, services: &BTreeSet<String>) {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_report::current::WatchedServices;
+
     use super::*;
-    use crate::watch::state::WatchedServices;
 
     fn evaluated(at_ms: i64, services: usize) -> Findings {
         let services = Some(WatchedServices { judged: 4, not_judged: services - 4, ..WatchedServices::default() });

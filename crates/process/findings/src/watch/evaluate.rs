@@ -14,12 +14,13 @@ use flamestore_analysis::regressions::{
 use flamestore_analysis::{Caller, Queriers};
 use flamestore_detect::{BASELINE_MS, Screen};
 use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, TenantId};
+use flamestore_report::current::WatchedServices;
 use flamestore_report::regressions::{Regression, is_lock_time};
 use flamestore_server::Context;
 use flamestore_tasks::Pacing;
 use futures::future::join_all;
 
-use super::state::{Observation, Tracked, WatchedServices, has_ended};
+use super::state::{Observation, Tracked, has_ended};
 use crate::link::link;
 use crate::metrics::RegressionMetrics;
 

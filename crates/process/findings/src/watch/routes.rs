@@ -8,11 +8,11 @@ use axum::{Extension, Json};
 use flamestore_model::frame::{function_of, names_of, selecting_name};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::document::{EditLocks, WriteLimit};
+use flamestore_report::current::{AcceptanceReport, CurrentReport, TrackedRegression};
 use flamestore_report::regressions::{Regression, RegressionState};
 use flamestore_rpc::{Access, AuditDetail, HttpRoutes, Requester, Tenants, plain_response, read_body};
 use flamestore_server::Context;
-use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde::Deserialize;
 
 use super::advice::is_recent;
 use super::state::{Findings, Tracked};
@@ -27,30 +27,15 @@ pub fn routes(watch: Arc<Watch>) -> HttpRoutes {
         .with_state(watch)
 }
 
-#[derive(Serialize)]
-#[serde(rename_all = "camelCase")]
-struct Row<'a> {
-    #[serde(flatten)]
-    regression: &'a Regression,
-    opened_at_ms: i64,
-    confirmed_at_ms: i64,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    resolved_at_ms: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    accepted_at_ms: Option<i64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    accepted_by: Option<&'a str>,
-}
-
-fn rows(tracked: &[Tracked]) -> Vec<Row<'_>> {
+fn rows(tracked: &[Tracked]) -> Vec<TrackedRegression> {
     let closed_as = |one: &Tracked, state| one.closed_at_ms.filter(|_| one.regression.state == state);
-    let rows = tracked.iter().map(|one| Row {
-        regression: &one.regression,
+    let rows = tracked.iter().map(|one| TrackedRegression {
+        regression: one.regression.clone(),
         opened_at_ms: one.opened_at_ms,
         confirmed_at_ms: one.confirmed_at_ms,
         resolved_at_ms: closed_as(one, RegressionState::Resolved),
         accepted_at_ms: closed_as(one, RegressionState::Accepted),
-        accepted_by: one.accepted_by.as_deref(),
+        accepted_by: one.accepted_by.clone(),
     });
     rows.collect()
 }
@@ -64,22 +49,18 @@ async fn stored(context: &Context, tenant: &TenantId) -> Result<Findings, Fault>
 }
 
 /// Returns the response of `/api/v1/regressions/current`.
-async fn current(context: &Context, tenant: &TenantId) -> Result<Value, Fault> {
+async fn current(context: &Context, tenant: &TenantId) -> Result<CurrentReport, Fault> {
     let findings = stored(context, tenant).await?;
     let (notices, tracked): (Vec<_>, Vec<_>) = findings.listed().cloned().partition(|one| one.regression.is_notice);
     let Findings { evaluated_at_ms, services, advice, .. } = findings;
-    let enabled = context.config.regressions.enabled;
-    let mut response = json!({"enabled": enabled, "evaluatedAtMs": evaluated_at_ms, "regressions": rows(&tracked)});
-    if !notices.is_empty() {
-        response["notices"] = json!(rows(&notices));
-    }
-    if let Some(services) = services {
-        response["services"] = json!(services);
-    }
-    if let Some(advice) = advice.filter(|report| is_recent(report, context.clock.now_millis())) {
-        response["advice"] = json!(advice);
-    }
-    Ok(response)
+    Ok(CurrentReport {
+        enabled: context.config.regressions.enabled,
+        evaluated_at_ms,
+        regressions: rows(&tracked),
+        notices: rows(&notices),
+        services,
+        advice: advice.filter(|report| is_recent(report, context.clock.now_millis())),
+    })
 }
 
 pub async fn stored_findings(context: &Context, tenant: &TenantId) -> Result<Vec<Regression>, Fault> {
@@ -159,7 +140,7 @@ async fn accept(State(watch): State<Arc<Watch>>, tenants: Tenants, requester: Re
         Ok((undo, selected)) => {
             let ids: Vec<&str> = selected.iter().map(|tracked| tracked.regression.id.as_str()).collect();
             let detail = AuditDetail(format!("{} {}", if undo { "reopened" } else { "accepted" }, ids.join(",")));
-            (Extension(detail), Json(json!({"regressions": rows(&selected)}))).into_response()
+            (Extension(detail), Json(AcceptanceReport { regressions: rows(&selected) })).into_response()
         }
         Err(fault) => plain_response(fault).into_response(),
     }

@@ -8,6 +8,7 @@ use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Detected, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::advice::AdviceReport;
+use flamestore_report::current::WatchedServices;
 use flamestore_report::regressions::{Regression, RegressionKind, RegressionState, SAME_START_MS};
 use flamestore_report::wording::group;
 use serde::{Deserialize, Deserializer, Serialize};
@@ -75,15 +76,6 @@ impl From<StoredFindings> for Findings {
 pub(super) struct AlsoAlerting {
     pub locks: bool,
     pub notices: bool,
-}
-
-/// Tells "no regressions" from "not judged yet".
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(super) struct WatchedServices {
-    pub judged: usize,
-    pub not_judged: usize,
-    pub not_judged_names: Vec<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
