@@ -168,21 +168,6 @@ paths:
       tags: [query]
       summary: List well-known waste of CPU time, for one service or for all
       description: |
-        | field | meaning |
-        |---|---|
-        | `advice[].service`, `rule`, `title`, `remedy` | the service, and the rule with its words |
-        | `advice[].function`, `caller`, `otherCallers` | the function that does the work, its nearest own caller or `null`, and the number of further callers in the item |
-        | `advice[].cost`, `share` | the cores of all instances as a mean over the range, as in [costs](../using/advice.md#add-up-the-fleet), and their part of the service |
-        | `advice[].costWhileRunning` | the mean over the time in which the service ran. The page of a service shows this one, like its flame graph |
-        | `advice[].isEstimate` | the profiles are [estimates](quantities.md#estimates), or only a part of the range was read |
-        | `advice[].functionPattern` | a regular expression for the functions that do the work, if there are several. `link` has it in place of `function` |
-        | `advice[].query`, `stacksWith`, `link` | the profiles of the service, the functions that the stacks contain, and their page in the UI |
-        | `fromMs`, `untilMs` | the range that was read |
-        | `services`, `judged`, `matched` | the number of services with CPU time, that of those which are in none of the lists below, and that of the items before `limit` |
-        | `notJudged` | the services with too few profiles, and those that send no CPU time |
-        | `withUnknownCode` | the services with so much code of [unknown origin](frames.md#unknown-origin) that waste may be missed |
-        | `skipped` | the services that have such functions, beyond the 30 with the most or too large to read. Select them to get their advice |
-
         For a large fleet, the ends of the range are [estimated as for costs](compaction.md#estimates-for-large-fleets). Of a long range, the server reads the stacks of only
         some slices, which [`advice.rs`](../../crates/query/analysis/src/advice.rs) chooses.
       parameters:
@@ -193,8 +178,8 @@ paths:
         - { name: whole, in: query, schema: { type: boolean, default: false }, description: "Judges the profiles of a service together, however few they are, as for a file. Work of its start then counts too." }
       responses:
         "200":
-          description: The items in `advice`, the most expensive first, each with `service`, `rule`, `function`, `caller` and its `cost` in cores.
-          content: { application/json: {} }
+          description: The items, the most expensive first.
+          content: { application/json: { schema: { $ref: "#/components/schemas/AdviceReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/growth:
     get:
@@ -203,19 +188,6 @@ paths:
       summary: Measure the growth of a gauge within processes, by function
       description: |
         The type is `inuse_space`, or any other gauge that `query` names.
-
-        | field | meaning |
-        |---|---|
-        | `processes`, `seconds` | the number of processes that were read, and their time together. 0 means too little data |
-        | `assumedRestarts` | the number of those that start with [an assumed restart](analyses.md#growth) |
-        | `instances`, `unreadInstances` | the number of instances that were ranked by their totals, and that of those whose stacks were not searched |
-        | `notJudged` | set if the profiler cannot see a leak, with the reason |
-        | `perHour` | the growth of the mean instance, in `unit` |
-        | `rows[].name`, `caller` | the innermost own function; or the library call that has most of its growth, with that function as `caller`. Steady rows are first, then the largest growth, and `limit` is 100 by default |
-        | `rows[].perHour`, `level` | its growth, and its value at the end of the latest process |
-        | `rows[].processes` | the number of processes that its growth is of: those that have it, or those in which it grows steadily |
-        | `rows[].instanceNames` | the instances, if a steady growth is confined to a few. Only the first five rows have them |
-        | `rows[].isSteady` | it grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process |
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: checkout }
         - { $ref: "#/components/parameters/from" }
@@ -224,20 +196,13 @@ paths:
       responses:
         "200":
           description: The functions of one service, the largest growth first.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/GrowthReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/endpoints:
     get:
       operationId: endpoints
       tags: [query]
       summary: List each span name with its cost, its change and its most expensive spans
-      description: |
-        | field | meaning |
-        |---|---|
-        | `rows[].cost`, `earlier` | its [cost](../using/advice.md#add-up-the-fleet) in `unit`, now and in the earlier range. `earlier` is absent if the service ran then for less than 90 % of the time that it runs now. `isEstimate` marks an estimate |
-        | `rows[].spans`, `usual`, `isUsualBelowSample` | the number of spans that have samples, and their mean in the unit of `profileType` |
-        | `rows[].slowest` | its three most expensive spans, as the rows of `/api/v1/spans` |
-        | `matched`, `omittedServices` | the number of rows before `limit`, and that of the services beyond the 50 most expensive ones, which are not read |
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}" }
         - { $ref: "#/components/parameters/from" }
@@ -247,21 +212,13 @@ paths:
       responses:
         "200":
           description: One row for each service and span name, the most expensive first.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/EndpointReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/spans:
     get:
       operationId: spans
       tags: [query]
       summary: List the most expensive spans, or find a trace, span or profile
-      description: |
-        | field | meaning |
-        |---|---|
-        | `kind` | `span`, `trace` or `profile`, if the id was found |
-        | `rows[]` | each row is one span, one profile, or those samples of a trace that belong to no span, in one `profileType`. It has its ids, its `value` as a plain sum, and the `labels` that all its samples share |
-        | `rows[].startMs`, `lastMs` | the start times of the first and the last profile of the row. Samples have no times of their own |
-        | `matched` | the number of rows before `limit` was applied |
-        | `names[]` | without `id`, one entry for each `service` and value of the label `span_name`: the number of `spans` that have samples, their `total`, and `isUsualBelowSample` |
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "cpu{}", description: "By default, all services. The default type is CPU time, or every type if `id` is given." }
         - { $ref: "#/components/parameters/from" }
@@ -271,7 +228,7 @@ paths:
       responses:
         "200":
           description: The rows of each profile type, the most expensive first.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/SpanReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/compare:
     post:
@@ -279,74 +236,17 @@ paths:
       tags: [query]
       summary: Compare two selections, and name the functions that explain their difference
       description: |
-        ### Request
+        The request has these fields:
 
         | field | meaning |
         |---|---|
         | `left`, `right` | the baseline and the other side, as the sides of `Diff`, with the same profile type or [short type](api-extensions.md#short-profile-types). `end` is excluded |
         | `baseline` | `left` (the default), or `earlier`: if the sides differ only in time, the earlier one is the baseline. The response then has it as `left`, and `swapped` is `true` |
-        | `limit` | the number of rows, in the order below; 100 by default, at most 10,000 |
+        | `limit` | the number of rows; 100 by default, at most 10,000 |
         | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
         | `functions` | only functions with these exact names, at most 1,000 |
 
         `search` and `functions` apply before `limit`, and also find folded functions. An unknown field gets 400.
-
-        ### Response
-
-        Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of
-        pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero.
-
-        | field | meaning |
-        |---|---|
-        | `profileType`, `unit`, `quantity` | `quantity` is `rate` (the unit per second) or `level` (a gauge) |
-        | `left`, `right` | the plain `sum`, the `value` of all instances together, `cost`, `instances` and `coverage`. `estimated` is `true` if the side includes an [estimate](quantities.md#estimates), and otherwise absent |
-        | `left.marks`, `right.marks` | as the `marks` of `/api/v1/costs` |
-        | `change`, `noise` | the relative change of the cost (`null` if a side is empty), and the size up to which it is noise |
-        | `totalChange` | the relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is empty |
-        | `left.runSeconds`, `right.runSeconds` | set if the sides are [runs that end](comparison.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts |
-        | `common` | the change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together |
-        | `breakdown` | the amounts that add up, as below; absent if a side is empty |
-        | `concurrent` | the sides share at least half of the shorter one's time, as a canary does |
-        | `verdict` | `changed` if a function is slower or faster; otherwise `grew-alike`, `shrank-alike`, `unchanged` or `no-data` |
-        | `warnings` | `left-incomplete`, `right-incomplete`: coverage below 90 %. `unequal-sides`: the profiled times differ by more than 5 %, so sums mislead. `truncated`: see [limits](comparison.md#limits). `warming-up`: the right side is shorter than 30 minutes and has more JIT compilation, which is then no cause |
-        | `functions`, `matched` | the number of functions, and that of the rows before `limit` |
-
-        Each of the `rows` is a function:
-
-        | field | meaning |
-        |---|---|
-        | `name`, `kind`, `related` | the [function](frames.md) with all its lines; see the next table |
-        | `caller`, `call` | for a cause: the [own function](comparison.md#the-cause) that calls it, unless it is own code, and the library function that the own function calls |
-        | `endpoint`, `instanceNames` | for the first row: the span name and the instances to which its growth is confined |
-        | `before`, `after`, `difference` | the measured costs with callees, and their difference. A cause has only the stacks that it explains |
-        | `change` | the change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it |
-        | `noise` | the size up to which `change` is noise |
-        | `total`, `self` | `sum`, `cost` and `share` for `left` and `right`; recursion counts once |
-        | `growthPerHour` | its `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a later time |
-        | `folded`, `foldedCount` | callers and callees that changed by the same amount and have no row; up to 20 names |
-        | `callers`, `callees` | the five with the largest changes, each with `name`, `change`, `left` and `right` |
-
-        | `kind`, in the order of the rows | meaning | `related` | sorted by |
-        |---|---|---|---|
-        | `slower`, `faster` | a cause: it changed beyond noise, and no other function explains that. `faster` also needs a lower measured cost | its old name, if it was renamed | size of `change` |
-        | `moved` | it was renamed or inlined, or another caller does its work | the other name or place | size of `change` |
-        | `follows` | it changed because of a cause | the cause | functions that could also be the cause, then the change that it brings |
-        | `noise` | it changed within noise, or not at all | | near misses, then size of `change` |
-
-        ### Amounts
-
-        `breakdown` divides all stacks among the causes and the rest. Each part has `before`, `after` and `difference` as measured costs, and the parts add up to
-        `whole` in all three.
-
-        | field | meaning |
-        |---|---|
-        | `whole` | all stacks |
-        | `causes` | the first `limit` causes, each with `name` and `kind`. `search` and `functions` do not apply. `before` includes the work that a cause has replaced |
-        | `otherCauses` | the further causes together, if there are any |
-        | `rest` | all other stacks |
-        | `isLoad` | `common` is not 0, so the difference of `rest` is one of load, or of the speed of the machine |
-
-        The difference of a cause includes its part of a change of load. With less load, a `slower` function can therefore have a negative difference.
       requestBody:
         required: true
         content:
@@ -358,7 +258,7 @@ paths:
       responses:
         "200":
           description: Both sides, and the ranked functions.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/ComparisonReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/costs:
     get:
@@ -367,27 +267,6 @@ paths:
       summary: List the most expensive functions, libraries, services or label values
       description: |
         Without `from` and `until`, the range is the last hour, and the costs of a short run are means over its own time.
-
-        | field | meaning |
-        |---|---|
-        | `unit`, `total`, `earlierTotal` | the cost of the whole selection, in the range and in the earlier range |
-        | `seconds` | the length of time over which the costs are means. A cost times `seconds` is its amount |
-        | `marks` | [why the figures are inexact](quantities.md#marks); absent if there are none. Each has `id`, `title`, `text` and `namesType`, which says that the title is a better name for the figure than that of its profile type |
-        | `measuredTotal` | the measured part of `total`; absent if nothing is estimated |
-        | `isShortRun`, `rows[].isShortRun` | the selection or the row is a [short run](quantities.md), so show its amount. Never set for gauges |
-        | `rows[].runningSeconds` | the time in which the value of a label had data, if that is less than 90 % of `seconds`. The cost while it ran is `total` times `seconds`, divided by this. Absent for `span_name`, and if several services have the value and one has gaps |
-        | `rows[].isEstimate` | the cost includes an estimate |
-        | `rows[].self`, `rows[].total` | the cost of the stacks that end in the code of the row, and of those that contain it. A stack counts once for each row |
-        | `rows[].name`, `library`, `kind` | `name` is empty for frames without a known library, and for series without the label. `kind` is `runtime`, `standard-library`, `dependency` or `own`, or `null` for [unknown origin](frames.md#unknown-origin). A library has one row for each kind |
-        | `rows[].isKindInferred` | the frames may have no full paths, so [the sizes and names of packages](frames.md#own-code) have decided the kind |
-        | `rows[].file` | the name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows |
-        | `rows[].earlier` | `self` and `total` in the earlier range |
-        | `profilesFromMs` | before this time, only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain |
-        | `estimatedShare`, `earlierEstimatedShare` | the share of the cost whose division among the rows is estimated from the time around it; absent if none is. A part of an hour whose profiles have expired is always estimated |
-        | `price` | `perMonth` and `currency` of one core or one byte, if a [price](../using/advice.md#prices) is set |
-        | `matched` | the number of rows before `limit` was applied. Those of only the earlier range count if the others are fewer than `limit` |
-        | `profileTypes` | the types that were added up |
-        | `leftOut` | the [types](api-extensions.md#short-profile-types) that were not added, or only for a part of the range, each with its services |
 
         If summaries answer all of a question, its result is cached until its profiles change. That needs the summary of the hour after the range too,
         and a range within the retention.
@@ -408,26 +287,13 @@ paths:
         "200":
           description: >-
             The rows, the most expensive first.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/CostReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/lines:
     get:
       operationId: lines
       tags: [query]
       summary: List the cost of each source line of a function
-      description: |
-        | field | meaning |
-        |---|---|
-        | `function`, `unit`, `total` | the name from the request; the unit of all values, which are sums; the value of the whole selection |
-        | `hasLines` | whether a listed build has line numbers |
-        | `functionsOnly` | a merge [was too large](api-extensions.md#memory-limit-of-a-query) and lost its lines |
-        | `versionLabel` | the label whose values are in `builds[].version` |
-        | `builds[]` | by total, and empty if the function does not occur: `service`, `version`, `gitRef`, `rootPath`, `repository` (as `host/owner/name`), `buildIds` (none or one), `self`, `total`, `omittedLines` |
-        | `omittedBuilds` | the number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids count as one |
-        | `builds[].files[]` | by total: `file` (as in the profile), `path` (in the repository), `external` (known to be from a library), `startLine`, `url`, `self`, `total` |
-        | `builds[].files[].lines[]` | by number: `line` (0 if it is unknown), `self`, `total`, `url` |
-
-        Unknown texts and links are omitted. A stack counts once in each `total`, so with recursion the lines add up to more than their function.
       parameters:
         - { $ref: "#/components/parameters/query" }
         - { $ref: "#/components/parameters/from" }
@@ -436,7 +302,7 @@ paths:
       responses:
         "200":
           description: The files and lines of each build, with links to the repository.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/LineReport" } } }
         default: { $ref: "#/components/responses/Error" }
     post:
       operationId: linesOfSelection
@@ -454,7 +320,7 @@ paths:
       responses:
         "200":
           description: The files and lines of each build, with links to the repository.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/LineReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/source:
     get:
@@ -474,27 +340,7 @@ paths:
       responses:
         "200":
           description: The text, or the reason why there is none.
-          content:
-            application/json:
-              schema:
-                type: object
-                properties:
-                  source:
-                    type: object
-                    required: [path, text]
-                    properties:
-                      path: { type: string }
-                      repository: { type: string }
-                      commit: { type: string }
-                      url: { type: string }
-                      text: { type: string }
-                  absent:
-                    type: object
-                    required: [reason, message]
-                    properties:
-                      reason:
-                        enum: ["off", no-label, not-listed, unknown-revision, invalid-path, external, not-found, ambiguous, mismatch, too-large, binary, denied, rate-limited, unavailable]
-                      message: { type: string }
+          content: { application/json: { schema: { $ref: "#/components/schemas/SourceAnswer" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/commits:
     get:
@@ -515,34 +361,14 @@ paths:
         - { $ref: "#/components/parameters/until" }
       responses:
         "200":
-          description: "`commits` is null unless each side has one revision, and the two differ."
-          content:
-            application/json:
-              schema:
-                type: object
-                properties:
-                  commits:
-                    type: [object, "null"]
-                    properties:
-                      repository: { type: string }
-                      from: { type: string }
-                      to: { type: string }
-                      url: { type: string }
+          description: The two revisions and the link, if there is one.
+          content: { application/json: { schema: { $ref: "#/components/schemas/CommitReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/debuginfo/missing:
     get:
       operationId: missingNames
       tags: [query]
       summary: List the binaries whose frames have no names
-      description: |
-        | field | meaning |
-        |---|---|
-        | `unit`, `total` | the unit of all values, and the value of the whole selection |
-        | `unnamedSelf`, `unnamedTotal` | the value of the stacks that end in a frame without a name, and of those that have one |
-        | `uploadsEnabled` | whether the server accepts debug information |
-        | `functionsOnly` | a merge was too large, so binaries are missing from the list |
-        | `binaries[]` | at most 100, by `self` and then by `total` of their frames without names: `name`, `buildId` if it is a GNU build id, and `stored`, the [quality](debug-info.md#upload-files) of a stored file that lacks the addresses |
-        | `omittedBinaries` | the number of the others |
       parameters:
         - { $ref: "#/components/parameters/query" }
         - { $ref: "#/components/parameters/from" }
@@ -550,7 +376,7 @@ paths:
       responses:
         "200":
           description: The value of the frames without names, and their binaries by cost.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/MissingNames" } } }
         default: { $ref: "#/components/responses/Error" }
     post:
       operationId: missingNamesOfSelection
@@ -565,7 +391,7 @@ paths:
       responses:
         "200":
           description: The value of the frames without names, and their binaries by cost.
-          content: { application/json: {} }
+          content: { application/json: { schema: { $ref: "#/components/schemas/MissingNames" } } }
         default: { $ref: "#/components/responses/Error" }
   /mcp:
     x-aliases: [/mcp/]
@@ -615,29 +441,11 @@ paths:
       tags: [query]
       summary: List the findings of the continuous evaluation
       description: |
-        It reads no profiles. `evaluatedAtMs` is `null` before the first evaluation, and for a tenant
-        without recent profiles or findings. `services` counts the services in `judged` and `notJudged`, and has up to 20 `notJudgedNames`.
-
-        A tenant with many services also has `advice`, the [stored advice](analyses.md#stored-advice) of a recent hour.
+        It reads no profiles.
       responses:
         "200":
           description: Open, accepted and resolved findings, each by cost.
-          content:
-            application/json:
-              schema:
-                type: object
-                properties:
-                  enabled: { type: boolean }
-                  evaluatedAtMs: { type: [integer, "null"] }
-                  services:
-                    type: object
-                    properties:
-                      judged: { type: integer }
-                      notJudged: { type: integer }
-                      notJudgedNames: { type: array, items: { type: string } }
-                  advice: { type: object, description: "A response of `/api/v1/advice`." }
-                  notices: { type: array, items: { $ref: "#/components/schemas/Regression" } }
-                  regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } }
+          content: { application/json: { schema: { $ref: "#/components/schemas/CurrentReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/regressions/accept:
     post:
@@ -660,7 +468,7 @@ paths:
       responses:
         "200":
           description: The selected findings.
-          content: { application/json: { schema: { type: object, properties: { regressions: { type: array, items: { $ref: "#/components/schemas/Regression" } } } } } }
+          content: { application/json: { schema: { $ref: "#/components/schemas/AcceptanceReport" } } }
         "404": { $ref: "#/components/responses/Error" }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/deploys:
@@ -677,11 +485,7 @@ paths:
       responses:
         "200":
           description: The deploys and rollbacks, by time.
-          content:
-            application/json:
-              schema:
-                type: object
-                properties: { deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" } }, partial: { type: boolean } }
+          content: { application/json: { schema: { $ref: "#/components/schemas/DeployReport" } } }
         default: { $ref: "#/components/responses/Error" }
   /pyroscope/render:
     x-aliases: [/render]
@@ -1955,97 +1759,6 @@ components:
         code: { type: string }
         message: { type: string }
         details: { type: array, items: { type: object } }
-    RegressionReport:
-      type: object
-      properties:
-        fromMs: { type: integer }
-        untilMs: { type: integer }
-        regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
-        services:
-          type: array
-          items:
-            type: object
-            properties:
-              service: { type: string }
-              container: { type: string }
-              workload: { type: string }
-              profileType: { type: string }
-              status: { type: string, enum: [examined, insufficient, partial, skipped], description: "`examined`, `insufficient` (too little data), `partial` (some profiles could not be read) or `skipped` (an error occurred, or the time ran out)." }
-              reason: { type: string, description: "Explains the status. With `examined`, it is a limit of the search." }
-        deploys: { type: array, items: { $ref: "#/components/schemas/Deploy" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
-        lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
-        lockServices: { type: array, items: { type: object }, description: "The entries of `services` for `lockRegressions`." }
-        notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
-        noticeServices: { type: array, items: { type: object }, description: "The entries of `services` for the further measures." }
-        otherTypes: { type: array, items: { type: object, properties: { service: { type: string }, profileType: { type: string } } }, description: "The measures that services send, and for which there is no search." }
-        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
-    Regression:
-      type: object
-      properties:
-        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
-        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`: the same for all causes of one deploy." }
-        kind: { type: string, enum: [deploy, change, growth] }
-        service: { type: string }
-        container: { type: string, description: Only if the service has several containers. }
-        workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
-        profileType: { type: string }
-        function: { type: string }
-        caller: { type: string, description: "The nearest caller in your own code. Absent if the function is own code itself." }
-        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation], description: "`runtimeWork` is set if only the runtime takes more time. If the allocation profiles of the service explain that, `function` is the function that allocates more, and `allocations` is the part that it adds to the allocated bytes." }
-        allocations: { type: number }
-        effects: { type: array, items: { type: object, properties: { work: { type: string, enum: [garbage-collection, preemption, compilation] }, cost: { type: number } } }, description: "Work of the runtime, such as garbage collection, that grew together with the function. Each entry has `work` and `cost`." }
-        version: { type: string, description: Only if a deploy brought the regression. }
-        previousVersion: { type: string, description: "Like `version`, present only if a deploy brought the regression." }
-        versionLabel: { type: string }
-        sinceMs: { type: integer }
-        endedMs: { type: integer }
-        state: { type: string, enum: [open, resolved, accepted] }
-        before: { $ref: "#/components/schemas/Share", description: "The `share` of the function with its callees, from 0 to 1, and its `error`, which is half of the 95 % confidence interval. `before` includes the work that the function has replaced." }
-        after: { $ref: "#/components/schemas/Share" }
-        cost: { type: number, description: "The increase of this cause alone, in all affected instances together: `cores`, `bytes`, or a unit such as `bytes/s`." }
-        costUnit: { type: string }
-        remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
-        isNotice: { type: boolean, description: "Set in the list `notices`." }
-        waiting: { type: object, properties: { before: { type: number }, after: { type: number } }, description: "For waiting: the mean number of threads that wait in the function, in all affected instances." }
-        call: { type: string, description: "The library function that the own code calls, if it has most of the change." }
-        endpoint: { type: string, description: "The span name to which the change is confined." }
-        instanceNames: { type: array, items: { type: string }, description: "The instances, if it is confined to a few." }
-        growthPerHour: { type: number, description: "The memory growth per hour, for one instance." }
-        instances: { type: object, properties: { affected: { type: integer }, total: { type: integer } } }
-        label: { type: object, properties: { name: { type: string }, value: { type: string } }, description: "The value of another label, such as a tenant, to which the change is confined." }
-        source: { type: object, properties: { file: { type: string }, line: { type: integer } }, description: "The line of own code that has most of the change." }
-        isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        topic: { type: string, enum: [slower, leak, lock, waiting, allocations], description: "This and the next three are missing if a version up to 0.5 has made the finding." }
-        size: { type: object, properties: { text: { type: string }, change: { type: number } }, description: "The one size of the finding. `change` is the increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function." }
-        headline: { type: string, description: "The service and the size." }
-        cause: { type: string, description: "The own code and its work." }
-        summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
-        baseline: { $ref: "#/components/schemas/QueryWindow", description: "With `comparison`, the two sides for `/api/v1/compare`." }
-        comparison: { $ref: "#/components/schemas/QueryWindow" }
-        link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
-        openedAtMs: { type: integer, description: This and the following fields are only in findings of the continuous evaluation. }
-        confirmedAtMs: { type: integer }
-        resolvedAtMs: { type: integer }
-        acceptedAtMs: { type: integer }
-        acceptedBy: { type: string }
-    Share:
-      type: object
-      properties: { share: { type: number }, error: { type: number } }
-    QueryWindow:
-      type: object
-      properties: { query: { type: string }, fromMs: { type: integer }, untilMs: { type: integer } }
-    Deploy:
-      type: object
-      properties:
-        service: { type: string }
-        container: { type: string }
-        workload: { type: string }
-        imageTag: { type: string, description: Only if the version is the digest of an image. The tag or version that the image has. }
-        version: { type: string }
-        previousVersion: { type: string }
-        versionLabel: { type: string }
-        timeMs: { type: integer }
-        lastMs: { type: integer }
     Rendered:
       type: object
       properties:
@@ -2215,6 +1928,655 @@ components:
         withdrawn: { type: boolean, description: "It is cut off, cannot call other members, or has a wrong certificate or clock." }
         copied_lsn: { type: [integer, "null"], description: The last record of an idle ingester whose async copy has its whole log. }
         share: { type: [number, "null"] }
+    # The next schemas are generated from the types of crates/query/report by its test `schemas`.
+    Absence:
+      type: object
+      description: "The reason why there is no text."
+      required: [reason, message]
+      properties:
+        message: { type: string }
+        reason: { $ref: "#/components/schemas/AbsenceReason" }
+    AbsenceReason:
+      type: string
+      enum: [not-listed, invalid-path, not-found, ambiguous, too-large, binary, rate-limited, "off", no-label, unknown-revision, external, mismatch, denied, unavailable]
+      description: "`off`: The tenant may read no source at all. `no-label`: A label that names the repository or the revision is missing. `unknown-revision`: The revision is no commit or tag of the repository. `external`: The file belongs to a standard library or a dependency. `mismatch`: The file does not have the profiled function or line, or is of another version. `denied`: The host refuses the token, or does not show the repository to it. `unavailable`: The host cannot be asked. Readers also take the reasons of later versions for this one."
+    AcceptanceReport:
+      type: object
+      required: [regressions]
+      properties:
+        regressions: { type: array, items: { $ref: "#/components/schemas/TrackedRegression" }, description: "The selected findings." }
+    Advice:
+      type: object
+      required: [service, rule, title, function, caller, otherCallers, cost, costWhileRunning, share, remedy, profileType, query, stacksWith, link]
+      properties:
+        caller: { type: [string, "null"], description: "The nearest own code that calls it. For garbage collection, the own code that allocates most." }
+        cost: { type: number, description: "The cores of all instances, as a mean over the range, as in [costs](../using/costs.md)." }
+        costWhileRunning: { type: number, description: "The mean of the cores over the time in which the service ran. The page of a service shows this one, like its flame graph." }
+        function: { type: string, description: "The function that does the work." }
+        functionPattern: { type: string, description: "A regular expression for the functions that do the work, if `function` is only the largest of several. `link` has it in place of `function`." }
+        isEstimate: { type: boolean, description: "The profiles are [estimates](quantities.md#estimates), or only a part of the range was read." }
+        link: { type: string, description: "The page of these stacks in the UI." }
+        otherCallers: { type: integer, format: int64, description: "The number of further callers that `cost` includes. Each has too little for an item of its own." }
+        profileType: { type: string }
+        query: { type: string, description: "The query for the profiles of the service." }
+        remedy: { type: string }
+        rule: { type: string, description: "The id of the rule. `title` and `remedy` are its words." }
+        service: { type: string }
+        share: { type: number, description: "The part of the CPU time of the service." }
+        stacksWith: { type: array, items: { type: string }, description: "The functions that its stacks contain." }
+        title: { type: string }
+    AdviceReport:
+      type: object
+      required: [advice, matched, fromMs, untilMs, services, judged, notJudged, skipped, withUnknownCode]
+      properties:
+        advice: { type: array, items: { $ref: "#/components/schemas/Advice" }, description: "The items, the most expensive first." }
+        fromMs: { type: integer, format: int64, description: "The start of the range that was read." }
+        judged: { type: integer, format: int64, description: "The number of services with CPU time that are in none of the lists. For them, no advice means no such waste." }
+        matched: { type: integer, format: int64, description: "The number of items before `limit`." }
+        notJudged: { type: array, items: { type: string }, description: "The services with too few profiles to tell waste from start-up work, and those that send no CPU time." }
+        services: { type: integer, format: int64, description: "The number of services with CPU time." }
+        skipped: { type: array, items: { type: string }, description: "The services that have the functions of a rule, but are too large to read or beyond the 30 with the most. A query that selects them gets their advice." }
+        untilMs: { type: integer, format: int64 }
+        withUnknownCode: { type: array, items: { type: string }, description: "The services with so much code of [unknown origin](frames.md#unknown-origin) that waste may be missed." }
+    Amount:
+      type: object
+      required: [sum, cost, share]
+      properties:
+        cost: { type: number, description: "The rate or level of one instance." }
+        share: { type: number }
+        sum: { type: integer, format: int64 }
+    Amounts:
+      type: object
+      required: [left, right]
+      properties:
+        left: { $ref: "#/components/schemas/Amount" }
+        right: { $ref: "#/components/schemas/Amount" }
+    Breakdown:
+      type: object
+      description: "A division of all stacks among the causes and the rest. The parts add up to `whole` in `before`, `after` and `difference`. The difference of a cause includes its part of a change of load. With less load, a `slower` function can therefore have a negative difference."
+      required: [whole, causes, rest, isLoad]
+      properties:
+        causes: { type: array, items: { $ref: "#/components/schemas/CauseCost" }, description: "The first `limit` causes. `search` and `functions` do not apply." }
+        isLoad: { type: boolean, description: "`common` is not 0, so the difference of `rest` is one of load, or of the speed of the machine." }
+        otherCauses: { $ref: "#/components/schemas/CostChange", description: "The further causes together, if there are any." }
+        rest: { $ref: "#/components/schemas/CostChange", description: "All other stacks." }
+        whole: { $ref: "#/components/schemas/CostChange", description: "All stacks." }
+    Build:
+      type: object
+      description: "The function in one build of a service."
+      required: [buildIds, self, total, files, omittedLines]
+      properties:
+        buildIds: { type: array, items: { type: string }, description: "The list has one build id, or none." }
+        files: { type: array, items: { $ref: "#/components/schemas/SourceFile" }, description: "The files by total." }
+        gitRef: { type: string }
+        omittedLines: { type: integer, format: int64 }
+        repository: { type: string, description: "The repository as `host/owner/name`." }
+        rootPath: { type: string }
+        self: { type: integer, format: int64, description: "The value of the stacks that end here." }
+        service: { type: string }
+        total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
+        version: { type: string }
+    Call:
+      type: object
+      description: "The stacks in which the function of a row has a certain caller or callee."
+      required: [name, change, left, right]
+      properties:
+        change: { type: number }
+        left: { $ref: "#/components/schemas/Amount" }
+        name: { type: string }
+        right: { $ref: "#/components/schemas/Amount" }
+    CauseCost:
+      type: object
+      description: "The stacks that a cause explains. `before` includes the work that it has replaced."
+      required: [name, kind, before, after, difference]
+      properties:
+        after: { type: number }
+        before: { type: number }
+        difference: { type: number }
+        kind: { $ref: "#/components/schemas/RowKind" }
+        name: { type: string }
+    CheckStatus:
+      type: string
+      enum: [examined, insufficient, partial, skipped]
+      description: "`insufficient`: There is too little data for a statement. `partial`: Some data could not be read. `skipped`: The time ran out, or a query failed."
+    CommitReport:
+      type: object
+      required: [commits]
+      properties:
+        commits: { anyOf: [{ $ref: "#/components/schemas/Commits" }, { type: "null" }], description: "The commits are `null` unless each side has one revision, and the two differ." }
+    Commits:
+      type: object
+      required: [repository, from, to, url]
+      properties:
+        from: { type: string }
+        repository: { type: string }
+        to: { type: string }
+        url: { type: string }
+    ComparisonReport:
+      type: object
+      description: "Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero."
+      required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, warnings, functions, matched, rows]
+      properties:
+        breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3." }
+        change: { type: [number, "null"], description: "The relative change of the cost. It is `null` if a side is empty." }
+        common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
+        concurrent: { type: boolean, description: "The sides share at least half of the shorter one's time, as a canary does." }
+        functions: { type: integer, format: int64, description: "The number of functions on both sides." }
+        left: { $ref: "#/components/schemas/SideSummary" }
+        matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
+        noise: { type: number, description: "A `change` up to this size is noise." }
+        profileType: { type: string }
+        quantity: { type: string, enum: [rate, level], description: "`rate` is the unit per second, and `level` is a gauge." }
+        right: { $ref: "#/components/schemas/SideSummary" }
+        rows: { type: array, items: { $ref: "#/components/schemas/ComparisonRow" }, description: "The functions by kind: `slower` and `faster`, `moved`, `follows`, `noise`. Causes and moved functions are sorted by the size of `change`. Of those that follow, functions that could also be the cause come first, and the others by the change that it brings. Noise starts with near misses, and goes on by the size of `change`." }
+        swapped: { type: boolean, description: "The right side of the request became the baseline, which is `left` here." }
+        totalChange: { type: number, description: "The relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is empty." }
+        unit: { type: string }
+        verdict: { $ref: "#/components/schemas/Conclusion" }
+        warnings: { type: array, items: { $ref: "#/components/schemas/ComparisonWarning" } }
+    ComparisonRow:
+      type: object
+      description: "One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three."
+      required: [name, kind, related, change, noise, total, self, folded, foldedCount, callers, callees]
+      properties:
+        after: { type: number }
+        before: { type: number }
+        call: { type: string, description: "The function of a library that the own function of a cause calls." }
+        callees: { type: array, items: { $ref: "#/components/schemas/Call" }, description: "The five callees with the largest changes." }
+        caller: { type: string, description: "The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself." }
+        callers: { type: array, items: { $ref: "#/components/schemas/Call" }, description: "The five callers with the largest changes." }
+        change: { type: number, description: "The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it." }
+        difference: { type: number }
+        endpoint: { type: string, description: "The span name to which the growth of the first row is confined." }
+        folded: { type: array, items: { type: string }, description: "Up to 20 of the callers and callees that changed by the same amount and have no row." }
+        foldedCount: { type: integer, format: int64, description: "The number of all such callers and callees." }
+        growthPerHour: { type: number, description: "The `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a later time." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances to which the growth of the first row is confined." }
+        kind: { $ref: "#/components/schemas/RowKind" }
+        name: { type: string }
+        noise: { type: number, description: "A `change` up to this size is noise." }
+        related: { type: [string, "null"], description: "The old name of a renamed cause, the other name or place of a moved function, or the cause that a function follows." }
+        self: { $ref: "#/components/schemas/Amounts", description: "The stacks that end in the function." }
+        total: { $ref: "#/components/schemas/Amounts", description: "The stacks that contain the function. Recursion counts once." }
+    ComparisonWarning:
+      type: string
+      enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unknown]
+      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unknown`: A warning of a later version."
+    Conclusion:
+      type: string
+      enum: [unchanged, grew-alike, shrank-alike, changed, no-data]
+      description: "`changed`: Some function is slower or faster. `no-data`: A side is empty."
+    ConfiningLabel:
+      type: object
+      required: [name, value]
+      properties:
+        name: { type: string }
+        value: { type: string }
+    CostChange:
+      type: object
+      description: "The measured costs of one instance on both sides."
+      required: [before, after, difference]
+      properties:
+        after: { type: number }
+        before: { type: number }
+        difference: { type: number }
+    CostReport:
+      type: object
+      required: [unit, total, seconds, profileTypes, leftOut, matched, rows]
+      properties:
+        earlierEstimatedShare: { type: number, description: "The same share of `earlierTotal`." }
+        earlierTotal: { type: number, description: "The cost of the whole selection in the earlier range." }
+        estimatedShare: { type: number, description: "The share of `total` whose division among the rows is estimated from the time around it. It is absent if none is. A part of an hour whose profiles have expired is always estimated." }
+        isShortRun: { type: boolean, description: "The selection is a [short run](quantities.md), so people should read its amount. A gauge never is one." }
+        leftOut: { type: array, items: { $ref: "#/components/schemas/LeftOut" }, description: "The [types](api-extensions.md#short-profile-types) that measure the same, but were not added, or only for a part of the range." }
+        marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
+        matched: { type: integer, format: int64, description: "The number of rows before `limit`. Those of only the earlier range count if the others are fewer than `limit`." }
+        measuredTotal: { type: number, description: "The measured part of `total`. It is absent if nothing is estimated." }
+        price: { $ref: "#/components/schemas/Price" }
+        profileTypes: { type: array, items: { type: string }, description: "The types that were added up." }
+        profilesFromMs: { type: integer, format: int64, description: "Only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain before this time. It is absent if the range starts later." }
+        rows: { type: array, items: { $ref: "#/components/schemas/CostRow" } }
+        seconds: { type: number, description: "The length of time over which the costs are means. A cost times this is its amount." }
+        total: { type: number, description: "The cost of the whole selection." }
+        unit: { type: string }
+    CostRow:
+      type: object
+      description: "A function, a library, a service or a value of a label."
+      required: [name, self, total]
+      properties:
+        earlier: { $ref: "#/components/schemas/RowCost", description: "The costs in the earlier range." }
+        file: { type: string, description: "The name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows." }
+        isEstimate: { type: boolean, description: "The cost includes an estimate." }
+        isKindInferred: { type: boolean, description: "The frames may have no full paths, so [the sizes and names of packages](frames.md#own-code) have decided the kind." }
+        isShortRun: { type: boolean, description: "The row is a [short run](quantities.md), so people should read its amount. A gauge never is one." }
+        kind: { enum: [runtime, standard-library, dependency, own, null], description: "The kind of a function or a library, or `null` for [unknown origin](frames.md#unknown-origin). A library has one row for each kind." }
+        library: { type: string, description: "The library of a function." }
+        name: { type: string, description: "The name is empty for frames without a known library, and for series without the label." }
+        runningSeconds: { type: number, description: "The time in which the value of a label had data, if that is less than 90 % of `seconds`. The cost while it ran is `total` times `seconds`, divided by this. It is absent for `span_name`, and if several services have the value and one has gaps." }
+        self: { type: number, description: "The cost of the stacks that end in the code of the row." }
+        total: { type: number, description: "The cost of the stacks that contain the code of the row. A stack counts once for each row." }
+    CurrentReport:
+      type: object
+      description: "The findings of the continuous evaluation."
+      required: [enabled, evaluatedAtMs, regressions]
+      properties:
+        advice: { $ref: "#/components/schemas/AdviceReport", description: "The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services." }
+        enabled: { type: boolean }
+        evaluatedAtMs: { type: [integer, "null"], format: int64, description: "The time of the last evaluation. It is `null` before the first one, and for a tenant without recent profiles or findings." }
+        notices: { type: array, items: { $ref: "#/components/schemas/TrackedRegression" }, description: "The findings that are only listed." }
+        regressions: { type: array, items: { $ref: "#/components/schemas/TrackedRegression" }, description: "Open, accepted and resolved findings, each by cost." }
+        services: { $ref: "#/components/schemas/WatchedServices" }
+    DeployMark:
+      type: object
+      description: "The start of a version, or its return after a rollback."
+      required: [service, version, versionLabel, timeMs, lastMs]
+      properties:
+        container: { type: string }
+        imageTag: { type: string, description: "The tag or version of the image, if `version` is its digest." }
+        lastMs: { type: integer, format: int64, description: "The end of the version's data that follows, within the range." }
+        previousVersion: { type: string }
+        service: { type: string }
+        timeMs: { type: integer, format: int64 }
+        version: { type: string }
+        versionLabel: { type: string }
+        workload: { type: string }
+    DeployReport:
+      type: object
+      required: [deploys, partial]
+      properties:
+        deploys: { type: array, items: { $ref: "#/components/schemas/DeployMark" }, description: "The deploys and rollbacks, by time." }
+        partial: { type: boolean, description: "Deploys may be missing, because data could not be read or the time ran out." }
+    EndpointReport:
+      type: object
+      required: [unit, profileType, seconds, compareMs, matched, omittedServices, rows]
+      properties:
+        compareMs: { type: integer, format: int64, description: "The distance to the earlier range." }
+        matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
+        omittedServices: { type: integer, format: int64, description: "The number of services beyond the 50 most expensive ones. They are not read." }
+        profileType: { type: string, description: "The type in whose unit the values of spans are." }
+        rows: { type: array, items: { $ref: "#/components/schemas/EndpointRow" }, description: "The most expensive first." }
+        seconds: { type: number, description: "The length of time over which the costs are means." }
+        unit: { type: string, description: "The unit of the costs." }
+    EndpointRow:
+      type: object
+      description: "The samples of one service that have one span name."
+      required: [service, name, cost, spans, slowest]
+      properties:
+        cost: { type: number, description: "The [cost](../using/costs.md) in `unit`." }
+        earlier: { type: number, description: "The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs now." }
+        isEstimate: { type: boolean, description: "The cost includes an estimate." }
+        isUsualBelowSample: { type: boolean, description: "Most spans have a single sample. Spans without one are unknown, so the mean is too high." }
+        name: { type: string }
+        service: { type: string }
+        slowest: { type: array, items: { $ref: "#/components/schemas/SpanRow" }, description: "The three most expensive spans." }
+        spans: { type: integer, format: int64, description: "The number of spans that have samples." }
+        usual: { type: number, description: "The mean of these spans, in the unit of `profileType`." }
+    FindingSize:
+      type: object
+      description: "The one size of a finding, which every page, command and alert repeats."
+      required: [text]
+      properties:
+        change: { type: number, description: "The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function. Missing for a leak, and for waiting that is new." }
+        text: { type: string, description: "Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`." }
+    GrowthReport:
+      type: object
+      description: "Values are those of one instance, in the unit of the profile."
+      required: [profileType, unit, processes, seconds, assumedRestarts, instances, unreadInstances, perHour, matched, rows]
+      properties:
+        assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](../using/compare.md#limits-of-growth): a fall of the level. A cache that is emptied looks the same." }
+        instances: { type: integer, format: int64, description: "The number of instances that were ranked by their totals." }
+        matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
+        notJudged: { type: string, description: "The reason why the profiler cannot see a leak, if it cannot." }
+        perHour: { type: number, description: "The growth of the mean instance, in `unit`." }
+        processes: { type: integer, format: int64, description: "The number of processes that were read. A restart begins another process. 0 means too little data." }
+        profileType: { type: string }
+        rows: { type: array, items: { $ref: "#/components/schemas/GrowthRow" }, description: "Steady rows first, and then the largest growth." }
+        seconds: { type: number, description: "The time of these processes together." }
+        unit: { type: string }
+        unreadInstances: { type: integer, format: int64, description: "The number of these instances whose stacks were not searched." }
+    GrowthRow:
+      type: object
+      description: "The stacks with the same innermost own function."
+      required: [name, perHour, processes, level, isSteady]
+      properties:
+        caller: { type: string, description: "The nearest own code in these stacks, unless the function is own code itself." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if a steady growth is confined to a few. Only the first five rows have them." }
+        isSteady: { type: boolean, description: "The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process." }
+        level: { type: number, description: "The level at the end of the latest process." }
+        name: { type: string, description: "The own function, or its call of a library that has most of its growth. The own function is then the `caller`." }
+        perHour: { type: number, description: "The growth in one process." }
+        processes: { type: integer, format: int64, description: "The number of processes that the growth is of: those that have the function, or those in which it grows steadily." }
+    InstanceCount:
+      type: object
+      required: [affected, total]
+      properties:
+        affected: { type: integer, format: int64 }
+        total: { type: integer, format: int64 }
+    LeftOut:
+      type: object
+      description: "A profile type that an answer lacks, with the services that have it."
+      required: [profileType, services]
+      properties:
+        profileType: { type: string }
+        services: { type: array, items: { type: string } }
+    LineReport:
+      type: object
+      description: "The cost of each line of a function. Unknown texts and links are omitted."
+      required: [function, unit, total, builds, omittedBuilds, hasLines, functionsOnly]
+      properties:
+        builds: { type: array, items: { $ref: "#/components/schemas/Build" }, description: "The builds by total. The list is empty if the function does not occur." }
+        function: { type: string, description: "The name from the request." }
+        functionsOnly: { type: boolean, description: "A merge [was too large](api-extensions.md#memory-limit-of-a-query) and lost its lines." }
+        hasLines: { type: boolean, description: "A listed build has line numbers." }
+        omittedBuilds: { type: integer, format: int64, description: "The number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids count as one." }
+        total: { type: integer, format: int64, description: "The value of the whole selection." }
+        unit: { type: string, description: "The unit of all values, which are sums." }
+        versionLabel: { type: string, description: "The label whose values are in `version` of the builds." }
+    Mark:
+      type: object
+      description: "A reason [why a figure is inexact](quantities.md#marks)."
+      required: [id, title, namesType, text]
+      properties:
+        id: { type: string }
+        namesType: { type: boolean, description: "The title is a better name for the figure than that of its profile type." }
+        text: { type: string }
+        title: { type: string }
+    MissingNames:
+      type: object
+      required: [unit, total, unnamedSelf, unnamedTotal, uploadsEnabled, functionsOnly, binaries, omittedBinaries]
+      properties:
+        binaries: { type: array, items: { $ref: "#/components/schemas/UnnamedBinary" }, description: "At most 100 binaries, by `self` and then by `total`." }
+        functionsOnly: { type: boolean, description: "A merge was too large, so binaries are missing from the list." }
+        omittedBinaries: { type: integer, format: int64, description: "The number of the other binaries." }
+        total: { type: integer, format: int64, description: "The value of the whole selection." }
+        unit: { type: string, description: "The unit of all values." }
+        unnamedSelf: { type: integer, format: int64, description: "The value of the stacks that end in a frame without a name." }
+        unnamedTotal: { type: integer, format: int64, description: "The value of the stacks that have a frame without a name." }
+        uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
+    OtherType:
+      type: object
+      required: [service, profileType]
+      properties:
+        profileType: { type: string }
+        service: { type: string }
+    Price:
+      type: object
+      description: "The [price](../using/costs.md#prices) of one core or one byte."
+      required: [perMonth, currency]
+      properties:
+        currency: { type: string }
+        perMonth: { type: number }
+    QueryWindow:
+      type: object
+      description: "A side of a comparison."
+      required: [query, fromMs, untilMs]
+      properties:
+        fromMs: { type: integer, format: int64 }
+        query: { type: string, description: "A profile type and a selector." }
+        untilMs: { type: integer, format: int64 }
+    Regression:
+      type: object
+      required: [id, group, kind, service, profileType, function, sinceMs, state, before, after, cost, costUnit, instances, summary, baseline, comparison, link]
+      properties:
+        after: { $ref: "#/components/schemas/ShareEstimate" }
+        allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
+        baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
+        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
+        call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
+        caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        cause: { type: string, description: "The own code and its work, such as `main.save spends it in xml.Encode`." }
+        comparison: { $ref: "#/components/schemas/QueryWindow" }
+        container: { type: string, description: "The container, if the service has several. Each is examined alone." }
+        cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
+        costUnit: { type: string, description: "`cores`, `bytes`, or a unit such as `bytes/s`." }
+        effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
+        endedMs: { type: integer, format: int64 }
+        endpoint: { type: string, description: "The span name to which the change is confined." }
+        function: { type: string }
+        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
+        growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
+        headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
+        instances: { $ref: "#/components/schemas/InstanceCount" }
+        isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression." }
+        kind: { $ref: "#/components/schemas/RegressionKind" }
+        label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
+        link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
+        previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
+        profileType: { type: string }
+        remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
+        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation], description: "The work of the runtime, if only that takes more time. The shares and the cost are then those of this work. `function` is the function that allocates more if the allocation profiles explain the work, and else the one that does it." }
+        service: { type: string }
+        sinceMs: { type: integer, format: int64 }
+        size: { $ref: "#/components/schemas/FindingSize" }
+        source: { $ref: "#/components/schemas/SourcePosition", description: "The line of own code that has most of the change." }
+        state: { $ref: "#/components/schemas/RegressionState" }
+        summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
+        topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
+        version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
+        versionLabel: { type: string, description: "The label that names the versions of the service." }
+        waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
+        workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
+    RegressionKind:
+      type: string
+      enum: [deploy, change, growth]
+      description: "`deploy`: A version needs more than the one before it. `change`: A function needs more since some time, without a deploy. `growth`: Memory in use keeps growing."
+    RegressionReport:
+      type: object
+      required: [fromMs, untilMs, regressions, services, deploys, partial]
+      properties:
+        deploys: { type: array, items: { $ref: "#/components/schemas/DeployMark" }, description: "The versions, with the first and last time of their data. A rollback is a deploy too." }
+        fromMs: { type: integer, format: int64 }
+        lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
+        lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
+        noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices." }
+        notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
+        otherTypes: { type: array, items: { $ref: "#/components/schemas/OtherType" }, description: "The measures that services send, and for which there is no search." }
+        partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
+        regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
+        services: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "One entry for each service and profile type that was to be examined." }
+        untilMs: { type: integer, format: int64 }
+    RegressionState:
+      type: string
+      enum: [open, resolved, accepted]
+      description: "`accepted`: A user has accepted the regression as the new normal."
+    RowCost:
+      type: object
+      required: [self, total]
+      properties:
+        self: { type: number, description: "The cost of the stacks that end in the code of the row." }
+        total: { type: number, description: "The cost of the stacks that contain the code of the row. A stack counts once for each row." }
+    RowKind:
+      type: string
+      enum: [slower, faster, moved, follows, noise]
+      description: "`slower`: The function is a cause: it grew beyond noise, and no other function explains that. `faster`: The function is a cause of a saving. That also needs a lower measured cost. `moved`: The function was renamed or inlined, or another caller does its work. `follows`: The function changed because of a cause. `noise`: The function changed within noise, or not at all."
+    RuntimeEffect:
+      type: object
+      required: [work, cost]
+      properties:
+        cost: { type: number }
+        work: { type: string, enum: [garbage-collection, preemption, compilation] }
+    ServiceCheck:
+      type: object
+      description: "The outcome of the search in one profile type of a service."
+      required: [service, profileType, status]
+      properties:
+        container: { type: string }
+        profileType: { type: string }
+        reason: { type: string, description: "The reason for the status. With `examined`, it is a limit of the search, if there is one." }
+        service: { type: string }
+        status: { $ref: "#/components/schemas/CheckStatus" }
+        workload: { type: string }
+    ShareEstimate:
+      type: object
+      description: "The part of a service's total that a function has with its callees, from 0 to 1."
+      required: [share, error]
+      properties:
+        error: { type: number, description: "Half the width of the 95 % confidence interval." }
+        share: { type: number }
+    SideSummary:
+      type: object
+      required: [sum, value, cost, instances, coverage]
+      properties:
+        cost: { type: number, description: "The rate or level of one instance." }
+        coverage: { type: number }
+        estimated: { type: boolean, description: "The side includes an [estimate](quantities.md#estimates)." }
+        instances: { type: number }
+        marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
+        runSeconds: { type: number, description: "The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts." }
+        sum: { type: integer, format: int64, description: "The plain sum of the samples." }
+        value: { type: number, description: "The rate or level of all instances together." }
+    SourceAnswer:
+      oneOf: [{ type: object, additionalProperties: false, required: [source], properties: { source: { $ref: "#/components/schemas/SourceText" } } }, { type: object, additionalProperties: false, required: [absent], properties: { absent: { $ref: "#/components/schemas/Absence" } } }]
+    SourceFile:
+      type: object
+      description: "The function in one file."
+      required: [external, self, total, lines]
+      properties:
+        external: { type: boolean, description: "The file is known to belong to a standard library or a dependency." }
+        file: { type: string, description: "The path in the profile." }
+        lines: { type: array, items: { $ref: "#/components/schemas/SourceLine" }, description: "The lines by number." }
+        path: { type: string, description: "The path in the repository." }
+        self: { type: integer, format: int64, description: "The value of the stacks that end here." }
+        startLine: { type: integer, format: int64 }
+        total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
+        url: { type: string }
+    SourceLine:
+      type: object
+      description: "One line of the function. With recursion, the totals of the lines add up to more than that of their function."
+      required: [line, self, total]
+      properties:
+        line: { type: integer, format: int64, description: "The number, or 0 if it is unknown." }
+        self: { type: integer, format: int64, description: "The value of the stacks that end here." }
+        total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
+        url: { type: string }
+    SourcePosition:
+      type: object
+      required: [file, line]
+      properties:
+        file: { type: string, description: "The path in the profiles." }
+        line: { type: integer, format: int64 }
+    SourceText:
+      type: object
+      required: [path, text]
+      properties:
+        commit: { type: string }
+        path: { type: string, description: "The path in the repository, or in the build for a file from debuginfod." }
+        repository: { type: string, description: "A file from debuginfod has no `repository`, `commit` and `url`. A local file has only its folder here." }
+        text: { type: string }
+        url: { type: string, description: "The page of the file. `#L` and a number select a line." }
+    SpanName:
+      type: object
+      description: "The spans of one service that have one name."
+      required: [name, spans, total]
+      properties:
+        isUsualBelowSample: { type: boolean, description: "Most spans have a single sample. Spans without one are unknown, so the mean is too high." }
+        name: { type: string }
+        service: { type: string, description: "Servers up to version 0.3 send none, and add up all services." }
+        spans: { type: integer, format: int64, description: "The number of spans that have samples." }
+        total: { type: integer, format: int64, description: "The sum of their values." }
+    SpanReport:
+      type: object
+      required: [matched, rows, names]
+      properties:
+        kind: { type: string, description: "`trace`, `span` or `profile`, if an id was given and found." }
+        matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
+        names: { type: array, items: { $ref: "#/components/schemas/SpanName" }, description: "One entry for each service and value of the label `span_name`, the largest total first. The list is empty if an id was given." }
+        rows: { type: array, items: { $ref: "#/components/schemas/SpanRow" } }
+    SpanRow:
+      type: object
+      description: "One span, one profile, or those samples of a trace that belong to no span, in one profile type."
+      required: [profileType, profileId, labels, startMs, lastMs, value]
+      properties:
+        labels: { type: object, additionalProperties: { type: string }, description: "The labels that all its samples share." }
+        lastMs: { type: integer, format: int64, description: "The start of the last profile." }
+        profileId: { type: string, description: "The first profile with such samples." }
+        profileType: { type: string }
+        spanId: { type: string }
+        startMs: { type: integer, format: int64, description: "The start of the first profile. Samples have no times of their own." }
+        traceId: { type: string }
+        value: { type: integer, format: int64, description: "The plain sum of the samples." }
+    Topic:
+      type: string
+      enum: [slower, leak, lock, waiting, allocations]
+    TrackedRegression:
+      type: object
+      description: "A finding of the continuous evaluation."
+      required: [id, group, kind, service, profileType, function, sinceMs, state, before, after, cost, costUnit, instances, summary, baseline, comparison, link, openedAtMs, confirmedAtMs]
+      properties:
+        acceptedAtMs: { type: integer, format: int64 }
+        acceptedBy: { type: string }
+        after: { $ref: "#/components/schemas/ShareEstimate" }
+        allocations: { type: number, description: "The part that `function` adds to the allocated bytes, if that explains `runtimeWork`." }
+        baseline: { $ref: "#/components/schemas/QueryWindow", description: "`baseline` and `comparison` are the two sides for `/api/v1/compare`." }
+        before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
+        call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
+        caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        cause: { type: string, description: "The own code and its work, such as `main.save spends it in xml.Encode`." }
+        comparison: { $ref: "#/components/schemas/QueryWindow" }
+        confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
+        container: { type: string, description: "The container, if the service has several. Each is examined alone." }
+        cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
+        costUnit: { type: string, description: "`cores`, `bytes`, or a unit such as `bytes/s`." }
+        effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
+        endedMs: { type: integer, format: int64 }
+        endpoint: { type: string, description: "The span name to which the change is confined." }
+        function: { type: string }
+        group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
+        growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
+        headline: { type: string, description: "The service and the size, such as `catalog needs 76 % more CPU since 1.1`." }
+        id: { type: string, description: "A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`." }
+        instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
+        instances: { $ref: "#/components/schemas/InstanceCount" }
+        isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression." }
+        kind: { $ref: "#/components/schemas/RegressionKind" }
+        label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
+        link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
+        openedAtMs: { type: integer, format: int64 }
+        previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
+        profileType: { type: string }
+        remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
+        resolvedAtMs: { type: integer, format: int64 }
+        runtimeWork: { type: string, enum: [garbage-collection, preemption, compilation], description: "The work of the runtime, if only that takes more time. The shares and the cost are then those of this work. `function` is the function that allocates more if the allocation profiles explain the work, and else the one that does it." }
+        service: { type: string }
+        sinceMs: { type: integer, format: int64 }
+        size: { $ref: "#/components/schemas/FindingSize" }
+        source: { $ref: "#/components/schemas/SourcePosition", description: "The line of own code that has most of the change." }
+        state: { $ref: "#/components/schemas/RegressionState" }
+        summary: { type: string, description: "One sentence for people, with the headline, the cause, the cost and the time." }
+        topic: { $ref: "#/components/schemas/Topic", description: "`topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding." }
+        version: { type: string, description: "The version that brought the regression. It is absent if no deploy did." }
+        versionLabel: { type: string, description: "The label that names the versions of the service." }
+        waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
+        workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
+    UnnamedBinary:
+      type: object
+      description: "The frames of one binary that have no names."
+      required: [self, total]
+      properties:
+        buildId: { type: string, description: "The build id, if it is a GNU build id." }
+        name: { type: string }
+        self: { type: integer, format: int64, description: "The value of the stacks that end here." }
+        stored: { type: string, description: "The [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses." }
+        total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
+    Waiting:
+      type: object
+      description: "The mean number of threads that wait in a function, in all affected instances together."
+      required: [before, after]
+      properties:
+        after: { type: number }
+        before: { type: number }
+    WatchedServices:
+      type: object
+      description: "The numbers of services, which tell \"no regressions\" from \"not judged yet\"."
+      required: [judged, notJudged, notJudgedNames]
+      properties:
+        judged: { type: integer, format: int64 }
+        notJudged: { type: integer, format: int64 }
+        notJudgedNames: { type: array, items: { type: string }, description: "Up to 20 of the services that are not judged." }
     # The rest of this file is generated from proto/ by tests/docs/messages.rs.
     adhocprofiles.v1.AdHocProfilesDiffRequest:
       type: object

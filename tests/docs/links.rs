@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use flamestore_tests::files;
 
+use super::openapi::FILE as OPENAPI;
 use super::{read, root};
 
 fn pages(folder: &str) -> impl Iterator<Item = PathBuf> {
@@ -35,7 +36,7 @@ fn has_heading(page: &Path, anchor: &str) -> bool {
 
 #[test]
 fn links_point_to_existing_files_and_headings() {
-    let top = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md"].map(|name| root().join(name));
+    let top = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md", OPENAPI].map(|name| root().join(name));
     let mut broken = Vec::new();
     for page in ["docs", "helm", "deploy"].into_iter().flat_map(pages).chain(top) {
         for (file, anchor) in links(&page) {

@@ -56,31 +56,49 @@ impl Description {
         )
     }
 
-    /// Checks the types in a value, and that the schema has all its fields.
-    fn check(&self, schema: &Value, value: &Value, at: &str) {
+    /// Checks the types in a value, that the schema has all its fields, and that it has the required ones.
+    fn check(&self, schema: &Value, value: &Value, at: &str) -> Result<(), String> {
         let schema = self.resolve(schema);
-        let kind = match value {
-            Value::Null => "null",
-            Value::Bool(_) => "boolean",
-            Value::Number(number) if number.is_f64() => "number",
-            Value::Number(_) => "integer",
-            Value::String(_) => "string",
-            Value::Array(_) => "array",
-            Value::Object(_) => "object",
-        };
-        if let Some(types) = schema.get("type") {
-            let allows = |name: &Value| name == kind || (name == "number" && kind == "integer");
-            assert!(allows(types) || list(types).iter().any(allows), "{at}: {value} is not {types}");
+        if let Some(choices) = schema.get("oneOf").or(schema.get("anyOf")) {
+            let faults: Vec<String> =
+                list(choices).iter().filter_map(|choice| self.check(choice, value, at).err()).collect();
+            return if faults.len() < list(choices).len() { Ok(()) } else { Err(faults.join("; ")) };
         }
-        assert!(schema.get("enum").is_none_or(|known| list(known).contains(value)), "{at}: {value} is not listed");
-        list(value).iter().for_each(|item| self.check(&schema["items"], item, at));
-        for (name, field) in value.as_object().into_iter().flatten() {
+        if let Some(types) = schema.get("type").filter(|types| !has_type(value, types)) {
+            return Err(format!("{at}: {value} is not {types}"));
+        }
+        if schema.get("enum").is_some_and(|known| !list(known).contains(value)) {
+            return Err(format!("{at}: {value} is not listed"));
+        }
+        list(value).iter().try_for_each(|item| self.check(&schema["items"], item, at))?;
+        let Some(fields) = value.as_object() else { return Ok(()) };
+        if let Some(name) = list(&schema["required"]).iter().map(text).find(|name| !fields.contains_key(name)) {
+            return Err(format!("{at}.{name} is missing"));
+        }
+        for (name, field) in fields {
             match schema["properties"].get(name).or(schema.get("additionalProperties")) {
-                Some(schema) => self.check(schema, field, &format!("{at}.{name}")),
-                None => assert!(schema.get("properties").is_none(), "{at}.{name} is not described"),
+                Some(schema) => self.check(schema, field, &format!("{at}.{name}"))?,
+                None if schema.get("properties").is_some() => return Err(format!("{at}.{name} is not described")),
+                None => {}
             }
         }
+        Ok(())
     }
+}
+
+/// `types` is the name of a type, or a list of names.
+fn has_type(value: &Value, types: &Value) -> bool {
+    let kind = match value {
+        Value::Null => "null",
+        Value::Bool(_) => "boolean",
+        Value::Number(number) if number.is_f64() => "number",
+        Value::Number(_) => "integer",
+        Value::String(_) => "string",
+        Value::Array(_) => "array",
+        Value::Object(_) => "object",
+    };
+    let allows = |name: &Value| name == kind || (name == "number" && kind == "integer");
+    allows(types) || list(types).iter().any(allows)
 }
 
 fn list(value: &Value) -> &[Value] {
@@ -130,7 +148,8 @@ fn the_examples_get_the_described_responses() {
             let kind = response.headers()["content-type"].to_str().unwrap().split(';').next().unwrap();
             let content = contents.get(kind).unwrap_or_else(|| panic!("{at}: {kind} is not described"));
             if kind == "application/json" {
-                description.check(&content["schema"], &serde_json::from_slice(response.body()).unwrap(), &at);
+                let body: Value = serde_json::from_slice(response.body()).unwrap();
+                wrong.extend(description.check(&content["schema"], &body, &at).err());
             }
         }
     }

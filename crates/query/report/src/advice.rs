@@ -1,37 +1,41 @@
-//! The response of `/api/v1/advice`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/advice`.
 
 use flamestore_model::measure::{Column, Gauge};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of services in a note.
 const MAX_NAMED: usize = 10;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct AdviceReport {
-    /// The most expensive first.
+    /// The items, the most expensive first.
     pub advice: Vec<Advice>,
-    /// The number of items before the limit.
+    /// The number of items before `limit`.
     pub matched: usize,
+    /// The start of the range that was read.
     pub from_ms: i64,
     pub until_ms: i64,
     /// The number of services with CPU time.
     pub services: usize,
-    /// The number of those for which the absence of advice means that they have no such waste.
+    /// The number of services with CPU time that are in none of the lists. For them, no advice means no such waste.
     pub judged: usize,
-    /// The services with too few profiles to tell waste from start-up work, and those without CPU time.
+    /// The services with too few profiles to tell waste from start-up work, and those that send no CPU time.
     pub not_judged: Vec<String>,
-    /// The services that may have waste, but are too large or beyond those that one request reads.
+    /// The services that have the functions of a rule, but are too large to read or beyond the 30 with the most. A
+    /// query that selects them gets their advice.
     pub skipped: Vec<String>,
-    /// The services in which much code is of unknown origin, so that the rules cannot recognise it.
+    /// The services with so much code of [unknown origin](frames.md#unknown-origin) that waste may be missed.
     #[serde(default)]
     pub with_unknown_code: Vec<String>,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Advice {
     pub service: String,
+    /// The id of the rule. `title` and `remedy` are its words.
     pub rule: String,
     pub title: String,
     /// The function that does the work.
@@ -40,23 +44,27 @@ pub struct Advice {
     pub caller: Option<String>,
     /// The number of further callers that `cost` includes. Each has too little for an item of its own.
     pub other_callers: usize,
-    /// The cores of all instances, as a mean over the range.
+    /// The cores of all instances, as a mean over the range, as in [costs](../using/costs.md).
     pub cost: f64,
-    /// The same over the time in which the service ran, as in a flame graph.
+    /// The mean of the cores over the time in which the service ran. The page of a service shows this one, like its
+    /// flame graph.
     pub cost_while_running: f64,
     /// The part of the CPU time of the service.
     pub share: f64,
+    /// The profiles are [estimates](quantities.md#estimates), or only a part of the range was read.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
     pub remedy: String,
     pub profile_type: String,
-    /// Selects the profiles of the service.
+    /// The query for the profiles of the service.
     pub query: String,
     /// The functions that its stacks contain.
     pub stacks_with: Vec<String>,
-    /// A regular expression for all functions that do the work, if `function` is only the largest.
+    /// A regular expression for the functions that do the work, if `function` is only the largest of several. `link`
+    /// has it in place of `function`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub function_pattern: Option<String>,
+    /// The page of these stacks in the UI.
     pub link: String,
 }
 

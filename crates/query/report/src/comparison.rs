@@ -1,49 +1,61 @@
-//! The response of `/api/v1/compare`. `docs/reference/openapi.yaml` describes its fields.
-//!
-//! Shares and changes are fractions: 0.2 means 20 %.
+//! The response of `/api/v1/compare`.
 
 pub(crate) mod words;
 
 use flamestore_model::QuantityKind;
 use flamestore_model::marks::{Marks, described};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+use crate::model_schemas::{Mark, variants};
+
+/// Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running
+/// instance, so the number of pods, the length of the ranges and missing data do not change it.
+/// [Idle time](quantities.md#instances-and-gaps) counts as zero.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "ComparisonReport")]
 pub struct Report {
     pub profile_type: String,
     pub unit: String,
+    /// `rate` is the unit per second, and `level` is a gauge.
+    #[schemars(schema_with = "variants::<QuantityKind>")]
     pub quantity: QuantityKind,
     pub left: SideSummary,
     pub right: SideSummary,
-    /// The relative change of the cost of an instance. `None` if a side is empty.
+    /// The relative change of the cost. It is `null` if a side is empty.
     pub change: Option<f64>,
-    /// The relative change of all instances together, or of the amount of a run. `None` if the sides ran at the same time.
+    /// The relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is
+    /// empty.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub total_change: Option<f64>,
     /// A `change` up to this size is noise.
     pub noise: f64,
-    /// The relative change that all functions share. 0 if it is within noise, or if most of the work did not move together.
+    /// The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of
+    /// the work did not move together.
     pub common: f64,
-    /// Whether the sides ran at the same time.
+    /// The sides share at least half of the shorter one's time, as a canary does.
     pub concurrent: bool,
     pub verdict: Conclusion,
     pub warnings: Vec<Warning>,
     /// The number of functions on both sides.
     pub functions: usize,
-    /// The number of rows before the limit.
+    /// The number of rows before `limit`.
     pub matched: usize,
+    /// The functions by kind: `slower` and `faster`, `moved`, `follows`, `noise`. Causes and moved functions are sorted
+    /// by the size of `change`. Of those that follow, functions that could also be the cause come first, and the others
+    /// by the change that it brings. Noise starts with near misses, and goes on by the size of `change`.
     pub rows: Vec<Row>,
-    /// `None` if a side is empty, and from servers up to version 0.3.
+    /// The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakdown: Option<Breakdown>,
-    /// Whether the right side of the request became the baseline, which is `left` here.
+    /// The right side of the request became the baseline, which is `left` here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swapped: bool,
 }
 
 /// The measured costs of one instance on both sides.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CostChange {
     pub before: f64,
     pub after: f64,
@@ -56,21 +68,27 @@ impl CostChange {
     }
 }
 
-/// Divides all stacks among the causes and the rest, so that their costs add up to `whole`.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// A division of all stacks among the causes and the rest. The parts add up to `whole` in `before`, `after` and
+/// `difference`. The difference of a cause includes its part of a change of load. With less load, a `slower` function
+/// can therefore have a negative difference.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Breakdown {
+    /// All stacks.
     pub whole: CostChange,
+    /// The first `limit` causes. `search` and `functions` do not apply.
     pub causes: Vec<CauseCost>,
-    /// The causes beyond the limit of the rows.
+    /// The further causes together, if there are any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub other_causes: Option<CostChange>,
+    /// All other stacks.
     pub rest: CostChange,
-    /// Whether most of the work moved together. The change of `rest` is then one of load.
+    /// `common` is not 0, so the difference of `rest` is one of load, or of the speed of the machine.
     pub is_load: bool,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// The stacks that a cause explains. `before` includes the work that it has replaced.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CauseCost {
     pub name: String,
     pub kind: RowKind,
@@ -78,9 +96,10 @@ pub struct CauseCost {
     pub costs: CostChange,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SideSummary {
+    /// The plain sum of the samples.
     pub sum: i64,
     /// The rate or level of all instances together.
     pub value: f64,
@@ -88,17 +107,19 @@ pub struct SideSummary {
     pub cost: f64,
     pub instances: f64,
     pub coverage: f64,
-    /// Set if the sides are runs that end. A cost times this is its amount in the run.
+    /// The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount.
+    /// `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run_seconds: Option<f64>,
-    /// Some of its profiles stand for more than they have measured.
+    /// The side includes an [estimate](quantities.md#estimates).
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub estimated: bool,
     #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
+    #[schemars(with = "Vec<Mark>")]
     pub marks: Marks,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Conclusion {
     Unchanged,
@@ -110,32 +131,37 @@ pub enum Conclusion {
     NoData,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
+#[schemars(rename = "ComparisonWarning")]
 pub enum Warning {
+    /// The coverage of the left side is below 90 %.
     LeftIncomplete,
+    /// The coverage of the right side is below 90 %.
     RightIncomplete,
-    /// The sides were not profiled equally long, so their sums cannot be compared.
+    /// The profiled times differ by more than 5 %, so sums mislead.
     UnequalSides,
-    /// Some frames did not fit into memory and count as their callers.
+    /// Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
     Truncated,
-    /// The runtime of the right side compiles more, which is not counted as a cause.
+    /// The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
     WarmingUp,
     /// A warning of a later version.
     #[serde(other)]
     Unknown,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RowKind {
-    /// The function explains a growth.
+    /// The function is a cause: it grew beyond noise, and no other function explains that.
     Slower,
+    /// The function is a cause of a saving. That also needs a lower measured cost.
     Faster,
-    /// The function was renamed or inlined, or its work is done elsewhere.
+    /// The function was renamed or inlined, or another caller does its work.
     Moved,
-    /// The function changed because of another one.
+    /// The function changed because of a cause.
     Follows,
+    /// The function changed within noise, or not at all.
     Noise,
 }
 
@@ -145,43 +171,53 @@ impl RowKind {
     }
 }
 
-/// One function.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with
+/// callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
+#[schemars(rename = "ComparisonRow")]
 pub struct Row {
     pub name: String,
     pub kind: RowKind,
-    /// The other name or place of a moved function, or the cause that a function follows.
+    /// The old name of a renamed cause, the other name or place of a moved function, or the cause that a function
+    /// follows.
     pub related: Option<String>,
-    /// The own function that calls a cause, unless that is own code itself.
+    /// The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
-    /// The function of a library that the own function calls.
+    /// The function of a library that the own function of a cause calls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<String>,
-    /// The endpoint and the instances to which the first cause is confined.
+    /// The span name to which the growth of the first row is confined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
+    /// The instances to which the growth of the first row is confined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
-    /// The change with callees beyond the common change, relative to the whole baseline. For a cause, it is the part
-    /// that the function explains.
+    /// The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2
+    /// makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains.
+    /// `--fail-if` uses it.
     pub change: f64,
     /// A `change` up to this size is noise.
     pub noise: f64,
-    /// The stacks that a cause explains, and all stacks of other functions. `None` from servers up to version 0.3.
     #[serde(flatten)]
     pub costs: Option<CostChange>,
+    /// The stacks that contain the function. Recursion counts once.
     pub total: Amounts,
+    /// The stacks that end in the function.
     #[serde(rename = "self")]
     pub own: Amounts,
-    /// For a level that is `slower` in the same instances at a later time: the growth of its cost with callees.
+    /// The `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a
+    /// later time.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth_per_hour: Option<f64>,
-    /// Some of the callers and callees that changed alike.
+    /// Up to 20 of the callers and callees that changed by the same amount and have no row.
     pub folded: Vec<String>,
+    /// The number of all such callers and callees.
     pub folded_count: usize,
+    /// The five callers with the largest changes.
     pub callers: Vec<Call>,
+    /// The five callees with the largest changes.
     pub callees: Vec<Call>,
 }
 
@@ -192,7 +228,7 @@ impl Row {
 }
 
 /// The stacks in which the function of a row has a certain caller or callee.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Call {
     pub name: String,
     pub change: f64,
@@ -200,13 +236,13 @@ pub struct Call {
     pub right: Amount,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Amounts {
     pub left: Amount,
     pub right: Amount,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Amount {
     pub sum: i64,
     /// The rate or level of one instance.

@@ -1,87 +1,103 @@
-//! The response of `/api/v1/costs`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/costs`.
 
 use flamestore_model::frame::CodeKind;
 use flamestore_model::marks::{Marks, described};
 use flamestore_model::measure::{Gauge, Measure, number};
 use flamestore_model::short_types::UncountedServices;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::model_schemas::{LeftOut, Mark};
 use crate::regressions::BYTES;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CostReport {
     pub unit: String,
     /// The cost of the whole selection.
     pub total: f64,
-    /// The part of `total` that was measured, if some of it is an estimate.
+    /// The measured part of `total`. It is absent if nothing is estimated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measured_total: Option<f64>,
     #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
+    #[schemars(with = "Vec<Mark>")]
     pub marks: Marks,
     /// The length of time over which the costs are means. A cost times this is its amount.
     #[serde(default)]
     pub seconds: f64,
-    /// The data is so short for the range that people should read amounts.
+    /// The selection is a [short run](quantities.md), so people should read its amount. A gauge never is one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_short_run: bool,
+    /// The cost of the whole selection in the earlier range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_total: Option<f64>,
-    /// Only summaries remain before this time, in Unix milliseconds. Absent if the range starts later.
+    /// Only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain before this time. It is
+    /// absent if the range starts later.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub profiles_from_ms: Option<i64>,
-    /// The share of `total` whose division among the rows is estimated from the time around it.
+    /// The share of `total` whose division among the rows is estimated from the time around it. It is absent if none
+    /// is. A part of an hour whose profiles have expired is always estimated.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub estimated_share: Option<f64>,
+    /// The same share of `earlierTotal`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier_estimated_share: Option<f64>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub price: Option<Price>,
     /// The types that were added up.
     pub profile_types: Vec<String>,
-    /// Types that measure the same, but cannot be added.
+    /// The [types](api-extensions.md#short-profile-types) that measure the same, but were not added, or only for a part
+    /// of the range.
+    #[schemars(with = "Vec<LeftOut>")]
     pub left_out: Vec<UncountedServices>,
-    /// The number of rows before the limit.
+    /// The number of rows before `limit`. Those of only the earlier range count if the others are fewer than `limit`.
     pub matched: usize,
     pub rows: Vec<CostRow>,
 }
 
-/// The price of one core or one byte.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// The [price](../using/costs.md#prices) of one core or one byte.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Price {
     pub per_month: f64,
     pub currency: String,
 }
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+/// A function, a library, a service or a value of a label.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CostRow {
-    /// Empty for frames without a known library, and for series without the label.
+    /// The name is empty for frames without a known library, and for series without the label.
     pub name: String,
     /// The library of a function.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library: Option<String>,
-    /// The file of a function whose name does not tell it from its namesakes.
+    /// The name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
-    /// The kind of a function or a library.
+    /// The kind of a function or a library, or `null` for [unknown origin](frames.md#unknown-origin). A library has one
+    /// row for each kind.
     #[serde(default, skip_serializing_if = "Option::is_none", with = "unknown_as_null")]
+    #[schemars(schema_with = "unknown_as_null::schema")]
     pub kind: Option<CodeKind>,
-    /// The frames may have no full paths, so the sizes and the names of the packages have decided the kind.
+    /// The frames may have no full paths, so [the sizes and names of packages](frames.md#own-code) have decided the
+    /// kind.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_kind_inferred: bool,
     #[serde(flatten)]
     pub cost: RowCost,
+    /// The costs in the earlier range.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<RowCost>,
-    /// Some of its profiles stand for more than they have measured.
+    /// The cost includes an estimate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
-    /// All its data is one short run.
+    /// The row is a [short run](quantities.md), so people should read its amount. A gauge never is one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_short_run: bool,
-    /// The time in which the value of a label had data, if that is only a part of the time of the report.
+    /// The time in which the value of a label had data, if that is less than 90 % of `seconds`. The cost while it ran
+    /// is `total` times `seconds`, divided by this. It is absent for `span_name`, and if several services have the
+    /// value and one has gaps.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub running_seconds: Option<f64>,
 }
@@ -89,7 +105,15 @@ pub struct CostRow {
 /// Programs of version 0.4 accept `null` as a kind, but no new word.
 mod unknown_as_null {
     use flamestore_model::frame::CodeKind;
+    use schemars::{Schema, SchemaGenerator, json_schema};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+    use crate::model_schemas::variant_names;
+
+    pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
+        let names = variant_names::<CodeKind>().iter().map(|name| (*name != "unknown").then_some(name));
+        json_schema!({ "enum": Vec::from_iter(names) })
+    }
 
     pub(super) fn serialize<S: Serializer>(kind: &Option<CodeKind>, serializer: S) -> Result<S::Ok, S::Error> {
         kind.filter(|kind| *kind != CodeKind::Unknown).serialize(serializer)
@@ -113,10 +137,12 @@ impl CostRow {
     }
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RowCost {
+    /// The cost of the stacks that end in the code of the row.
     #[serde(rename = "self")]
     pub own: f64,
+    /// The cost of the stacks that contain the code of the row. A stack counts once for each row.
     pub total: f64,
 }
 

@@ -1,35 +1,45 @@
 //! The responses of `/api/v1/regressions/current` and `/api/v1/regressions/accept`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::advice::AdviceReport;
 use crate::regressions::Regression;
 
-#[derive(Debug, Clone, PartialEq, Serialize)]
+/// The findings of the continuous evaluation.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct CurrentReport {
     pub enabled: bool,
+    /// The time of the last evaluation. It is `null` before the first one, and for a tenant without recent profiles or
+    /// findings.
     pub evaluated_at_ms: Option<i64>,
+    /// Open, accepted and resolved findings, each by cost.
     pub regressions: Vec<TrackedRegression>,
+    /// The findings that are only listed.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notices: Vec<TrackedRegression>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub services: Option<WatchedServices>,
+    /// The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advice: Option<AdviceReport>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 pub struct AcceptanceReport {
+    /// The selected findings.
     pub regressions: Vec<TrackedRegression>,
 }
 
-#[derive(Debug, Clone, PartialEq, Serialize)]
+/// A finding of the continuous evaluation.
+#[derive(Debug, Clone, PartialEq, Serialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct TrackedRegression {
     #[serde(flatten)]
     pub regression: Regression,
     pub opened_at_ms: i64,
+    /// The last time at which profiles showed the regression.
     pub confirmed_at_ms: i64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub resolved_at_ms: Option<i64>,
@@ -39,11 +49,12 @@ pub struct TrackedRegression {
     pub accepted_by: Option<String>,
 }
 
-/// Tells "no regressions" from "not judged yet".
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+/// The numbers of services, which tell "no regressions" from "not judged yet".
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct WatchedServices {
     pub judged: usize,
     pub not_judged: usize,
+    /// Up to 20 of the services that are not judged.
     pub not_judged_names: Vec<String>,
 }

@@ -1,51 +1,58 @@
-//! The response of `/api/v1/endpoints`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/endpoints`.
 
 use flamestore_model::ProfileType;
 use flamestore_model::meaning::Meaning;
 use flamestore_model::meaning::table::{CPU_TIME, WALL_TIME};
 use flamestore_model::measure::{Column, Gauge, Measure};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::spans::{BELOW_SAMPLE, SpanRow};
 use crate::wording::gauge_of;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EndpointReport {
     /// The unit of the costs.
     pub unit: String,
-    /// Its unit is that of the values of spans.
+    /// The type in whose unit the values of spans are.
     pub profile_type: String,
     /// The length of time over which the costs are means.
     pub seconds: f64,
     /// The distance to the earlier range.
     pub compare_ms: i64,
-    /// The number of rows before the limit.
+    /// The number of rows before `limit`.
     pub matched: usize,
-    /// The number of cheaper services that were not read.
+    /// The number of services beyond the 50 most expensive ones. They are not read.
     pub omitted_services: usize,
     /// The most expensive first.
     pub rows: Vec<EndpointRow>,
 }
 
 /// The samples of one service that have one span name.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct EndpointRow {
     pub service: String,
     pub name: String,
+    /// The [cost](../using/costs.md) in `unit`.
     pub cost: f64,
-    /// `None` if the service has no data in the earlier range.
+    /// The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs
+    /// now.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub earlier: Option<f64>,
+    /// The cost includes an estimate.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_estimate: bool,
-    /// The number of spans that have samples, and their mean.
+    /// The number of spans that have samples.
     pub spans: usize,
+    /// The mean of these spans, in the unit of `profileType`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub usual: Option<f64>,
+    /// Most spans have a single sample. Spans without one are unknown, so the mean is too high.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_usual_below_sample: bool,
+    /// The three most expensive spans.
     pub slowest: Vec<SpanRow>,
 }
 

@@ -1,49 +1,57 @@
-//! The response of `/api/v1/growth`, and its wording. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/growth`, and its wording.
 
 use flamestore_model::measure::Measure;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// Values are those of one instance, in the unit of the profile.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GrowthReport {
     pub profile_type: String,
     pub unit: String,
-    /// The number of processes that were read, and their time together. A restart begins another process.
+    /// The number of processes that were read. A restart begins another process. 0 means too little data.
     pub processes: usize,
+    /// The time of these processes together.
     pub seconds: f64,
-    /// The number of these processes that start with a fall of the level. A cache that is emptied looks the same.
+    /// The number of processes that start with [an assumed restart](../using/compare.md#limits-of-growth): a fall of
+    /// the level. A cache that is emptied looks the same.
     pub assumed_restarts: usize,
-    /// The number of instances that were ranked by their totals, and that of those whose stacks were not read.
+    /// The number of instances that were ranked by their totals.
     #[serde(default)]
     pub instances: usize,
+    /// The number of these instances whose stacks were not searched.
     pub unread_instances: usize,
-    /// Set if the profiler cannot see a leak. It says why.
+    /// The reason why the profiler cannot see a leak, if it cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_judged: Option<String>,
+    /// The growth of the mean instance, in `unit`.
     pub per_hour: f64,
-    /// The number of rows before the limit.
+    /// The number of rows before `limit`.
     pub matched: usize,
     /// Steady rows first, and then the largest growth.
     pub rows: Vec<GrowthRow>,
 }
 
-/// The stacks with the same innermost own function. It is the `caller` if one of its library calls has most of them.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// The stacks with the same innermost own function.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct GrowthRow {
+    /// The own function, or its call of a library that has most of its growth. The own function is then the `caller`.
     pub name: String,
     /// The nearest own code in these stacks, unless the function is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// The growth in one process.
     pub per_hour: f64,
-    /// The number of processes that `per_hour` is of: those that have it, or those in which it grows steadily.
+    /// The number of processes that the growth is of: those that have the function, or those in which it grows
+    /// steadily.
     pub processes: usize,
     /// The level at the end of the latest process.
     pub level: f64,
-    /// Whether it grows throughout, and beyond its scatter.
+    /// The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process.
     pub is_steady: bool,
-    /// Empty unless a steady growth is confined to a few instances.
+    /// The instances, if a steady growth is confined to a few. Only the first five rows have them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
 }

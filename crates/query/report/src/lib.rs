@@ -1,5 +1,8 @@
-//! The results of comparisons, of searches for regressions and waste, and of queries for costs and spans, and their wording.
-//! The API, MCP and flamectl share them.
+//! The responses of our own routes, and their wording. The API, MCP and flamectl share them.
+//!
+//! The test `schemas` generates the schemas in `docs/reference/openapi.yaml` and the types of the web UI from these types.
+//! The comments of types and fields are therefore the reference of the API: they use the names in JSON, and their links are
+//! relative to `docs/reference`.
 
 pub mod advice;
 pub mod commits;
@@ -10,6 +13,7 @@ pub mod endpoints;
 pub mod growth;
 pub mod lines;
 pub mod missing_names;
+mod model_schemas;
 pub mod regressions;
 pub mod source;
 pub mod spans;

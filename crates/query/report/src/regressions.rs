@@ -1,4 +1,4 @@
-//! The response of `/api/v1/regressions`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/regressions`.
 
 mod words;
 
@@ -7,32 +7,39 @@ use std::cmp::Ordering;
 use flamestore_model::ProfileType;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::meaning::table::{BLOCK_TIME, MUTEX_TIME};
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+use crate::model_schemas::variants;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct RegressionReport {
     pub from_ms: i64,
     pub until_ms: i64,
+    /// The findings, the most expensive first. Costs in cores come before costs in bytes.
     pub regressions: Vec<Regression>,
     /// One entry for each service and profile type that was to be examined.
     pub services: Vec<ServiceCheck>,
-    /// The entries about locks, if they are [set apart](RegressionReport::set_locks_apart).
+    /// The findings about locks. They are in `regressions` instead if no other type was examined.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_regressions: Vec<Regression>,
+    /// The entries of `services` for `lockRegressions`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub lock_services: Vec<ServiceCheck>,
-    /// See [`Regression::is_notice`].
+    /// The findings that are only listed: those about further measures, and young, short or gradual changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notices: Vec<Regression>,
-    /// The profile types that can only have notices.
+    /// The entries of `services` for the further measures, which can only have notices.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notice_services: Vec<ServiceCheck>,
     /// The measures that services send, and for which there is no search.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub other_types: Vec<OtherType>,
+    /// The versions, with the first and last time of their data. A rollback is a deploy too.
     pub deploys: Vec<DeployMark>,
-    /// Whether regressions may be missing because data could not be read, or because the time ran out.
+    /// Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
+    /// `noticeServices` does not count.
     pub partial: bool,
 }
 
@@ -127,23 +134,25 @@ pub const CORES: &str = "cores";
 /// The unit of a cost in memory.
 pub const BYTES: &str = "bytes";
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Regression {
-    /// Depends only on the service, the container, the workload, the profile type, the function and the version.
+    /// A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`.
     pub id: String,
-    /// The same for all causes of one deploy, and for the changes of a service without one.
+    /// A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
+    /// the changes of a service without one.
     #[serde(default)]
     pub group: String,
     pub kind: RegressionKind,
-    /// A notice is listed, but alerts or fails a gate only on request. It is about another measure than CPU time, memory in use
-    /// and locks, or it is too young, too short or too gradual for a regression.
+    /// The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
+    /// than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_notice: bool,
     pub service: String,
-    /// Set if the service has several containers, each of which is examined alone.
+    /// The container, if the service has several. Each is examined alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub container: Option<String>,
+    /// The label `workload`, without endings such as `-canary`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workload: Option<String>,
     pub profile_type: String,
@@ -151,18 +160,23 @@ pub struct Regression {
     /// The nearest own code that calls the function, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
-    /// Set if the shares and the cost are those of work of the runtime. `function` causes it, or else does it.
+    /// The work of the runtime, if only that takes more time. The shares and the cost are then those of this work.
+    /// `function` is the function that allocates more if the allocation profiles explain the work, and else the one
+    /// that does it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "variants::<RuntimeWork>")]
     pub runtime_work: Option<RuntimeWork>,
-    /// The part that `function` adds to the allocated bytes, if that explains `runtime_work`.
+    /// The part that `function` adds to the allocated bytes, if that explains `runtimeWork`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub allocations: Option<f64>,
-    /// Work of the runtime that grew with it. `cost` does not include it.
+    /// Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include
+    /// it.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub effects: Vec<RuntimeEffect>,
-    /// The version that brought the regression. `None` if no deploy did.
+    /// The version that brought the regression. It is absent if no deploy did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<String>,
+    /// The version before it, if a deploy brought the regression.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
     /// The label that names the versions of the service.
@@ -172,37 +186,39 @@ pub struct Regression {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub ended_ms: Option<i64>,
     pub state: RegressionState,
+    /// The share in the baseline. It includes the work that the function has replaced.
     pub before: ShareEstimate,
     pub after: ShareEstimate,
-    /// The increase in all affected instances together.
+    /// The increase of this cause alone, in all affected instances together.
     pub cost: f64,
+    /// `cores`, `bytes`, or a unit such as `bytes/s`.
     pub cost_unit: String,
-    /// The growth in one instance, in `cost_unit`.
+    /// The growth of memory in one instance, in `costUnit`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub growth_per_hour: Option<f64>,
-    /// Set for waiting, whose shares say little. It is in `cost_unit`.
+    /// The waiting in `costUnit`, for a finding about waiting, whose shares say little.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
     /// The function of a library that the own code calls, if it has most of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<String>,
-    /// Set if the change is confined to one endpoint.
+    /// The span name to which the change is confined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,
     pub instances: InstanceCount,
-    /// Empty unless it is confined to a few instances.
+    /// The instances, if the change is confined to a few.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
-    /// Set if the change is confined to one value of another label, such as a tenant.
+    /// The value of another label, such as a tenant, to which the change is confined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<ConfiningLabel>,
     /// The line of own code that has most of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<SourcePosition>,
-    /// The change took days, so `since_ms` is only the end of its baseline.
+    /// The change took days, so `sinceMs` is only the end of its baseline.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_gradual: bool,
-    /// This and the next three are missing if a version up to 0.5 has made the finding.
+    /// `topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub topic: Option<Topic>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -215,15 +231,17 @@ pub struct Regression {
     pub cause: Option<String>,
     /// One sentence for people, with the headline, the cause, the cost and the time.
     pub summary: String,
-    /// The advice for well-known waste, if that has most of the change.
+    /// The remedy of a rule of advice, if its work has most of the change.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub remedy: Option<String>,
+    /// `baseline` and `comparison` are the two sides for `/api/v1/compare`.
     pub baseline: QueryWindow,
     pub comparison: QueryWindow,
+    /// The page in the UI: a path, or a URL that starts with `api.external-url`.
     pub link: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Topic {
     Slower,
@@ -234,7 +252,8 @@ pub enum Topic {
 }
 
 /// The one size of a finding, which every page, command and alert repeats.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "FindingSize")]
 pub struct Size {
     /// Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`.
     pub text: String,
@@ -244,34 +263,35 @@ pub struct Size {
     pub change: Option<f64>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct ConfiningLabel {
     pub name: String,
     pub value: String,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct SourcePosition {
     /// The path in the profiles.
     pub file: String,
     pub line: i64,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct OtherType {
     pub service: String,
     pub profile_type: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RuntimeEffect {
+    #[schemars(schema_with = "variants::<RuntimeWork>")]
     pub work: RuntimeWork,
     pub cost: f64,
 }
 
-/// The waiting of a function in a second, in all affected instances together.
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
+/// The mean number of threads that wait in a function, in all affected instances together.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Waiting {
     pub before: f64,
     pub after: f64,
@@ -320,7 +340,7 @@ impl Regression {
     }
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RegressionKind {
     /// A version needs more than the one before it.
@@ -332,7 +352,7 @@ pub enum RegressionKind {
     Growth,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum RegressionState {
     #[default]
@@ -343,21 +363,21 @@ pub enum RegressionState {
 }
 
 /// The part of a service's total that a function has with its callees, from 0 to 1.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct ShareEstimate {
     pub share: f64,
     /// Half the width of the 95 % confidence interval.
     pub error: f64,
 }
 
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct InstanceCount {
     pub affected: u32,
     pub total: u32,
 }
 
 /// A side of a comparison.
-#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct QueryWindow {
     /// A profile type and a selector.
@@ -367,7 +387,7 @@ pub struct QueryWindow {
 }
 
 /// The outcome of the search in one profile type of a service.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct ServiceCheck {
     pub service: String,
@@ -377,7 +397,7 @@ pub struct ServiceCheck {
     pub workload: Option<String>,
     pub profile_type: String,
     pub status: CheckStatus,
-    /// Explains the status. With `Examined`, it is a limit of the search, if there is one.
+    /// The reason for the status. With `examined`, it is a limit of the search, if there is one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub reason: Option<String>,
 }
@@ -393,7 +413,7 @@ impl ServiceCheck {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum CheckStatus {
     Examined,
@@ -405,14 +425,16 @@ pub enum CheckStatus {
     Skipped,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, JsonSchema)]
 pub struct DeployReport {
+    /// The deploys and rollbacks, by time.
     pub deploys: Vec<DeployMark>,
+    /// Deploys may be missing, because data could not be read or the time ran out.
     pub partial: bool,
 }
 
 /// The start of a version, or its return after a rollback.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct DeployMark {
     pub service: String,
@@ -424,7 +446,7 @@ pub struct DeployMark {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub previous_version: Option<String>,
     pub version_label: String,
-    /// Set if the versions are the digests of images with this tag.
+    /// The tag or version of the image, if `version` is its digest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub image_tag: Option<String>,
     pub time_ms: i64,

@@ -1,20 +1,21 @@
 //! The response of `/api/v1/source`.
 
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub enum SourceAnswer {
     Source(SourceText),
     Absent(Absence),
 }
 
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SourceText {
     /// The path in the repository, or in the build for a file from debuginfod.
     pub path: String,
-    /// This and the next two are `None` for a file from debuginfod.
+    /// A file from debuginfod has no `repository`, `commit` and `url`. A local file has only its folder here.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub repository: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -42,13 +43,13 @@ pub fn short(commit: &str) -> &str {
 }
 
 /// The reason why there is no text.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 pub struct Absence {
     pub reason: AbsenceReason,
     pub message: String,
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum AbsenceReason {
     /// The tenant may read no source at all.
@@ -70,7 +71,7 @@ pub enum AbsenceReason {
     /// The host refuses the token, or does not show the repository to it.
     Denied,
     RateLimited,
-    /// Also stands for the reasons of later versions.
+    /// The host cannot be asked. Readers also take the reasons of later versions for this one.
     #[serde(other)]
     Unavailable,
 }

@@ -1,4 +1,4 @@
-//! The response of `/api/v1/spans`. `docs/reference/openapi.yaml` describes its fields.
+//! The response of `/api/v1/spans`.
 
 use std::collections::BTreeMap;
 
@@ -6,25 +6,27 @@ use flamestore_model::ProfileType;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Column, Gauge, Measure};
 use flamestore_model::time_text::rfc3339;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 /// The label in which SDKs send the name of a span.
 pub use flamestore_model::labels::names::SPAN_NAME;
 
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct SpanReport {
     /// `trace`, `span` or `profile`, if an id was given and found.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<String>,
-    /// The number of rows before the limit.
+    /// The number of rows before `limit`.
     pub matched: usize,
     pub rows: Vec<SpanRow>,
-    /// The largest total first. Empty if an id was given.
+    /// One entry for each service and value of the label `span_name`, the largest total first. The list is empty if an
+    /// id was given.
     pub names: Vec<SpanName>,
 }
 
-/// The samples of one span, or of one profile, in one profile type.
-#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+/// One span, one profile, or those samples of a trace that belong to no span, in one profile type.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SpanRow {
     pub profile_type: String,
@@ -34,25 +36,29 @@ pub struct SpanRow {
     pub trace_id: Option<String>,
     /// The first profile with such samples.
     pub profile_id: String,
-    /// The labels in which all its series agree.
+    /// The labels that all its samples share.
     pub labels: BTreeMap<String, String>,
-    /// The starts of the first and the last profile.
+    /// The start of the first profile. Samples have no times of their own.
     pub start_ms: i64,
+    /// The start of the last profile.
     pub last_ms: i64,
+    /// The plain sum of the samples.
     pub value: i64,
 }
 
 /// The spans of one service that have one name.
-#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct SpanName {
     pub name: String,
     /// Servers up to version 0.3 send none, and add up all services.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub service: Option<String>,
+    /// The number of spans that have samples.
     pub spans: usize,
+    /// The sum of their values.
     pub total: i64,
-    /// Most of them have a single sample. Spans without one are unknown, so their mean is too high.
+    /// Most spans have a single sample. Spans without one are unknown, so the mean is too high.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_usual_below_sample: bool,
 }

@@ -1,0 +1,981 @@
+// This file is generated from the types of crates/query/report by its test `schemas`.
+// The links in its comments are relative to docs/reference.
+
+/** The reason why there is no text. */
+export interface Absence {
+  message: string;
+  reason: AbsenceReason;
+}
+
+/**
+ * `off`: The tenant may read no source at all.
+ * `no-label`: A label that names the repository or the revision is missing.
+ * `unknown-revision`: The revision is no commit or tag of the repository.
+ * `external`: The file belongs to a standard library or a dependency.
+ * `mismatch`: The file does not have the profiled function or line, or is of another version.
+ * `denied`: The host refuses the token, or does not show the repository to it.
+ * `unavailable`: The host cannot be asked. Readers also take the reasons of later versions for this one.
+ */
+export type AbsenceReason = 'not-listed' | 'invalid-path' | 'not-found' | 'ambiguous' | 'too-large' | 'binary' | 'rate-limited' | 'off' | 'no-label' | 'unknown-revision' | 'external' | 'mismatch' | 'denied' | 'unavailable';
+
+export interface AcceptanceReport {
+  /** The selected findings. */
+  regressions: TrackedRegression[];
+}
+
+export interface Advice {
+  /** The nearest own code that calls it. For garbage collection, the own code that allocates most. */
+  caller: string | null;
+  /** The cores of all instances, as a mean over the range, as in [costs](../using/costs.md). */
+  cost: number;
+  /**
+   * The mean of the cores over the time in which the service ran. The page of a service shows this one, like its
+   * flame graph.
+   */
+  costWhileRunning: number;
+  /** The function that does the work. */
+  function: string;
+  /**
+   * A regular expression for the functions that do the work, if `function` is only the largest of several. `link`
+   * has it in place of `function`.
+   */
+  functionPattern?: string;
+  /** The profiles are [estimates](quantities.md#estimates), or only a part of the range was read. */
+  isEstimate?: boolean;
+  /** The page of these stacks in the UI. */
+  link: string;
+  /** The number of further callers that `cost` includes. Each has too little for an item of its own. */
+  otherCallers: number;
+  profileType: string;
+  /** The query for the profiles of the service. */
+  query: string;
+  remedy: string;
+  /** The id of the rule. `title` and `remedy` are its words. */
+  rule: string;
+  service: string;
+  /** The part of the CPU time of the service. */
+  share: number;
+  /** The functions that its stacks contain. */
+  stacksWith: string[];
+  title: string;
+}
+
+export interface AdviceReport {
+  /** The items, the most expensive first. */
+  advice: Advice[];
+  /** The start of the range that was read. */
+  fromMs: number;
+  /** The number of services with CPU time that are in none of the lists. For them, no advice means no such waste. */
+  judged: number;
+  /** The number of items before `limit`. */
+  matched: number;
+  /** The services with too few profiles to tell waste from start-up work, and those that send no CPU time. */
+  notJudged: string[];
+  /** The number of services with CPU time. */
+  services: number;
+  /**
+   * The services that have the functions of a rule, but are too large to read or beyond the 30 with the most. A
+   * query that selects them gets their advice.
+   */
+  skipped: string[];
+  untilMs: number;
+  /** The services with so much code of [unknown origin](frames.md#unknown-origin) that waste may be missed. */
+  withUnknownCode: string[];
+}
+
+export interface Amount {
+  /** The rate or level of one instance. */
+  cost: number;
+  share: number;
+  sum: number;
+}
+
+export interface Amounts {
+  left: Amount;
+  right: Amount;
+}
+
+/**
+ * A division of all stacks among the causes and the rest. The parts add up to `whole` in `before`, `after` and
+ * `difference`. The difference of a cause includes its part of a change of load. With less load, a `slower` function
+ * can therefore have a negative difference.
+ */
+export interface Breakdown {
+  /** The first `limit` causes. `search` and `functions` do not apply. */
+  causes: CauseCost[];
+  /** `common` is not 0, so the difference of `rest` is one of load, or of the speed of the machine. */
+  isLoad: boolean;
+  /** The further causes together, if there are any. */
+  otherCauses?: CostChange;
+  /** All other stacks. */
+  rest: CostChange;
+  /** All stacks. */
+  whole: CostChange;
+}
+
+/** The function in one build of a service. */
+export interface Build {
+  /** The list has one build id, or none. */
+  buildIds: string[];
+  /** The files by total. */
+  files: SourceFile[];
+  gitRef?: string;
+  omittedLines: number;
+  /** The repository as `host/owner/name`. */
+  repository?: string;
+  rootPath?: string;
+  /** The value of the stacks that end here. */
+  self: number;
+  service?: string;
+  /** The value of the stacks that pass through here. A stack counts once. */
+  total: number;
+  version?: string;
+}
+
+/** The stacks in which the function of a row has a certain caller or callee. */
+export interface Call {
+  change: number;
+  left: Amount;
+  name: string;
+  right: Amount;
+}
+
+/** The stacks that a cause explains. `before` includes the work that it has replaced. */
+export interface CauseCost {
+  after: number;
+  before: number;
+  difference: number;
+  kind: RowKind;
+  name: string;
+}
+
+/**
+ * `insufficient`: There is too little data for a statement.
+ * `partial`: Some data could not be read.
+ * `skipped`: The time ran out, or a query failed.
+ */
+export type CheckStatus = 'examined' | 'insufficient' | 'partial' | 'skipped';
+
+export interface CommitReport {
+  /** The commits are `null` unless each side has one revision, and the two differ. */
+  commits: Commits | null;
+}
+
+export interface Commits {
+  from: string;
+  repository: string;
+  to: string;
+  url: string;
+}
+
+/**
+ * Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running
+ * instance, so the number of pods, the length of the ranges and missing data do not change it.
+ * [Idle time](quantities.md#instances-and-gaps) counts as zero.
+ */
+export interface ComparisonReport {
+  /** The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3. */
+  breakdown?: Breakdown;
+  /** The relative change of the cost. It is `null` if a side is empty. */
+  change: number | null;
+  /**
+   * The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of
+   * the work did not move together.
+   */
+  common: number;
+  /** The sides share at least half of the shorter one's time, as a canary does. */
+  concurrent: boolean;
+  /** The number of functions on both sides. */
+  functions: number;
+  left: SideSummary;
+  /** The number of rows before `limit`. */
+  matched: number;
+  /** A `change` up to this size is noise. */
+  noise: number;
+  profileType: string;
+  /** `rate` is the unit per second, and `level` is a gauge. */
+  quantity: 'rate' | 'level';
+  right: SideSummary;
+  /**
+   * The functions by kind: `slower` and `faster`, `moved`, `follows`, `noise`. Causes and moved functions are sorted
+   * by the size of `change`. Of those that follow, functions that could also be the cause come first, and the others
+   * by the change that it brings. Noise starts with near misses, and goes on by the size of `change`.
+   */
+  rows: ComparisonRow[];
+  /** The right side of the request became the baseline, which is `left` here. */
+  swapped?: boolean;
+  /**
+   * The relative change of `value`, or of `sum` for runs. It is absent if the sides are `concurrent`, or one is
+   * empty.
+   */
+  totalChange?: number;
+  unit: string;
+  verdict: Conclusion;
+  warnings: ComparisonWarning[];
+}
+
+/**
+ * One [function](frames.md) with all its lines. `before`, `after` and `difference` are its measured costs with
+ * callees; a cause has only the stacks that it explains. Servers up to version 0.3 do not send these three.
+ */
+export interface ComparisonRow {
+  after?: number;
+  before?: number;
+  /** The function of a library that the own function of a cause calls. */
+  call?: string;
+  /** The five callees with the largest changes. */
+  callees: Call[];
+  /** The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself. */
+  caller?: string;
+  /** The five callers with the largest changes. */
+  callers: Call[];
+  /**
+   * The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2
+   * makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains.
+   * `--fail-if` uses it.
+   */
+  change: number;
+  difference?: number;
+  /** The span name to which the growth of the first row is confined. */
+  endpoint?: string;
+  /** Up to 20 of the callers and callees that changed by the same amount and have no row. */
+  folded: string[];
+  /** The number of all such callers and callees. */
+  foldedCount: number;
+  /**
+   * The `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a
+   * later time.
+   */
+  growthPerHour?: number;
+  /** The instances to which the growth of the first row is confined. */
+  instanceNames?: string[];
+  kind: RowKind;
+  name: string;
+  /** A `change` up to this size is noise. */
+  noise: number;
+  /**
+   * The old name of a renamed cause, the other name or place of a moved function, or the cause that a function
+   * follows.
+   */
+  related: string | null;
+  /** The stacks that end in the function. */
+  self: Amounts;
+  /** The stacks that contain the function. Recursion counts once. */
+  total: Amounts;
+}
+
+/**
+ * `left-incomplete`: The coverage of the left side is below 90 %.
+ * `right-incomplete`: The coverage of the right side is below 90 %.
+ * `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead.
+ * `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
+ * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
+ * `unknown`: A warning of a later version.
+ */
+export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unknown';
+
+/**
+ * `changed`: Some function is slower or faster.
+ * `no-data`: A side is empty.
+ */
+export type Conclusion = 'unchanged' | 'grew-alike' | 'shrank-alike' | 'changed' | 'no-data';
+
+export interface ConfiningLabel {
+  name: string;
+  value: string;
+}
+
+/** The measured costs of one instance on both sides. */
+export interface CostChange {
+  after: number;
+  before: number;
+  difference: number;
+}
+
+export interface CostReport {
+  /** The same share of `earlierTotal`. */
+  earlierEstimatedShare?: number;
+  /** The cost of the whole selection in the earlier range. */
+  earlierTotal?: number;
+  /**
+   * The share of `total` whose division among the rows is estimated from the time around it. It is absent if none
+   * is. A part of an hour whose profiles have expired is always estimated.
+   */
+  estimatedShare?: number;
+  /** The selection is a [short run](quantities.md), so people should read its amount. A gauge never is one. */
+  isShortRun?: boolean;
+  /**
+   * The [types](api-extensions.md#short-profile-types) that measure the same, but were not added, or only for a part
+   * of the range.
+   */
+  leftOut: LeftOut[];
+  marks?: Mark[];
+  /** The number of rows before `limit`. Those of only the earlier range count if the others are fewer than `limit`. */
+  matched: number;
+  /** The measured part of `total`. It is absent if nothing is estimated. */
+  measuredTotal?: number;
+  price?: Price;
+  /** The types that were added up. */
+  profileTypes: string[];
+  /**
+   * Only [summaries](../operations/retention.md#keep-summaries-longer-than-profiles) remain before this time. It is
+   * absent if the range starts later.
+   */
+  profilesFromMs?: number;
+  rows: CostRow[];
+  /** The length of time over which the costs are means. A cost times this is its amount. */
+  seconds: number;
+  /** The cost of the whole selection. */
+  total: number;
+  unit: string;
+}
+
+/** A function, a library, a service or a value of a label. */
+export interface CostRow {
+  /** The costs in the earlier range. */
+  earlier?: RowCost;
+  /** The name of the file, for functions of Python and Ruby. Namesakes in different files have separate rows. */
+  file?: string;
+  /** The cost includes an estimate. */
+  isEstimate?: boolean;
+  /**
+   * The frames may have no full paths, so [the sizes and names of packages](frames.md#own-code) have decided the
+   * kind.
+   */
+  isKindInferred?: boolean;
+  /** The row is a [short run](quantities.md), so people should read its amount. A gauge never is one. */
+  isShortRun?: boolean;
+  /**
+   * The kind of a function or a library, or `null` for [unknown origin](frames.md#unknown-origin). A library has one
+   * row for each kind.
+   */
+  kind?: 'runtime' | 'standard-library' | 'dependency' | 'own' | null;
+  /** The library of a function. */
+  library?: string;
+  /** The name is empty for frames without a known library, and for series without the label. */
+  name: string;
+  /**
+   * The time in which the value of a label had data, if that is less than 90 % of `seconds`. The cost while it ran
+   * is `total` times `seconds`, divided by this. It is absent for `span_name`, and if several services have the
+   * value and one has gaps.
+   */
+  runningSeconds?: number;
+  /** The cost of the stacks that end in the code of the row. */
+  self: number;
+  /** The cost of the stacks that contain the code of the row. A stack counts once for each row. */
+  total: number;
+}
+
+/** The findings of the continuous evaluation. */
+export interface CurrentReport {
+  /** The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services. */
+  advice?: AdviceReport;
+  enabled: boolean;
+  /**
+   * The time of the last evaluation. It is `null` before the first one, and for a tenant without recent profiles or
+   * findings.
+   */
+  evaluatedAtMs: number | null;
+  /** The findings that are only listed. */
+  notices?: TrackedRegression[];
+  /** Open, accepted and resolved findings, each by cost. */
+  regressions: TrackedRegression[];
+  services?: WatchedServices;
+}
+
+/** The start of a version, or its return after a rollback. */
+export interface DeployMark {
+  container?: string;
+  /** The tag or version of the image, if `version` is its digest. */
+  imageTag?: string;
+  /** The end of the version's data that follows, within the range. */
+  lastMs: number;
+  previousVersion?: string;
+  service: string;
+  timeMs: number;
+  version: string;
+  versionLabel: string;
+  workload?: string;
+}
+
+export interface DeployReport {
+  /** The deploys and rollbacks, by time. */
+  deploys: DeployMark[];
+  /** Deploys may be missing, because data could not be read or the time ran out. */
+  partial: boolean;
+}
+
+export interface EndpointReport {
+  /** The distance to the earlier range. */
+  compareMs: number;
+  /** The number of rows before `limit`. */
+  matched: number;
+  /** The number of services beyond the 50 most expensive ones. They are not read. */
+  omittedServices: number;
+  /** The type in whose unit the values of spans are. */
+  profileType: string;
+  /** The most expensive first. */
+  rows: EndpointRow[];
+  /** The length of time over which the costs are means. */
+  seconds: number;
+  /** The unit of the costs. */
+  unit: string;
+}
+
+/** The samples of one service that have one span name. */
+export interface EndpointRow {
+  /** The [cost](../using/costs.md) in `unit`. */
+  cost: number;
+  /**
+   * The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs
+   * now.
+   */
+  earlier?: number;
+  /** The cost includes an estimate. */
+  isEstimate?: boolean;
+  /** Most spans have a single sample. Spans without one are unknown, so the mean is too high. */
+  isUsualBelowSample?: boolean;
+  name: string;
+  service: string;
+  /** The three most expensive spans. */
+  slowest: SpanRow[];
+  /** The number of spans that have samples. */
+  spans: number;
+  /** The mean of these spans, in the unit of `profileType`. */
+  usual?: number;
+}
+
+/** The one size of a finding, which every page, command and alert repeats. */
+export interface FindingSize {
+  /**
+   * The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function.
+   * Missing for a leak, and for waiting that is new.
+   */
+  change?: number;
+  /** Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`. */
+  text: string;
+}
+
+/** Values are those of one instance, in the unit of the profile. */
+export interface GrowthReport {
+  /**
+   * The number of processes that start with [an assumed restart](../using/compare.md#limits-of-growth): a fall of
+   * the level. A cache that is emptied looks the same.
+   */
+  assumedRestarts: number;
+  /** The number of instances that were ranked by their totals. */
+  instances: number;
+  /** The number of rows before `limit`. */
+  matched: number;
+  /** The reason why the profiler cannot see a leak, if it cannot. */
+  notJudged?: string;
+  /** The growth of the mean instance, in `unit`. */
+  perHour: number;
+  /** The number of processes that were read. A restart begins another process. 0 means too little data. */
+  processes: number;
+  profileType: string;
+  /** Steady rows first, and then the largest growth. */
+  rows: GrowthRow[];
+  /** The time of these processes together. */
+  seconds: number;
+  unit: string;
+  /** The number of these instances whose stacks were not searched. */
+  unreadInstances: number;
+}
+
+/** The stacks with the same innermost own function. */
+export interface GrowthRow {
+  /** The nearest own code in these stacks, unless the function is own code itself. */
+  caller?: string;
+  /** The instances, if a steady growth is confined to a few. Only the first five rows have them. */
+  instanceNames?: string[];
+  /** The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process. */
+  isSteady: boolean;
+  /** The level at the end of the latest process. */
+  level: number;
+  /** The own function, or its call of a library that has most of its growth. The own function is then the `caller`. */
+  name: string;
+  /** The growth in one process. */
+  perHour: number;
+  /**
+   * The number of processes that the growth is of: those that have the function, or those in which it grows
+   * steadily.
+   */
+  processes: number;
+}
+
+export interface InstanceCount {
+  affected: number;
+  total: number;
+}
+
+/** A profile type that an answer lacks, with the services that have it. */
+export interface LeftOut {
+  profileType: string;
+  services: string[];
+}
+
+/** The cost of each line of a function. Unknown texts and links are omitted. */
+export interface LineReport {
+  /** The builds by total. The list is empty if the function does not occur. */
+  builds: Build[];
+  /** The name from the request. */
+  function: string;
+  /** A merge [was too large](api-extensions.md#memory-limit-of-a-query) and lost its lines. */
+  functionsOnly: boolean;
+  /** A listed build has line numbers. */
+  hasLines: boolean;
+  /**
+   * The number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids
+   * count as one.
+   */
+  omittedBuilds: number;
+  /** The value of the whole selection. */
+  total: number;
+  /** The unit of all values, which are sums. */
+  unit: string;
+  /** The label whose values are in `version` of the builds. */
+  versionLabel?: string;
+}
+
+/** A reason [why a figure is inexact](quantities.md#marks). */
+export interface Mark {
+  id: string;
+  /** The title is a better name for the figure than that of its profile type. */
+  namesType: boolean;
+  text: string;
+  title: string;
+}
+
+export interface MissingNames {
+  /** At most 100 binaries, by `self` and then by `total`. */
+  binaries: UnnamedBinary[];
+  /** A merge was too large, so binaries are missing from the list. */
+  functionsOnly: boolean;
+  /** The number of the other binaries. */
+  omittedBinaries: number;
+  /** The value of the whole selection. */
+  total: number;
+  /** The unit of all values. */
+  unit: string;
+  /** The value of the stacks that end in a frame without a name. */
+  unnamedSelf: number;
+  /** The value of the stacks that have a frame without a name. */
+  unnamedTotal: number;
+  /** The server accepts debug information. */
+  uploadsEnabled: boolean;
+}
+
+export interface OtherType {
+  profileType: string;
+  service: string;
+}
+
+/** The [price](../using/costs.md#prices) of one core or one byte. */
+export interface Price {
+  currency: string;
+  perMonth: number;
+}
+
+/** A side of a comparison. */
+export interface QueryWindow {
+  fromMs: number;
+  /** A profile type and a selector. */
+  query: string;
+  untilMs: number;
+}
+
+export interface Regression {
+  after: ShareEstimate;
+  /** The part that `function` adds to the allocated bytes, if that explains `runtimeWork`. */
+  allocations?: number;
+  /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
+  baseline: QueryWindow;
+  /** The share in the baseline. It includes the work that the function has replaced. */
+  before: ShareEstimate;
+  /** The function of a library that the own code calls, if it has most of the change. */
+  call?: string;
+  /** The nearest own code that calls the function, unless that is own code itself. */
+  caller?: string;
+  /** The own code and its work, such as `main.save spends it in xml.Encode`. */
+  cause?: string;
+  comparison: QueryWindow;
+  /** The container, if the service has several. Each is examined alone. */
+  container?: string;
+  /** The increase of this cause alone, in all affected instances together. */
+  cost: number;
+  /** `cores`, `bytes`, or a unit such as `bytes/s`. */
+  costUnit: string;
+  /**
+   * Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include
+   * it.
+   */
+  effects?: RuntimeEffect[];
+  endedMs?: number;
+  /** The span name to which the change is confined. */
+  endpoint?: string;
+  function: string;
+  /**
+   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
+   * the changes of a service without one.
+   */
+  group: string;
+  /** The growth of memory in one instance, in `costUnit`. */
+  growthPerHour?: number;
+  /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
+  headline?: string;
+  /** A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`. */
+  id: string;
+  /** The instances, if the change is confined to a few. */
+  instanceNames?: string[];
+  instances: InstanceCount;
+  /** The change took days, so `sinceMs` is only the end of its baseline. */
+  isGradual?: boolean;
+  /**
+   * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
+   * than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
+   */
+  isNotice?: boolean;
+  kind: RegressionKind;
+  /** The value of another label, such as a tenant, to which the change is confined. */
+  label?: ConfiningLabel;
+  /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
+  link: string;
+  /** The version before it, if a deploy brought the regression. */
+  previousVersion?: string;
+  profileType: string;
+  /** The remedy of a rule of advice, if its work has most of the change. */
+  remedy?: string;
+  /**
+   * The work of the runtime, if only that takes more time. The shares and the cost are then those of this work.
+   * `function` is the function that allocates more if the allocation profiles explain the work, and else the one
+   * that does it.
+   */
+  runtimeWork?: 'garbage-collection' | 'preemption' | 'compilation';
+  service: string;
+  sinceMs: number;
+  size?: FindingSize;
+  /** The line of own code that has most of the change. */
+  source?: SourcePosition;
+  state: RegressionState;
+  /** One sentence for people, with the headline, the cause, the cost and the time. */
+  summary: string;
+  /** `topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding. */
+  topic?: Topic;
+  /** The version that brought the regression. It is absent if no deploy did. */
+  version?: string;
+  /** The label that names the versions of the service. */
+  versionLabel?: string;
+  /** The waiting in `costUnit`, for a finding about waiting, whose shares say little. */
+  waiting?: Waiting;
+  /** The label `workload`, without endings such as `-canary`. */
+  workload?: string;
+}
+
+/**
+ * `deploy`: A version needs more than the one before it.
+ * `change`: A function needs more since some time, without a deploy.
+ * `growth`: Memory in use keeps growing.
+ */
+export type RegressionKind = 'deploy' | 'change' | 'growth';
+
+export interface RegressionReport {
+  /** The versions, with the first and last time of their data. A rollback is a deploy too. */
+  deploys: DeployMark[];
+  fromMs: number;
+  /** The findings about locks. They are in `regressions` instead if no other type was examined. */
+  lockRegressions?: Regression[];
+  /** The entries of `services` for `lockRegressions`. */
+  lockServices?: ServiceCheck[];
+  /** The entries of `services` for the further measures, which can only have notices. */
+  noticeServices?: ServiceCheck[];
+  /** The findings that are only listed: those about further measures, and young, short or gradual changes. */
+  notices?: Regression[];
+  /** The measures that services send, and for which there is no search. */
+  otherTypes?: OtherType[];
+  /**
+   * Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
+   * `noticeServices` does not count.
+   */
+  partial: boolean;
+  /** The findings, the most expensive first. Costs in cores come before costs in bytes. */
+  regressions: Regression[];
+  /** One entry for each service and profile type that was to be examined. */
+  services: ServiceCheck[];
+  untilMs: number;
+}
+
+/** `accepted`: A user has accepted the regression as the new normal. */
+export type RegressionState = 'open' | 'resolved' | 'accepted';
+
+export interface RowCost {
+  /** The cost of the stacks that end in the code of the row. */
+  self: number;
+  /** The cost of the stacks that contain the code of the row. A stack counts once for each row. */
+  total: number;
+}
+
+/**
+ * `slower`: The function is a cause: it grew beyond noise, and no other function explains that.
+ * `faster`: The function is a cause of a saving. That also needs a lower measured cost.
+ * `moved`: The function was renamed or inlined, or another caller does its work.
+ * `follows`: The function changed because of a cause.
+ * `noise`: The function changed within noise, or not at all.
+ */
+export type RowKind = 'slower' | 'faster' | 'moved' | 'follows' | 'noise';
+
+export interface RuntimeEffect {
+  cost: number;
+  work: 'garbage-collection' | 'preemption' | 'compilation';
+}
+
+/** The outcome of the search in one profile type of a service. */
+export interface ServiceCheck {
+  container?: string;
+  profileType: string;
+  /** The reason for the status. With `examined`, it is a limit of the search, if there is one. */
+  reason?: string;
+  service: string;
+  status: CheckStatus;
+  workload?: string;
+}
+
+/** The part of a service's total that a function has with its callees, from 0 to 1. */
+export interface ShareEstimate {
+  /** Half the width of the 95 % confidence interval. */
+  error: number;
+  share: number;
+}
+
+export interface SideSummary {
+  /** The rate or level of one instance. */
+  cost: number;
+  coverage: number;
+  /** The side includes an [estimate](quantities.md#estimates). */
+  estimated?: boolean;
+  instances: number;
+  marks?: Mark[];
+  /**
+   * The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount.
+   * `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
+   */
+  runSeconds?: number;
+  /** The plain sum of the samples. */
+  sum: number;
+  /** The rate or level of all instances together. */
+  value: number;
+}
+
+export type SourceAnswer = { source: SourceText } | { absent: Absence };
+
+/** The function in one file. */
+export interface SourceFile {
+  /** The file is known to belong to a standard library or a dependency. */
+  external: boolean;
+  /** The path in the profile. */
+  file?: string;
+  /** The lines by number. */
+  lines: SourceLine[];
+  /** The path in the repository. */
+  path?: string;
+  /** The value of the stacks that end here. */
+  self: number;
+  startLine?: number;
+  /** The value of the stacks that pass through here. A stack counts once. */
+  total: number;
+  url?: string;
+}
+
+/** One line of the function. With recursion, the totals of the lines add up to more than that of their function. */
+export interface SourceLine {
+  /** The number, or 0 if it is unknown. */
+  line: number;
+  /** The value of the stacks that end here. */
+  self: number;
+  /** The value of the stacks that pass through here. A stack counts once. */
+  total: number;
+  url?: string;
+}
+
+export interface SourcePosition {
+  /** The path in the profiles. */
+  file: string;
+  line: number;
+}
+
+export interface SourceText {
+  commit?: string;
+  /** The path in the repository, or in the build for a file from debuginfod. */
+  path: string;
+  /** A file from debuginfod has no `repository`, `commit` and `url`. A local file has only its folder here. */
+  repository?: string;
+  text: string;
+  /** The page of the file. `#L` and a number select a line. */
+  url?: string;
+}
+
+/** The spans of one service that have one name. */
+export interface SpanName {
+  /** Most spans have a single sample. Spans without one are unknown, so the mean is too high. */
+  isUsualBelowSample?: boolean;
+  name: string;
+  /** Servers up to version 0.3 send none, and add up all services. */
+  service?: string;
+  /** The number of spans that have samples. */
+  spans: number;
+  /** The sum of their values. */
+  total: number;
+}
+
+export interface SpanReport {
+  /** `trace`, `span` or `profile`, if an id was given and found. */
+  kind?: string;
+  /** The number of rows before `limit`. */
+  matched: number;
+  /**
+   * One entry for each service and value of the label `span_name`, the largest total first. The list is empty if an
+   * id was given.
+   */
+  names: SpanName[];
+  rows: SpanRow[];
+}
+
+/** One span, one profile, or those samples of a trace that belong to no span, in one profile type. */
+export interface SpanRow {
+  /** The labels that all its samples share. */
+  labels: Record<string, string>;
+  /** The start of the last profile. */
+  lastMs: number;
+  /** The first profile with such samples. */
+  profileId: string;
+  profileType: string;
+  spanId?: string;
+  /** The start of the first profile. Samples have no times of their own. */
+  startMs: number;
+  traceId?: string;
+  /** The plain sum of the samples. */
+  value: number;
+}
+
+export type Topic = 'slower' | 'leak' | 'lock' | 'waiting' | 'allocations';
+
+/** A finding of the continuous evaluation. */
+export interface TrackedRegression {
+  acceptedAtMs?: number;
+  acceptedBy?: string;
+  after: ShareEstimate;
+  /** The part that `function` adds to the allocated bytes, if that explains `runtimeWork`. */
+  allocations?: number;
+  /** `baseline` and `comparison` are the two sides for `/api/v1/compare`. */
+  baseline: QueryWindow;
+  /** The share in the baseline. It includes the work that the function has replaced. */
+  before: ShareEstimate;
+  /** The function of a library that the own code calls, if it has most of the change. */
+  call?: string;
+  /** The nearest own code that calls the function, unless that is own code itself. */
+  caller?: string;
+  /** The own code and its work, such as `main.save spends it in xml.Encode`. */
+  cause?: string;
+  comparison: QueryWindow;
+  /** The last time at which profiles showed the regression. */
+  confirmedAtMs: number;
+  /** The container, if the service has several. Each is examined alone. */
+  container?: string;
+  /** The increase of this cause alone, in all affected instances together. */
+  cost: number;
+  /** `cores`, `bytes`, or a unit such as `bytes/s`. */
+  costUnit: string;
+  /**
+   * Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include
+   * it.
+   */
+  effects?: RuntimeEffect[];
+  endedMs?: number;
+  /** The span name to which the change is confined. */
+  endpoint?: string;
+  function: string;
+  /**
+   * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
+   * the changes of a service without one.
+   */
+  group: string;
+  /** The growth of memory in one instance, in `costUnit`. */
+  growthPerHour?: number;
+  /** The service and the size, such as `catalog needs 76 % more CPU since 1.1`. */
+  headline?: string;
+  /** A hash of `service`, `workload`, `container`, `profileType`, `function` and `version`. */
+  id: string;
+  /** The instances, if the change is confined to a few. */
+  instanceNames?: string[];
+  instances: InstanceCount;
+  /** The change took days, so `sinceMs` is only the end of its baseline. */
+  isGradual?: boolean;
+  /**
+   * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
+   * than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
+   */
+  isNotice?: boolean;
+  kind: RegressionKind;
+  /** The value of another label, such as a tenant, to which the change is confined. */
+  label?: ConfiningLabel;
+  /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
+  link: string;
+  openedAtMs: number;
+  /** The version before it, if a deploy brought the regression. */
+  previousVersion?: string;
+  profileType: string;
+  /** The remedy of a rule of advice, if its work has most of the change. */
+  remedy?: string;
+  resolvedAtMs?: number;
+  /**
+   * The work of the runtime, if only that takes more time. The shares and the cost are then those of this work.
+   * `function` is the function that allocates more if the allocation profiles explain the work, and else the one
+   * that does it.
+   */
+  runtimeWork?: 'garbage-collection' | 'preemption' | 'compilation';
+  service: string;
+  sinceMs: number;
+  size?: FindingSize;
+  /** The line of own code that has most of the change. */
+  source?: SourcePosition;
+  state: RegressionState;
+  /** One sentence for people, with the headline, the cause, the cost and the time. */
+  summary: string;
+  /** `topic`, `size`, `headline` and `cause` are missing if a version up to 0.5 has made the finding. */
+  topic?: Topic;
+  /** The version that brought the regression. It is absent if no deploy did. */
+  version?: string;
+  /** The label that names the versions of the service. */
+  versionLabel?: string;
+  /** The waiting in `costUnit`, for a finding about waiting, whose shares say little. */
+  waiting?: Waiting;
+  /** The label `workload`, without endings such as `-canary`. */
+  workload?: string;
+}
+
+/** The frames of one binary that have no names. */
+export interface UnnamedBinary {
+  /** The build id, if it is a GNU build id. */
+  buildId?: string;
+  name?: string;
+  /** The value of the stacks that end here. */
+  self: number;
+  /** The [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses. */
+  stored?: string;
+  /** The value of the stacks that pass through here. A stack counts once. */
+  total: number;
+}
+
+/** The mean number of threads that wait in a function, in all affected instances together. */
+export interface Waiting {
+  after: number;
+  before: number;
+}
+
+/** The numbers of services, which tell "no regressions" from "not judged yet". */
+export interface WatchedServices {
+  judged: number;
+  notJudged: number;
+  /** Up to 20 of the services that are not judged. */
+  notJudgedNames: string[];
+}
