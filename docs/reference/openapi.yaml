@@ -1950,7 +1950,7 @@ components:
       required: [service, rule, title, function, caller, otherCallers, cost, costWhileRunning, share, remedy, profileType, query, stacksWith, link]
       properties:
         caller: { type: [string, "null"], description: "The nearest own code that calls it. For garbage collection, the own code that allocates most." }
-        cost: { type: number, description: "The cores of all instances, as a mean over the range, as in [costs](../using/costs.md)." }
+        cost: { type: number, description: "The cores of all instances, as a mean over the range, as in [costs](../using/advice.md#add-up-the-fleet)." }
         costWhileRunning: { type: number, description: "The mean of the cores over the time in which the service ran. The page of a service shows this one, like its flame graph." }
         function: { type: string, description: "The function that does the work." }
         functionPattern: { type: string, description: "A regular expression for the functions that do the work, if `function` is only the largest of several. `link` has it in place of `function`." }
@@ -2160,7 +2160,7 @@ components:
       description: "The findings of the continuous evaluation."
       required: [enabled, evaluatedAtMs, regressions]
       properties:
-        advice: { $ref: "#/components/schemas/AdviceReport", description: "The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services." }
+        advice: { $ref: "#/components/schemas/AdviceReport", description: "The [stored advice](analyses.md#stored-advice) of a recent hour, for a tenant with many services." }
         enabled: { type: boolean }
         evaluatedAtMs: { type: [integer, "null"], format: int64, description: "The time of the last evaluation. It is `null` before the first one, and for a tenant without recent profiles or findings." }
         notices: { type: array, items: { $ref: "#/components/schemas/TrackedRegression" }, description: "The findings that are only listed." }
@@ -2202,7 +2202,7 @@ components:
       description: "The samples of one service that have one span name."
       required: [service, name, cost, spans, slowest]
       properties:
-        cost: { type: number, description: "The [cost](../using/costs.md) in `unit`." }
+        cost: { type: number, description: "The [cost](../using/advice.md#add-up-the-fleet) in `unit`." }
         earlier: { type: number, description: "The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs now." }
         isEstimate: { type: boolean, description: "The cost includes an estimate." }
         isUsualBelowSample: { type: boolean, description: "Most spans have a single sample. Spans without one are unknown, so the mean is too high." }
@@ -2223,7 +2223,7 @@ components:
       description: "Values are those of one instance, in the unit of the profile."
       required: [profileType, unit, processes, seconds, assumedRestarts, instances, unreadInstances, perHour, matched, rows]
       properties:
-        assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](../using/compare.md#limits-of-growth): a fall of the level. A cache that is emptied looks the same." }
+        assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](analyses.md#growth): a fall of the level. A cache that is emptied looks the same." }
         instances: { type: integer, format: int64, description: "The number of instances that were ranked by their totals." }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         notJudged: { type: string, description: "The reason why the profiler cannot see a leak, if it cannot." }
@@ -2301,7 +2301,7 @@ components:
         service: { type: string }
     Price:
       type: object
-      description: "The [price](../using/costs.md#prices) of one core or one byte."
+      description: "The [price](../using/advice.md#prices) of one core or one byte."
       required: [perMonth, currency]
       properties:
         currency: { type: string }
@@ -2560,7 +2560,7 @@ components:
         buildId: { type: string, description: "The build id, if it is a GNU build id." }
         name: { type: string }
         self: { type: integer, format: int64, description: "The value of the stacks that end here." }
-        stored: { type: string, description: "The [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses." }
+        stored: { type: string, description: "The [quality](debug-info.md#upload-files) of a stored file that lacks the addresses." }
         total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
     Waiting:
       type: object

@@ -44,7 +44,7 @@ pub struct Advice {
     pub caller: Option<String>,
     /// The number of further callers that `cost` includes. Each has too little for an item of its own.
     pub other_callers: usize,
-    /// The cores of all instances, as a mean over the range, as in [costs](../using/costs.md).
+    /// The cores of all instances, as a mean over the range, as in [costs](../using/advice.md#add-up-the-fleet).
     pub cost: f64,
     /// The mean of the cores over the time in which the service ran. The page of a service shows this one, like its
     /// flame graph.

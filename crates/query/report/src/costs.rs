@@ -55,7 +55,7 @@ pub struct CostReport {
     pub rows: Vec<CostRow>,
 }
 
-/// The [price](../using/costs.md#prices) of one core or one byte.
+/// The [price](../using/advice.md#prices) of one core or one byte.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct Price {

@@ -21,7 +21,7 @@ pub struct CurrentReport {
     pub notices: Vec<TrackedRegression>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub services: Option<WatchedServices>,
-    /// The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services.
+    /// The [stored advice](analyses.md#stored-advice) of a recent hour, for a tenant with many services.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub advice: Option<AdviceReport>,
 }

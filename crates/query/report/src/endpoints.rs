@@ -35,7 +35,7 @@ pub struct EndpointReport {
 pub struct EndpointRow {
     pub service: String,
     pub name: String,
-    /// The [cost](../using/costs.md) in `unit`.
+    /// The [cost](../using/advice.md#add-up-the-fleet) in `unit`.
     pub cost: f64,
     /// The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs
     /// now.

@@ -38,7 +38,7 @@ pub struct Binary {
     pub name: String,
     #[serde(flatten)]
     pub sums: Sums,
-    /// The [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses.
+    /// The [quality](debug-info.md#upload-files) of a stored file that lacks the addresses.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub stored: Option<String>,
 }

@@ -26,7 +26,7 @@ export interface AcceptanceReport {
 export interface Advice {
   /** The nearest own code that calls it. For garbage collection, the own code that allocates most. */
   caller: string | null;
-  /** The cores of all instances, as a mean over the range, as in [costs](../using/costs.md). */
+  /** The cores of all instances, as a mean over the range, as in [costs](../using/advice.md#add-up-the-fleet). */
   cost: number;
   /**
    * The mean of the cores over the time in which the service ran. The page of a service shows this one, like its
@@ -368,7 +368,7 @@ export interface CostRow {
 
 /** The findings of the continuous evaluation. */
 export interface CurrentReport {
-  /** The [stored advice](../using/advice.md#many-services) of a recent hour, for a tenant with many services. */
+  /** The [stored advice](analyses.md#stored-advice) of a recent hour, for a tenant with many services. */
   advice?: AdviceReport;
   enabled: boolean;
   /**
@@ -424,7 +424,7 @@ export interface EndpointReport {
 
 /** The samples of one service that have one span name. */
 export interface EndpointRow {
-  /** The [cost](../using/costs.md) in `unit`. */
+  /** The [cost](../using/advice.md#add-up-the-fleet) in `unit`. */
   cost: number;
   /**
    * The cost in the earlier range. It is absent if the service ran then for less than 90 % of the time that it runs
@@ -459,7 +459,7 @@ export interface FindingSize {
 /** Values are those of one instance, in the unit of the profile. */
 export interface GrowthReport {
   /**
-   * The number of processes that start with [an assumed restart](../using/compare.md#limits-of-growth): a fall of
+   * The number of processes that start with [an assumed restart](analyses.md#growth): a fall of
    * the level. A cache that is emptied looks the same.
    */
   assumedRestarts: number;
@@ -571,7 +571,7 @@ export interface OtherType {
   service: string;
 }
 
-/** The [price](../using/costs.md#prices) of one core or one byte. */
+/** The [price](../using/advice.md#prices) of one core or one byte. */
 export interface Price {
   currency: string;
   perMonth: number;
@@ -960,7 +960,7 @@ export interface UnnamedBinary {
   name?: string;
   /** The value of the stacks that end here. */
   self: number;
-  /** The [quality](../using/symbols.md#upload-files) of a stored file that lacks the addresses. */
+  /** The [quality](debug-info.md#upload-files) of a stored file that lacks the addresses. */
   stored?: string;
   /** The value of the stacks that pass through here. A stack counts once. */
   total: number;
