@@ -32,8 +32,8 @@ func declareAnalysis(flags *flag.FlagSet) func(*bench) {
 			{"render, 1 h", func(s *server) cost { return ask(s, last(time.Hour, render)) }},
 			{"comparison of two hours", func(s *server) cost { return ask(s, last(2*time.Hour, compareHalves)) }},
 			{"comparison of two days", func(s *server) cost { return ask(s, last(2*day, compareHalves)) }},
-			{"analysis of 3 h", func(s *server) cost { return first(s.analyse(last(analysedLength, ""), 2)) }},
-			{"analysis of a day", func(s *server) cost { return first(s.analyse(last(day, ""), 2)) }},
+			{"analysis of 3 h", func(s *server) cost { return first(s.analyse(last(analysedLength, ""), usualSubjects)) }},
+			{"analysis of a day", func(s *server) cost { return first(s.analyse(last(day, ""), usualSubjects)) }},
 			{"export of 6 h as Arrow", func(s *server) cost { return first(s.export(last(6*time.Hour, ""))) }},
 		}
 		t := turns{servers: servers}

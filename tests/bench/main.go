@@ -37,6 +37,7 @@ var scenarios = []scenario{
 	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},
 	{"stage", "records real applications with staged faults, for the scorecard", declareStage},
 	{"scorecard", "findings, comparisons and gates for recorded incidents and harmless events", declareScorecard},
+	{"week", "false findings in a week of ten harmless services", declareWeek},
 	{"discovery", "one distributor that follows 20,000 pods and scrapes 1,000, in 512 MiB", declareDiscovery},
 	{"ebpf", "the exports of the eBPF profilers of 50 nodes, in 1 GiB", declareEBPF},
 	{"questions", "cold pages of the web UI and of Grafana with profiles of real size: bytes, round trips and the wait", declareQuestions},

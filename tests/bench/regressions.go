@@ -18,7 +18,14 @@ const (
 	steadyRounds = int(treeWindow / evaluationInterval)
 	// deployAge is enough for the first comparison of a new version.
 	deployAge = 7 * time.Minute
+	// watchedTypes are CPU time, allocations, memory in use, goroutines and blocking.
+	watchedTypes = 5
+	// targetPercent is the most CPU that the steady evaluation should need, in relation to the pushes.
+	targetPercent = 15
 )
+
+// rateTypes are the watched types of which the screen reads trees.
+var rateTypes = []string{cpuProfileType, "memory:alloc_space:bytes:space:bytes", "block:delay:nanoseconds:contentions:count"}
 
 // An evaluation measures the search for regressions against the pushes of the same fleet.
 type evaluation struct {
@@ -48,7 +55,7 @@ func declareRegressions(flags *flag.FlagSet) func(*bench) {
 		case steps.has("quick") && steps.has("real-time"):
 			abortf("quick and real-time exclude each other")
 		}
-		e := &evaluation{releases: newReleases(b, *services, *pods, *deep), flags: b.flags, analysisMS: math.NaN()}
+		e := &evaluation{releases: newRealReleases(b, *services, *pods, *deep), flags: b.flags, analysisMS: math.NaN()}
 		e.begin = b.clock.now().Add(-recentLength).Truncate(e.interval)
 		target := b.target
 		target.flags = append(slices.Clone(e.flags), "-regressions.enabled=false")
@@ -92,9 +99,17 @@ func (e *evaluation) quick(interval time.Duration) {
 	e.push(s, e.podsAt(0), from, until, e.interval)
 	end, trees := from.Add(min(until.Sub(from), treeWindow/2)-e.interval), cost{}
 	for service := range uint64(e.services) {
-		q := query{name: "tree", method: flameGraph, service: serviceName(service), start: end.Add(-treeWindow), end: end, maxNodes: 16}
-		spent, _ := s.measureQuery(q, 1)
-		trees = trees.plus(spent)
+		for _, profileType := range rateTypes {
+			q := query{name: "tree", method: flameGraph, service: serviceName(service), profileType: profileType,
+				start: end.Add(-treeWindow), end: end, maxNodes: 16}
+			var tree reply
+			trees = trees.plus(s.measure(func() { tree = s.ask(q) }))
+			if profileType == cpuProfileType {
+				s.verify(tree)
+			} else if must(tree.decode()).figure == 0 {
+				s.bench.fail("WRONG %s has no tree of %s", q.service, profileType)
+			}
+		}
 	}
 
 	rounds := e.startRounds(interval, until, "-regressions.evaluation-interval="+interval.String())
@@ -106,7 +121,7 @@ func (e *evaluation) quick(interval time.Duration) {
 	e.checkFindings(s.bench, s.findings())
 
 	e.summary([]share{{"timelines: the mean of three rounds", steadyMS},
-		{"trees: a third of one for each service", trees.cpuMS / float64(steadyRounds)}},
+		{"trees: a third of one for each service and rate", trees.cpuMS / float64(steadyRounds)}},
 		share{fmt.Sprintf("a round with %d deploys and %d analyses", deployed, withDeploys.analyses), withDeploys.cpuMS},
 		share{fmt.Sprintf("the first round after a start, with %d analyses", first.analyses), first.cpuMS})
 }
@@ -146,4 +161,5 @@ func (e *evaluation) summary(steady []share, others ...share) {
 	for _, row := range slices.Concat([]share{pushes}, steady, []share{sum}, others) {
 		b.say("%s", tableRow(row.name, figure(row.cpuMS), figure(100*row.cpuMS/pushes.cpuMS)))
 	}
+	b.say("\nthe steady evaluation needs %s %% of the CPU of the pushes; the target is at most %d %%", figure(100*sum.cpuMS/pushes.cpuMS), targetPercent)
 }

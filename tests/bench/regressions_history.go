@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -9,8 +8,12 @@ import (
 	"time"
 )
 
-// analysedLength is the range that the continuous evaluation analyses, without its baseline.
-const analysedLength = 3 * time.Hour
+const (
+	// analysedLength is the range that the continuous evaluation analyses, without its baseline.
+	analysedLength = 3 * time.Hour
+	// usualSubjects are CPU time and memory in use. The other types of a service can only have notices.
+	usualSubjects = 2
+)
 
 // storeHistory pushes the past of the first services, and has it compacted.
 func (e *evaluation) storeHistory(services int, every time.Duration) {
@@ -27,7 +30,7 @@ func (e *evaluation) analyse(services int) {
 	s := e.server
 	s.restart()
 	for _, caches := range []string{"cold", "warm"} {
-		spent, findings := s.analyse(query{start: e.begin.Add(-analysedLength), end: e.begin}, services*len(e.kinds()))
+		spent, findings := s.analyse(query{start: e.begin.Add(-analysedLength), end: e.begin}, services*usualSubjects)
 		s.bench.say("analysis of %d services, %s: %v; %d findings", services, caches, spent, findings)
 		if caches == "cold" {
 			e.analysisMS = spent.cpuMS / float64(services)
@@ -37,25 +40,17 @@ func (e *evaluation) analyse(services int) {
 
 // analyse asks for the regressions of a selection, all of whose subjects must be examined. It returns their number.
 func (s *server) analyse(q query, subjects int) (cost, int) {
-	values := url.Values{"query": {q.selector()}, "from": {fmt.Sprint(q.start.UnixMilli())}, "until": {fmt.Sprint(q.end.UnixMilli())}}
-	var body []byte
-	spent := s.measure(func() {
-		body = must(s.client.get(s.urlOf("query-frontend") + "/api/v1/regressions?" + values.Encode()))
-	})
-	var report struct {
-		Regressions []finding
-		Services    []struct{ Service, Status, Reason string }
-	}
-	check(json.Unmarshal(body, &report))
+	var report findingsReport
+	spent := s.measure(func() { report = s.findingsOf(q) })
 	if len(report.Services) != subjects {
 		s.bench.fail("WRONG analysis: got %d profile types of services, want %d", len(report.Services), subjects)
 	}
-	for _, one := range report.Services {
+	for _, one := range report.subjects() {
 		if one.Status != "examined" {
-			s.bench.fail("WRONG analysis: %s is %s: %s", one.Service, one.Status, one.Reason)
+			s.bench.fail("WRONG analysis: %s of %s is %s: %s", one.ProfileType, one.Service, one.Status, one.Reason)
 		}
 	}
-	return spent, len(report.Regressions)
+	return spent, len(report.listed())
 }
 
 // export reads the CPU samples of the first service's history.

@@ -45,7 +45,7 @@ func (e *evaluation) startRounds(every time.Duration, tick time.Time, flags ...s
 // catchUp runs the first round, and further ones until each service with a history has had its analyses.
 func (r *rounds) catchUp() []round {
 	all := []round{r.next()}
-	for r.analyses < r.withHistory*len(r.kinds()) {
+	for r.analyses < r.withHistory*watchedTypes {
 		if all[len(all)-1].analyses == 0 {
 			abortf("only %d analyses have followed the start", r.analyses)
 		}

@@ -20,8 +20,12 @@ const (
 type releases struct {
 	*shape
 	usual, slower pool
-	causes        []string // the function of each program that gets slower
-	slowServices  uint64   // the second version is slower in the services below this number
+	// Instead of the pools, real releases have programs by kind, and the slower CPU program of each.
+	programs     [][]*program
+	slowerCPU    []*program
+	seed         uint64
+	causes       []string // the function of each program that gets slower
+	slowServices uint64   // the second version is slower in the services below this number
 }
 
 func newReleases(b *bench, services, pods, slowServices int) *releases {
@@ -38,6 +42,23 @@ func newReleases(b *bench, services, pods, slowServices int) *releases {
 	busier.events += int(slowdown * float64(busier.events))
 	r.slower = newPool(&busier, programs, releasePool, b.seed+1)
 	return r
+}
+
+// newRealReleases gives each service its own code, and draws each profile anew, as in the real fleet.
+func newRealReleases(b *bench, services, pods, slowServices int) *releases {
+	r := &releases{shape: shapes(1, false)["wide"], slowServices: uint64(slowServices), seed: b.seed}
+	r.services, r.pods, r.newBuilds, r.real, r.events = services, pods, true, true, realEvents
+	r.programs = newRealFleet(openCorpus(b.corpus), b.seed).programs
+	for i, programs := range r.programs {
+		slower, cause := programs[kindCPU].slowedDown(rand.New(rand.NewPCG(b.seed, uint64(i))))
+		r.slowerCPU, r.causes = append(r.slowerCPU, slower), append(r.causes, cause)
+	}
+	return r
+}
+
+// kinds leaves out the mutex profile, which is small.
+func (r *releases) kinds() []kind {
+	return slices.DeleteFunc(r.shape.kinds(), func(k kind) bool { return k == kindMutex })
 }
 
 // slowedDown returns a copy in which a function in the middle of a usual stack has more work of its own, and its name.
@@ -73,16 +94,29 @@ func (r *releases) push(s *server, pods []pod, from, until time.Time, every time
 	parallel(16, upTo(ticks*len(pods)), func(n int) {
 		p, tick := pods[n%len(pods)], from.Add(time.Duration(n/len(pods))*every)
 		for _, k := range r.kinds() {
-			profiles, mapping := r.usual, r.mapping(p)
-			if k == kindCPU && p.deploy > 0 && p.service < r.slowServices {
-				profiles = r.slower
-			}
 			// A profile has the time of its start, which is never a whole second.
-			at := tick.Add(time.Duration(2e6+p.id()%996e6) - r.interval)
-			profile := profiles.take(p.service, k, mix(p.slot, uint64(tick.Unix()))%releasePool)
-			s.push(time.Time{}, upload{series: r.series(p, k), pprof: profile, at: at, mapping: &mapping})
+			at, mapping := tick.Add(time.Duration(2e6+p.id()%996e6)-r.interval), r.mapping(p)
+			s.push(time.Time{}, upload{series: r.series(p, k), pprof: r.profile(p, k, tick), at: at, mapping: &mapping})
 		}
 	})
+}
+
+func (r *releases) profile(p pod, k kind, tick time.Time) *pprof {
+	isSlower := k == kindCPU && p.deploy > 0 && p.service < r.slowServices
+	if !r.real {
+		profiles := r.usual
+		if isSlower {
+			profiles = r.slower
+		}
+		return profiles.take(p.service, k, mix(p.slot, uint64(tick.Unix()))%releasePool)
+	}
+	number := p.service % uint64(len(r.programs))
+	shape, program := *r.shape, r.programs[number][k]
+	if isSlower {
+		shape.events, program = shape.events+int(slowdown*float64(shape.events)), r.slowerCPU[number]
+	}
+	drawn, _ := shape.draw(program, k, nil, rand.New(rand.NewPCG(r.seed, mix(p.id(), uint64(k), uint64(tick.Unix())))))
+	return encode(drawn, shape.variation(program, p))
 }
 
 // store pushes back-dated profiles into one block for each length of time. The starts between them are not counted.
@@ -133,6 +167,7 @@ func (r *releases) checkFindings(b *bench, found []finding) {
 	}
 }
 
+// matches allows the module of a service before the name of the function.
 func (f finding) matches(other finding) bool {
-	return f.Service == other.Service && f.Function == other.Function && f.Version == other.Version
+	return f.Service == other.Service && strings.HasSuffix("/"+other.Function, "/"+f.Function) && f.Version == other.Version
 }

@@ -13,10 +13,10 @@ import (
 	"time"
 )
 
-// A replay has four slots of the length of a phase. The event begins with the last one.
+// A replay has slots of the length of a phase.
 const (
-	stagedPhase = 10 * time.Minute
-	eventSlot   = 3
+	stagedPhase    = 10 * time.Minute
+	usualEventSlot = 3
 )
 
 // A stagedEvent is an entry of truth.json. The README of the recordings explains the fields.
@@ -26,14 +26,32 @@ type stagedEvent struct {
 	Causes               map[string]string
 	MinChangePercent     float64
 	Checks               []string
-	Unconfirmed          []string
+	Only, Unconfirmed    []string
 	Pods                 []replayedPods
+	EventAt              int
+	HasEnded             bool
+	Label                *findingLabel
+	Creep                *creep
+}
+
+type findingLabel struct{ Name, Value string }
+
+func (e stagedEvent) eventSlot() int { return cmp.Or(e.EventAt, usualEventSlot) }
+
+func (e stagedEvent) slots() (count int) {
+	if e.Creep != nil {
+		return e.Creep.Versions * e.Creep.VersionSlots
+	}
+	for _, pods := range e.Pods {
+		count = max(count, pods.At+len(pods.Phases))
+	}
+	return count
 }
 
 func (e stagedEvent) isIncident() bool { return len(e.Causes) > 0 }
 
 func (e stagedEvent) isStagedIn(runtime string) bool {
-	if e.isIncident() && e.Causes[runtime] == "" {
+	if e.isIncident() && e.Causes[runtime] == "" || e.Only != nil && !slices.Contains(e.Only, runtime) {
 		return false
 	}
 	return !slices.Contains(e.Unconfirmed, runtime)
@@ -61,24 +79,34 @@ func openStagedRecordings(dir string) *stagedRecordings {
 	return r
 }
 
-// cut returns the uploads of consecutive phases of a pod, moved so that they begin at the given time.
-// An upload belongs to the phase that has most of its interval.
-func (r *stagedRecordings) cut(name string, phases []int, begin time.Time) (uploads []recordedUpload) {
+func (r *stagedRecordings) uploadsOf(name string) []recordedUpload {
 	if r.uploads[name] == nil {
 		r.uploads[name] = unpackUploads(filepath.Join(r.dir, name+".jsonl.xz"))
 	}
+	return r.uploads[name]
+}
+
+// cut returns the uploads of phases of a pod, moved so that they follow each other from the given time.
+// An upload belongs to the phase that has most of its interval.
+func (r *stagedRecordings) cut(name string, phases []int, begin time.Time) (uploads []recordedUpload) {
 	start := time.UnixMilli(r.pods[name].StartMs)
-	shift := begin.Sub(start) - time.Duration(phases[0])*stagedPhase
-	for _, u := range r.uploads[name] {
-		phase := int((u.end().Sub(start) - stagedUploadInterval/2) / stagedPhase)
-		if slices.Contains(phases, min(phase, len(r.pods[name].Phases)-1)) {
-			uploads = append(uploads, u.shifted(shift))
+	byPhase := map[int][]recordedUpload{}
+	for _, u := range r.uploadsOf(name) {
+		phase := min(int((u.end().Sub(start)-stagedUploadInterval/2)/stagedPhase), len(r.pods[name].Phases)-1)
+		byPhase[phase] = append(byPhase[phase], u)
+	}
+	for i, phase := range phases {
+		for _, u := range byPhase[phase] {
+			uploads = append(uploads, u.shifted(begin.Sub(start)+time.Duration(i-phase)*stagedPhase))
 		}
 	}
 	return uploads
 }
 
 func (r *stagedRecordings) replay(t trial) {
+	if t.Creep != nil {
+		t.Creep.push(t, newMinuteStock(r, t.runtime))
+	}
 	count := 0
 	for _, pods := range t.Pods {
 		for _, recording := range pods.Recordings {
@@ -93,8 +121,11 @@ func (r *stagedRecordings) replay(t trial) {
 
 // measuredEffect describes the event by the figures of the kernel and of the client.
 func (r *stagedRecordings) measuredEffect(t trial) string {
+	if t.Creep != nil {
+		return "drawn"
+	}
 	_, path, _ := strings.Cut(t.Endpoint, " ")
-	var cpu, resident, latency, requests [eventSlot + 1]float64
+	cpu, resident, latency, requests := map[int]float64{}, map[int]float64{}, map[int]float64{}, map[int]float64{}
 	for _, pods := range t.Pods {
 		for _, recording := range pods.Recordings {
 			for i, number := range pods.Phases {
@@ -106,11 +137,11 @@ func (r *stagedRecordings) measuredEffect(t trial) string {
 			}
 		}
 	}
-	const before, after = eventSlot - 1, eventSlot
+	before, after := t.eventSlot()-1, t.eventSlot()
 	switch t.Type {
 	case "cpu":
 		return fmt.Sprintf("CPU %.1f → %.1f s", cpu[before], cpu[after])
-	case "inuse_space":
+	case "inuse_space", "goroutine":
 		return fmt.Sprintf("resident %.0f → %.0f MiB", resident[before], resident[after])
 	default:
 		return fmt.Sprintf("latency %.0f → %.0f ms", latency[before]/requests[before], latency[after]/requests[after])
@@ -121,11 +152,14 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 	flamectl := flags.String("flamectl", "", "the `program` that runs the gates (default flamectl beside -binary)")
 	dir := flags.String("recordings", besideSources("../recordings/scorecard"), "the `folder` of the recordings and their truth")
 	only := flags.String("only", "", "judge only the services whose name matches this `pattern`, such as go-|leak")
+	asJSON := flags.Bool("json", false, "print the findings of a service as JSON if they are wrong")
 	return func(b *bench) {
 		selected := must(regexp.Compile(*only))
 		recordings := openStagedRecordings(*dir)
-		origin := b.dataEnd(b.target).Add(-(eventSlot + 2) * stagedPhase)
-		s := b.newServer(b.target, origin, withoutCompaction)
+		end := b.dataEnd(b.target).Add(-stagedPhase)
+		originOf := func(e stagedEvent) time.Time { return end.Add(-time.Duration(e.slots()) * stagedPhase) }
+		longest := slices.MaxFunc(recordings.events, func(a, b stagedEvent) int { return a.slots() - b.slots() })
+		s := b.newServer(b.target, originOf(longest), withoutCompaction)
 		program := cmp.Or(*flamectl, filepath.Join(filepath.Dir(b.binary), "flamectl"))
 		head := []string{"service", "measured"}
 		for _, j := range judges {
@@ -136,7 +170,7 @@ func declareScorecard(flags *flag.FlagSet) func(*bench) {
 		var results []trialResult
 		for _, event := range recordings.events {
 			for _, r := range stagedRuntimes() {
-				t := trial{stagedEvent: event, runtime: r.name, origin: origin, server: s, flamectl: program}
+				t := trial{stagedEvent: event, runtime: r.name, origin: originOf(event), server: s, flamectl: program, printsFindings: *asJSON}
 				if !selected.MatchString(t.service()) || !event.isStagedIn(r.name) {
 					continue
 				}

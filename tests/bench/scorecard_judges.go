@@ -40,17 +40,21 @@ var judges = []struct {
 // A trial is an event in one runtime, which is replayed as a service of its own.
 type trial struct {
 	stagedEvent
-	runtime  string
-	origin   time.Time
-	server   *server
-	flamectl string
+	runtime        string
+	origin         time.Time
+	server         *server
+	flamectl       string
+	printsFindings bool
 }
 
 func (t trial) service() string { return t.runtime + "-" + t.Name }
 
-func (t trial) cause() string { return t.Causes[t.runtime] }
+// causes has several functions if each of them is a right answer.
+func (t trial) causes() []string { return strings.Split(t.Causes[t.runtime], "|") }
 
 func (t trial) slot(n int) time.Time { return t.origin.Add(time.Duration(n) * stagedPhase) }
+
+func (t trial) end() time.Time { return t.slot(t.slots()) }
 
 func (t trial) selector() string { return fmt.Sprintf("{service_name=%q}", t.service()) }
 
@@ -77,6 +81,13 @@ func (r verdictRow) names(name string) bool {
 			return true
 		}
 	}
+	// A finding has the line of a closure in its source, and not in its name.
+	if source, _ := r["source"].(map[string]any); source != nil {
+		closure := strings.Replace(fmt.Sprint(r["function"]), "(anonymous)", fmt.Sprintf("(anonymous:%v)", source["line"]), 1)
+		if strings.Contains(closure, name) {
+			return true
+		}
+	}
 	if callers, _ := r["callers"].([]any); len(callers) > 0 {
 		first, _ := callers[0].(map[string]any)
 		return verdictRow(first).names(name)
@@ -99,7 +110,7 @@ func (t trial) judgeRows(rows []verdictRow, nameField string) judgement {
 		return judgement{gradeFalseAlarm, name}
 	case first["kind"] == "faster":
 		return judgement{gradeWrongDirection, name + " is faster"}
-	case first.names(t.cause()), t.Endpoint != "" && first.names(t.Endpoint):
+	case slices.ContainsFunc(t.causes(), first.names), t.Endpoint != "" && first.names(t.Endpoint):
 		return judgement{gradeRight, name}
 	default:
 		return judgement{gradeMiss, name}
@@ -107,25 +118,43 @@ func (t trial) judgeRows(rows []verdictRow, nameField string) judgement {
 }
 
 func (t trial) get(route string, answer any) {
-	values := url.Values{"query": {t.selector()}, "from": {unixText(t.origin)}, "until": {unixText(t.slot(eventSlot + 1))}}
+	values := url.Values{"query": {t.selector()}, "from": {unixText(t.origin)}, "until": {unixText(t.end())}}
 	check(json.Unmarshal(must(t.server.client.get(t.server.urlOf("query-frontend")+route+"?"+values.Encode())), answer))
 }
 
 func unixText(t time.Time) string { return fmt.Sprint(t.Unix()) }
 
 func (t trial) judgeFindings() judgement {
-	var report struct {
-		Regressions     []verdictRow
-		LockRegressions []verdictRow
-		Services        []struct{ Status string }
-	}
-	t.get("/api/v1/regressions", &report)
-	report.Regressions = append(report.Regressions, report.LockRegressions...)
-	isExamined := slices.Contains(report.Services, struct{ Status string }{"examined"})
-	if !t.isIncident() && !isExamined && len(report.Regressions) == 0 {
+	report := t.server.findingsOf(query{service: t.service(), start: t.origin, end: t.end()})
+	rows := report.listed()
+	isExamined := slices.ContainsFunc(report.Services, func(c subjectCheck) bool { return c.Status == "examined" })
+	if !t.isIncident() && !isExamined && len(rows) == 0 {
 		return judgement{grade: gradeNotJudged}
 	}
-	return t.judgeRows(report.Regressions, "function")
+	result := t.judgeListed(rows)
+	if result.grade != gradeRight && t.printsFindings {
+		for _, row := range rows {
+			t.server.bench.say("%s", describeFinding(row, true))
+		}
+	}
+	return result
+}
+
+// judgeListed also wants the end and the label of an incident that has one.
+func (t trial) judgeListed(rows []verdictRow) judgement {
+	result := t.judgeRows(rows, "function")
+	if !t.isIncident() || result.grade != gradeRight {
+		return result
+	}
+	label, _ := rows[0]["label"].(map[string]any)
+	switch {
+	case t.HasEnded && rows[0]["endedMs"] == nil:
+		return judgement{gradeMiss, result.answer + " without its end"}
+	case t.Label != nil && (label["name"] != t.Label.Name || label["value"] != t.Label.Value):
+		return judgement{gradeMiss, result.answer + " without its " + t.Label.Name}
+	default:
+		return result
+	}
 }
 
 func (t trial) judgeGrowth() judgement {
@@ -148,7 +177,7 @@ func (t trial) side(slot int) map[string]any {
 }
 
 func (t trial) judgeComparison() judgement {
-	request := must(json.Marshal(map[string]any{"left": t.side(eventSlot - 1), "right": t.side(eventSlot)}))
+	request := must(json.Marshal(map[string]any{"left": t.side(t.eventSlot() - 1), "right": t.side(t.eventSlot())}))
 	answer := must(t.server.send("query-frontend", "/api/v1/compare", typeJSON, request))
 	var report struct{ Rows []verdictRow }
 	check(json.Unmarshal(must(answer.body()), &report))
@@ -181,7 +210,7 @@ func (t trial) judgeDiffGate() judgement {
 
 func (t trial) judgeRolloutGate() judgement {
 	args := []string{"regressions", "--service", t.service(), "--fail", "--min-share", "2%",
-		"--from", unixText(t.origin), "--until", unixText(t.slot(eventSlot + 1))}
+		"--from", unixText(t.origin), "--until", unixText(t.end())}
 	if version := t.Pods[len(t.Pods)-1].Version; version != t.Pods[0].Version {
 		args = append(args, "--version", version, "--min-duration", gateDuration)
 	}
@@ -210,8 +239,8 @@ func (t trial) withoutVerdict(reason string) judgement {
 }
 
 func (t trial) diff(more ...string) (output string, code int) {
-	left := t.compared(eventSlot - 1)
-	right := t.compared(eventSlot)
+	left := t.compared(t.eventSlot() - 1)
+	right := t.compared(t.eventSlot())
 	return t.run(append([]string{"diff", t.selector(), "--type", t.Type,
 		"--left-from", unixText(left.from), "--left-until", unixText(left.until),
 		"--right-from", unixText(right.from), "--right-until", unixText(right.until)}, more...)...)

@@ -48,6 +48,25 @@ func TestOnlyTheFirstRowCanNameTheCause(t *testing.T) {
 	}
 }
 
+func TestAFindingNeedsTheLabelAndTheEndOfItsIncident(t *testing.T) {
+	incident := trial{runtime: "go", stagedEvent: stagedEvent{Causes: map[string]string{"go": "main.f|main.g|a.js:(anonymous:7)"},
+		HasEnded: true, Label: &findingLabel{"tenant", "a"}}}
+	for text, want := range map[string]grade{
+		`[{"function": "main.g", "endedMs": 1, "label": {"name": "tenant", "value": "a"}}]`:                                  gradeRight,
+		`[{"function": "main.g", "endedMs": 1, "label": {"name": "tenant", "value": "b"}}]`:                                  gradeMiss,
+		`[{"function": "a.js:(anonymous)", "source": {"line": 7}, "endedMs": 1, "label": {"name": "tenant", "value": "a"}}]`: gradeRight,
+		`[{"function": "a.js:(anonymous)", "source": {"line": 8}, "endedMs": 1, "label": {"name": "tenant", "value": "a"}}]`: gradeMiss,
+		`[{"function": "main.g", "endedMs": 1}]`:                                                                             gradeMiss,
+		`[{"function": "main.f", "label": {"name": "tenant", "value": "a"}}]`:                                                gradeMiss,
+	} {
+		var rows []verdictRow
+		check(json.Unmarshal([]byte(text), &rows))
+		if got := incident.judgeListed(rows).grade; got != want {
+			t.Errorf("%s: got %s, want %s", text, got, want)
+		}
+	}
+}
+
 func TestTheScoreAllowsOneMissInTenAndNothingElse(t *testing.T) {
 	result := func(isIncident bool, g grade) trialResult {
 		return trialResult{isIncident: isIncident, byCheck: map[string]judgement{"findings": {grade: gradeRight}, "compare": {grade: g}}}

@@ -106,7 +106,7 @@ func (s *shape) series(p pod, k kind) *series { return newSeries(s.labels(p, k).
 func (s *shape) labels(p pod, k kind) []string {
 	app := p.app()
 	id := p.id()
-	labels := []string{"__name__", []string{"process_cpu", "memory"}[k], "__delta__", "false", "service_name", serviceName(p.service),
+	labels := []string{"__name__", streamKinds[k].name, "__delta__", "false", "service_name", serviceName(p.service),
 		"namespace", p.namespace(), "container", app, "app_kubernetes_io_name", app,
 		"app_kubernetes_io_managed_by", "Helm", "cluster", "prod-eu-1", "region", "eu-central-1",
 		"env", "production", "job", "kubernetes-pods", "source", "alloy/pyroscope"}

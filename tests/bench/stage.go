@@ -17,8 +17,10 @@ import (
 type podPlan struct {
 	name, fault string
 	// only names the runtimes whose profiler can see the fault, if not all can.
-	only       []string
-	rebuilt    bool
+	only    []string
+	rebuilt bool
+	// hasTenants adds a tenant to each request, and the streams that need the whole shop.
+	hasTenants bool
 	firstPhase int
 	// traffic has a factor for each phase of its life. A job has none.
 	traffic []int
@@ -39,6 +41,15 @@ var podPlans = []podPlan{
 	{name: "rows-1", fault: "rows", traffic: []int{1}},
 	{name: "rows-2", fault: "rows", traffic: []int{1}},
 	{name: "carrier", fault: "carrier", only: withBlockProfile, traffic: []int{1, 1}},
+	{name: "tenants-1", only: withBlockProfile, hasTenants: true, traffic: []int{1, 2, 1}},
+	{name: "tenants-2", only: withBlockProfile, hasTenants: true, traffic: []int{1, 1, 1}},
+	{name: "watchers", fault: "watchers", only: withBlockProfile, hasTenants: true, traffic: []int{1, 1, 1}},
+	{name: "backlog", fault: "backlog", only: withBlockProfile, hasTenants: true, traffic: []int{1, 1, 1}},
+	{name: "two-calls", fault: "carrier", only: withBlockProfile, hasTenants: true, traffic: []int{1, 1, 1}},
+	{name: "pool", fault: "pool", only: withBlockProfile, hasTenants: true, traffic: []int{1, 1}},
+	{name: "receipts", fault: "receipts", only: []string{"node"}, traffic: []int{1, 1, 1}},
+	{name: "one-tenant-1", fault: "tenant", only: withBlockProfile, hasTenants: true, traffic: []int{1}},
+	{name: "one-tenant-2", fault: "tenant", only: withBlockProfile, hasTenants: true, firstPhase: 1, traffic: []int{1}},
 	{name: "slower-2", fault: "slower", firstPhase: 1, traffic: []int{1}},
 	{name: "slower-3", fault: "slower", firstPhase: 1, traffic: []int{1}},
 	{name: "rebuilt-1", rebuilt: true, firstPhase: 2, traffic: []int{1}},
@@ -133,8 +144,12 @@ func playPods(clock clock, pods []*stagedPod) {
 	}
 }
 
+// savePods keeps the entries of other pods in pods.json.
 func savePods(dir string, pods []*stagedPod) {
 	measured := map[string]measuredPod{}
+	if earlier, err := os.ReadFile(filepath.Join(dir, "pods.json")); err == nil {
+		check(json.Unmarshal(earlier, &measured))
+	}
 	for _, p := range pods {
 		packUploads(filepath.Join(dir, p.Service+".jsonl.xz"), p.uploads)
 		p.report(attempt(func() {

@@ -25,10 +25,11 @@ var jobPages = map[string]int{"go": 700, "python": 1000, "node": 800, "java": 12
 
 // A requestStream sends some requests at once in each period, at the usual traffic.
 type requestStream struct {
-	path     string
-	period   time.Duration
-	together int
-	only     []string
+	path         string
+	period       time.Duration
+	together     int
+	only         []string
+	needsTenants bool
 }
 
 var requestStreams = []requestStream{
@@ -36,7 +37,11 @@ var requestStreams = []requestStream{
 	{path: "/api/products", period: 2500 * time.Millisecond, together: 1},
 	{path: "/checkout", period: 10 * time.Second, together: 6, only: withLockProfile},
 	{path: "/shipping", period: 4 * time.Second, together: 1, only: withBlockProfile},
+	{path: "/duty", period: 4 * time.Second, together: 1, needsTenants: true},
+	{path: "/reserve", period: 10 * time.Second, together: 6, needsTenants: true},
 }
+
+var shopTenants = []string{"acme", "globex", "initech"}
 
 // A measuredPod is an entry of pods.json. No figure in it comes from a server.
 type measuredPod struct {
@@ -117,7 +122,7 @@ func (p *stagedPod) playPhase(a *webApp, traffic int) measuredPhase {
 	before := a.cpu()
 	var sending sync.WaitGroup
 	for _, stream := range requestStreams {
-		if stream.only != nil && !slices.Contains(stream.only, p.runtime.name) {
+		if stream.only != nil && !slices.Contains(stream.only, p.runtime.name) || stream.needsTenants && !p.plan.hasTenants {
 			continue
 		}
 		sending.Go(func() {
@@ -139,8 +144,12 @@ func (p *stagedPod) playPhase(a *webApp, traffic int) measuredPhase {
 }
 
 func (p *stagedPod) timeRequest(a *webApp, path string, phase *measuredPhase) {
+	address := fmt.Sprint(a.main.url, path, "?page=", rand.N(catalogPages))
+	if p.plan.hasTenants {
+		address += "&tenant=" + shopTenants[rand.N(len(shopTenants))]
+	}
 	begin := p.clock.now()
-	_, err := p.client.get(fmt.Sprint(a.main.url, path, "?page=", rand.N(catalogPages)))
+	_, err := p.client.get(address)
 	p.report(err)
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

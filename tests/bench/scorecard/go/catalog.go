@@ -37,6 +37,14 @@ func price(id int) int {
 	return lowest
 }
 
+// watchPrice stands for a subscription that should end with its request.
+func watchPrice(done <-chan struct{}) {
+	if fault == "watchers" {
+		done = make(chan struct{})
+	}
+	<-done
+}
+
 func describe(id int) template.HTML {
 	var html strings.Builder
 	text := fmt.Sprintf("A **sturdy** lamp, [model %d](/models/%d).\n\n* brass & glass\n* *two* bulbs\n", id, id)
@@ -44,18 +52,18 @@ func describe(id int) template.HTML {
 	return template.HTML(html.String())
 }
 
-func slugOf(name string) string {
+func slugOf(name, tenant string) string {
 	pattern := separators
-	if fault == "slower" {
+	if fault == "slower" || fault == "tenant" && tenant == "globex" {
 		pattern = regexp.MustCompile(separatorPattern)
 	}
 	return pattern.ReplaceAllString(strings.ToLower(name), "-")
 }
 
-func catalog(page int) (products []product) {
+func catalog(page int, tenant string) (products []product) {
 	for id := page * pageSize; id < (page+1)*pageSize; id++ {
 		name := fmt.Sprintf("Lamp <%d>", id)
-		products = append(products, product{ID: id, Cents: price(id), Name: name, Slug: slugOf(name), Description: describe(id)})
+		products = append(products, product{ID: id, Cents: price(id), Name: name, Slug: slugOf(name, tenant), Description: describe(id)})
 	}
 	return products
 }

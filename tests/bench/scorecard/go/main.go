@@ -42,19 +42,23 @@ func number(text string) int {
 
 func traceRequests(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		span := pyroscope.Labels("span_name", r.Method+" "+r.URL.Path, "span_id", fmt.Sprintf("%016x", rand.Uint64()))
-		pyroscope.TagWrapper(r.Context(), span, func(ctx context.Context) { next.ServeHTTP(w, r.WithContext(ctx)) })
+		labels := []string{"span_name", r.Method + " " + r.URL.Path, "span_id", fmt.Sprintf("%016x", rand.Uint64())}
+		if tenant := r.FormValue("tenant"); tenant != "" {
+			labels = append(labels, "tenant", tenant)
+		}
+		pyroscope.TagWrapper(r.Context(), pyroscope.Labels(labels...), func(ctx context.Context) { next.ServeHTTP(w, r.WithContext(ctx)) })
 	})
 }
 
 func showProducts(w http.ResponseWriter, r *http.Request) {
 	rememberVisit()
 	cacheThumbnail()
-	check(page.Execute(w, catalog(number(r.FormValue("page")))))
+	go watchPrice(r.Context().Done())
+	check(page.Execute(w, catalog(number(r.FormValue("page")), r.FormValue("tenant"))))
 }
 
 func listProducts(w http.ResponseWriter, r *http.Request) {
-	products := catalog(number(r.FormValue("page")))
+	products := catalog(number(r.FormValue("page")), r.FormValue("tenant"))
 	loadStock(products)
 	check(json.NewEncoder(w).Encode(products))
 }
@@ -63,9 +67,16 @@ func checkout(http.ResponseWriter, *http.Request) { orders.append() }
 
 func showShipping(w http.ResponseWriter, _ *http.Request) { w.Write(quoteShipping()) }
 
+func showDuty(w http.ResponseWriter, _ *http.Request) { w.Write(quoteDuty()) }
+
+func reserve(_ http.ResponseWriter, r *http.Request) {
+	reserveStock(number(r.FormValue("page")))
+	mails <- struct{}{}
+}
+
 func exportCatalog(pages int) {
 	for n := range pages {
-		check(json.NewEncoder(io.Discard).Encode(catalog(n % pageCount)))
+		check(json.NewEncoder(io.Discard).Encode(catalog(n%pageCount, "")))
 	}
 }
 
@@ -78,7 +89,7 @@ func main() {
 		ServerAddress:   os.Getenv("PYROSCOPE_SERVER_ADDRESS"),
 		UploadRate:      time.Duration(number(os.Getenv("UPLOAD_SECONDS"))) * time.Second,
 		ProfileTypes: append(pyroscope.DefaultProfileTypes, pyroscope.ProfileMutexCount, pyroscope.ProfileMutexDuration,
-			pyroscope.ProfileBlockCount, pyroscope.ProfileBlockDuration),
+			pyroscope.ProfileBlockCount, pyroscope.ProfileBlockDuration, pyroscope.ProfileGoroutines),
 	})
 	check(err)
 	defer profiler.Stop()
@@ -87,12 +98,15 @@ func main() {
 		return
 	}
 
+	startMailers()
 	router := chi.NewRouter()
 	router.Use(traceRequests)
 	router.Get("/products", showProducts)
 	router.Get("/api/products", listProducts)
 	router.Get("/checkout", checkout)
 	router.Get("/shipping", showShipping)
+	router.Get("/duty", showDuty)
+	router.Get("/reserve", reserve)
 	go func() { check(http.ListenAndServe("127.0.0.1:"+os.Getenv("PORT"), router)) }()
 
 	stopped, release := signal.NotifyContext(context.Background(), syscall.SIGTERM)

@@ -20,6 +20,7 @@ const euros = new Intl.NumberFormat('de-DE', CURRENCY);
 const database = new Database();
 const visits = [];
 const thumbnails = [];
+const receipts = [];
 const page = Handlebars.compile(`<h1>Products</h1>
 {{#each products}}<article><a href="/products/{{id}}">{{name}}</a> <b>{{price}}</b>{{{description}}}</article>
 {{/each}}`);
@@ -70,7 +71,13 @@ function cacheThumbnail() {
   if (FAULT === 'cache' && thumbnails.length < CACHE_ENTRIES) thumbnails.push(new Array(ENTRY_NUMBERS).fill(2));
 }
 
+// The closure runs after the handler, so its stacks have no other function of the shop.
+function keepReceipt(response) {
+  response.on('finish', () => receipts.push(new Array(ENTRY_NUMBERS).fill(3)));
+}
+
 function showProducts(request, response) {
+  if (FAULT === 'receipts') keepReceipt(response);
   rememberVisit();
   cacheThumbnail();
   response.send(page({ products: catalog(Number(request.query.page)) }));
