@@ -19,6 +19,7 @@ interface Finding {
   kind: string;
   profileType: string;
   headline: string;
+  remedy?: string;
   size: { text: string };
   source: { line: number };
 }
@@ -45,7 +46,7 @@ const firstChange = (page: Page) => page.locator('.changes tbody .function-name'
 
 for (const { topic, service, cause, file, code } of INCIDENTS) {
   test(`${service} has one size on each page, in flamectl and for agents`, async ({ page, request, server, end }) => {
-    const { kind, headline, size, source, profileType } = await findingOf(request, service, end);
+    const { kind, headline, size, remedy, source, profileType } = await findingOf(request, service, end);
     const [figure = ''] = /[\d.]+ \S+/.exec(size.text) ?? [];
     expect(figure).toMatch(/^\d/);
     expect(headline).toContain(figure);
@@ -59,6 +60,7 @@ for (const { topic, service, cause, file, code } of INCIDENTS) {
     await row.click();
     await expect(page.getByRole('heading', { level: 1 })).toHaveText(headline);
     await expect(page.locator('.finding-head .cause')).toContainText(`${file}:${source.line}`);
+    await expect(page.locator('.finding-head .remedy')).toHaveText(remedy ? [`What to do: ${remedy}`] : []);
     const marked = page.locator('.source-text [aria-current]');
     await expect(marked.locator('.line-number')).toHaveText(String(source.line));
     await expect(marked.locator('.code')).toHaveText(code);

@@ -63,11 +63,23 @@ demoTest('the first page is readable in both themes and at every width', async (
   await expectReadable(page, 'services', () => openDemo(page));
 });
 
+demoTest(
+  'the comparison of a deploy with a finding is readable in both themes and at every width',
+  async ({ page }) => {
+    await expectReadable(page, 'deploy', async () => {
+      await openDemo(page);
+      await page.goto(at('diff', VERSIONS));
+      await expect(page.locator('.verdict .finding-size')).toBeVisible();
+    });
+  },
+);
+
 demoTest('the evidence of a finding is readable in both themes and at every width', async ({ page }) => {
   await expectReadable(page, 'evidence', async () => {
     await page.goto(REGRESSION);
     await openEvidence(page);
     await expect(page.locator('.changes tbody tr').first()).toBeVisible();
+    await page.locator('.verdict').scrollIntoViewIfNeeded();
   });
 });
 
@@ -93,7 +105,9 @@ demoTest('the graph of a service has 60 % of a laptop screen', async ({ page }) 
     await settled(page);
     return (await page.getByRole('application').boundingBox()) ?? { y: 0, width: 0, height: 0 };
   };
+  await openDemo(page);
   const cpu = await open(CPU);
+  await expect(page.locator('.glance-finding')).toBeVisible();
   expect((cpu.width * Math.min(cpu.height, 900 - cpu.y)) / (1440 * 900)).toBeGreaterThanOrEqual(0.6);
   // The stacks of memory are too few to fill their room, which the line about growth must leave them.
   const memory = await open('inuse_space');

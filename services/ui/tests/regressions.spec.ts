@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Page } from '@playwright/test';
+import { expectReadable } from './appearance';
 import { attention, openEvidence } from './attention';
 import { barriers, test as base, expect, loaded, WIDE_LIMITS } from './fixtures';
 import { address, DAY, every, HOUR, MINUTE, type Profile, pointAt, query, send, steady, T0, times } from './scenes';
@@ -161,6 +162,37 @@ test('a canary that is slower everywhere has no function to open', async ({ page
   await expect(await pointAt(page, 0.9, shares(page))).toContainText(/2: 1\.5 cores\s*1: 1\.0 cores/);
   await page.getByRole('link', { name: 'Explore the service' }).click();
   await expect(page.getByRole('application')).toBeVisible();
+});
+
+test('a finding of 300 pods with long names of Java fits each screen, and so does an empty range', async ({
+  page,
+  server,
+}) => {
+  const at = T0 + DAY + 18 * HOUR;
+  const service = 'order-fulfilment-reconciliation-backend-eu-central';
+  const own = 'com/example/fulfilment/reconciliation/infrastructure/AbstractTransactionalLedgerEntryRepository.loadAll';
+  const library = 'org/hibernate/sql/results/graph/entity/internal/EntityDelayedFetchInitializer.resolveInstance';
+  const stacks = (extra: number) =>
+    `java/lang/Thread.run;${own} 54000\njava/lang/Thread.run;${own};${library} ${6000 + extra}`;
+  const pod = (i: number) => [
+    ...every(10 * MINUTE, at - 30 * MINUTE, 30 * MINUTE, `${service}.cpu{version=1,pod=old-${i}}`, stacks(0)),
+    ...every(10 * MINUTE, at, 30 * MINUTE, `${service}.cpu{version=2,pod=new-${i}}`, stacks(30000)),
+  ];
+  await send(server, times(300, pod));
+  const row = attention(page).getByRole('link', { name: /^Slower order-/ });
+  await expectReadable(page, 'long-names', async () => {
+    await analyse(page, service, at - 30 * MINUTE, HOUR);
+    await expect(row).toContainText('50 % more CPU');
+    await expect(row.locator('.cause')).toHaveText(/^AbstractTransactionalLedgerEntryRepository\.loadAll /);
+  });
+  await expectReadable(page, 'long-names-finding', async () => {
+    await row.click();
+    await expect(page.getByRole('application')).toBeVisible();
+  });
+  await expectReadable(page, 'empty-range', async () => {
+    await page.goto(address('', at + 3 * HOUR, HOUR));
+    await expect(page.getByRole('heading', { name: 'No profiles in this time range' })).toBeVisible();
+  });
 });
 
 test('deploys are marked in the timelines of a service', async ({ page, server }) => {

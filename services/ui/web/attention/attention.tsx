@@ -65,12 +65,12 @@ export function Attention({ current, advice, services, range, find }: Props) {
           <span aria-live="polite">
             {analysis && !current.error ? describeAnalysis(analysis) : describeStored(current)}
           </span>{' '}
+          {describeAdvice(advice)}{' '}
           {analysis && (
             <button type="button" class="link" onClick={dropAnalysis}>
               {isAnalysing ? 'Cancel' : 'Forget this search'}
             </button>
           )}{' '}
-          {describeAdvice(advice)}{' '}
           {advice.ask && (
             <button type="button" class="link" onClick={advice.ask}>
               Look for waste in this selection

@@ -1,7 +1,7 @@
 /** The rows of the list "Needs attention": findings and waste, in one form. */
 
 import type { AdviceItem } from '../api/advice';
-import { describeAge, describeConfinement, TOPICS } from '../finding/words';
+import { describeAge, describeConfinement, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
@@ -36,7 +36,7 @@ export function itemsOfFindings(findings: readonly Finding[]): Item[] {
     topic: TOPICS[finding.topic],
     isOpen: finding.state === 'open',
     headline: finding.headline,
-    cause: finding.cause && [finding.cause, ...describeConfinement(finding)].join(', '),
+    cause: finding.cause && [shortCause(finding), ...describeConfinement(finding)].join(', '),
     age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.since, utc.value)}` },
     address: regressionAddress(finding),
   }));

@@ -5,7 +5,7 @@ import { Problem } from '../components/notices';
 import { formatInstant } from '../query/time';
 import { regressions, utc } from '../state/session';
 import { now } from '../state/time';
-import { describeAge, describeConfinement, TOPICS } from './words';
+import { describeAge, describeConfinement, shortCause, TOPICS } from './words';
 
 /** Accepts an open regression, or opens an accepted one again. */
 export function AcceptButton({ regression: { id, state }, onDone }: { regression: Regression; onDone(): void }) {
@@ -25,9 +25,9 @@ export function AcceptButton({ regression: { id, state }, onDone }: { regression
 }
 
 function describeCause(regression: Regression): string {
-  const { cause, source } = regression;
+  const { source } = regression;
   const line = source ? [`at ${source.file.replace(/^.*[/\\]/, '')}:${source.line}`] : [];
-  return `${[cause, ...line, ...describeConfinement(regression)].join(', ')}.`;
+  return `${[shortCause(regression), ...line, ...describeConfinement(regression)].join(', ')}.`;
 }
 
 /** The answer: one sentence with one size, then the line and the remedy. `children` are its actions. */

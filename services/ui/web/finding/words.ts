@@ -1,6 +1,7 @@
 /** The words around a finding. Its sentence and its size come from the server, and are shown as they are. */
 
 import type { Regression, Topic } from '../api/regressions';
+import { shortName } from '../flame/names';
 import { roughly } from '../query/time';
 
 export const TOPICS: Record<Topic, string> = {
@@ -10,6 +11,15 @@ export const TOPICS: Record<Topic, string> = {
   waiting: 'Waiting',
   allocations: 'Allocations',
 };
+
+/** A longer name loses its package, which would fill the line. */
+const LONGEST_NAME = 50;
+
+/** The server's words for the cause, with long names shortened. */
+export function shortCause({ cause, caller, call, function: name }: Regression): string {
+  const long = [caller, call, name].filter((one) => one.length > LONGEST_NAME);
+  return long.reduce((text, one) => text.replace(one, () => shortName(one)), cause);
+}
 
 /** The part of the service to which the change is confined, such as `only in GET /cart`. */
 export function describeConfinement({ endpoint, label, instanceNames }: Regression): string[] {
