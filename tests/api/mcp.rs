@@ -300,7 +300,7 @@ fn three_calls_lead_from_a_regression_to_the_callers_of_its_function() {
             " cores 10.0%±",
             " 28.0%±",
             " 3/3 ",
-            "Z cpu shop 1.1 xml.Encode\nLeft out: no",
+            "Z cpu shop 1.1 \"25 % more CPU\" xml.Encode\nLeft out: no",
         ],
     );
     has(&found, &[&format!("\nUI: {}/regression?", client.url())]);

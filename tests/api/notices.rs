@@ -40,9 +40,9 @@ fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
     assert_eq!(report["regressions"], json!([]));
 
     let from = past.time_ms(120).to_string();
-    let gate = |option| run(&server, &["regressions", "some", "--from", &from, option]);
-    assert!(gate("--fail").text().contains("main.acquire"));
-    assert_eq!(gate("--fail-on-notices").code, Some(1));
+    let gate = |more: &[&str]| run(&server, &[&["regressions", "some", "--from", &from, "--fail"], more].concat());
+    assert!(gate(&[]).text().contains("main.acquire"));
+    gate(&["--fail-on-notices"]).failed(1, "some waits with 12.0 more threads");
 }
 
 #[test]
@@ -67,6 +67,19 @@ fn an_episode_that_has_ended_is_listed_with_its_times_and_is_not_open() {
     let listed = [&report["regressions"], &report["notices"]].map(|list| list.as_array().cloned().unwrap_or_default());
     let expected = json!([["resolved", past.time_ms(120), past.time_ms(160)]]);
     assert_eq!(fields(&json!(listed.concat()), &["state", "sinceMs", "endedMs"]), expected, "{report:#}");
+}
+
+#[test]
+fn a_step_of_the_scheduler_without_a_deploy_is_only_listed() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    past.push_each(&client, "app.cpu", "", 0..END, |minute| {
+        let wakes = if minute < 120 { 300 } else { 900 };
+        format!("main.main;main.render 15000\nmain.main;main.decode 9000\nruntime.mcall;runtime.wakep {wakes}\n")
+    });
+    let report = past.get(&client, "regressions", 60..END, "");
+    assert_eq!(fields(&report["notices"], &["kind"]), json!([["change"]]), "{report:#}");
+    assert_eq!(report["regressions"], json!([]));
 }
 
 #[test]

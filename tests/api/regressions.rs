@@ -251,7 +251,8 @@ fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
             let route = "./node_modules/express/lib/layer.js:handle:5";
             format!("{route};./server.js:(anonymous):{first};{route};./server.js:(anonymous):{}", first + line)
         };
-        format!("{} 15000\n{} {checkout}\n./store.js:save:3 12000\n", handler(10), handler(20))
+        let others = (0..10).map(|n| format!("{};./lib.js:work{n}:1 1500\n", handler(10)));
+        others.chain([format!("{} {checkout}\n./store.js:save:3 12000\n", handler(20))]).collect::<String>()
     };
     past.push_each(&client, "shop.cpu", "version=1", 90..150, |_| stacks(4, 3000));
     past.push_each(&client, "shop.cpu", "version=2", 150..END, |_| stacks(6, 3900));

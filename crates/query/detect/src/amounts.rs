@@ -51,6 +51,12 @@ struct Demand {
     added: f64,
 }
 
+impl Demand {
+    fn is_met(self, Sides { before, after }: Sides<f64>) -> bool {
+        after >= self.factor * before && after - before >= self.added
+    }
+}
+
 /// The additional amount of an instance, and the amount that it would have without that.
 struct Increase {
     added: f64,
@@ -130,7 +136,12 @@ async fn causes<H: History>(
     for function in new.functions() {
         let before = old.amount(function);
         let after = new.amount(function);
-        if after < rise.demand.factor * before || after - before < rise.demand.added {
+        // One call can multiply in a place that has much other work.
+        let neighbour = new.neighbour(function, &old);
+        let of_call = Sides { before: old.part(function, &neighbour), after: new.part(function, &neighbour) };
+        let is_of_call =
+            method != RateMethod::Locks && after - before >= rise.demand.added && rise.demand.is_met(of_call);
+        if !rise.demand.is_met(Sides { before, after }) && !is_of_call {
             continue;
         }
         let is_deploy = rise.replaced.is_some();
@@ -151,7 +162,6 @@ async fn causes<H: History>(
             RateMethod::Locks | RateMethod::Waits => Some(Increase { added: after - before, baseline: totals.before }),
         };
         let Some(Increase { added, baseline }) = increase else { continue };
-        let neighbour = new.neighbour(function, &old);
         found.push(Detected {
             kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
             function: function.to_owned(),

@@ -2,7 +2,7 @@
 
 use flamestore_compare::Sides;
 use flamestore_model::QuantityKind;
-use flamestore_model::frame::RuntimeWork;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
@@ -35,7 +35,7 @@ const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
 pub struct Detection {
     /// The most expensive one is first.
     pub regressions: Vec<Detected>,
-    /// Large changes that are too young, too short or too gradual to be regressions.
+    /// Large changes that are too young, too short or too gradual to be regressions, and steps that load may explain.
     pub notices: Vec<Detected>,
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
@@ -269,7 +269,8 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
     // Alerts and gates depend on the regressions, so a failed search for notices must not discard them.
     let notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await;
     reader.has_more_episodes |= notices.is_err();
-    let notices = notices.unwrap_or_default();
+    let mut notices = notices.unwrap_or_default();
+    notices.extend(found.extract_if(.., |one| is_step_of_scheduler(one)));
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
     let samples = median(grid.cells.iter().map(|(_, cell)| cell.samples)).unwrap_or(0.0);
@@ -283,6 +284,12 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
         Sufficiency::Enough
     };
     Ok(Detection { regressions: found, notices, sufficiency, ..Detection::default() })
+}
+
+/// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.
+fn is_step_of_scheduler(found: &Detected) -> bool {
+    let kind = || Frame { name: &found.function, ..Frame::default() }.origin(OwnCode::default()).kind;
+    found.kind == DetectedKind::Step && found.work.is_none() && found.caller.is_none() && kind() == CodeKind::Runtime
 }
 
 /// Joins the findings of one cause. If it ended and came back with the same version, the latest time stays.

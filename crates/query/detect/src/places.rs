@@ -85,12 +85,15 @@ impl AmountsByPlace {
         self.amounts.get(function).map_or(0.0, |parts| parts.values().sum())
     }
 
+    pub(crate) fn part(&self, function: &str, neighbour: &Neighbour) -> f64 {
+        self.amounts.get(function).and_then(|parts| parts.get(neighbour)).copied().unwrap_or(0.0)
+    }
+
     /// Returns the neighbour that has most of the gain of a function since an earlier time, if one has.
     pub(crate) fn neighbour(&self, function: &str, earlier: &AmountsByPlace) -> Neighbour {
         let gain = self.amount(function) - earlier.amount(function);
         for (neighbour, amount) in self.amounts.get(function).into_iter().flatten() {
-            let before = earlier.amounts.get(function).and_then(|parts| parts.get(neighbour)).copied().unwrap_or(0.0);
-            if amount - before > gain / 2.0 {
+            if amount - earlier.part(function, neighbour) > gain / 2.0 {
                 return neighbour.clone();
             }
         }
