@@ -115,8 +115,9 @@ fn two_files_are_the_whole_gate_of_a_build() {
     let gate = |after| desk.run(&["diff", "before.pb.gz", after, "--fail-if", "regression>5%", "--file", "report.md"]);
     gate("after.pb.gz").failed(1, "FAIL regression>5%: main.price (+60.00%)");
     let report = desk.read("report.md");
-    assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: whole run +60.0%"), "{report}");
-    assert!(report.contains("| `main.price` | slower | 3.00 s | 9.00 s | +6.00 s |"), "{report}");
+    assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: 1 function slower"), "{report}");
+    assert!(report.contains("whole run +60.0%: 10.0 s → 16.0 s (noise ±"), "{report}");
+    assert!(report.contains("| `main.price` | slower | 3.0 s | 9.0 s | +6.0 s |"), "{report}");
     assert_eq!(gate("before.pb.gz").code, Some(0));
     desk.write("other.folded", b"serve;render 900\n");
     gate("other.folded").failed(9, "almost no function in common");
@@ -202,7 +203,10 @@ fn only_this_user_can_read_the_private_server_and_ctrl_c_removes_it() {
     assert_eq!(fs::metadata(folder).unwrap().permissions().mode() & 0o077, 0);
     let client = Client::new(link.split_once("/explore").expect("the page of a graph").0);
     let labels = |headers: &[(&str, &str)]| {
-        client.post("/querier.v1.QuerierService/LabelNames", "application/json", headers, b"{}").unwrap().0
+        client
+            .post("/querier.v1.QuerierService/LabelNames", "application/json", headers, br#"{"start":1,"end":2}"#)
+            .unwrap()
+            .0
     };
     let token = link.split_once("#token=").expect("a token").1;
     assert_eq!((labels(&[]), labels(&[("Authorization", &format!("Bearer {token}"))])), (401, 200));

@@ -151,7 +151,8 @@ pub fn detect(name: &str, bytes: &[u8]) -> Result<Format, Fault> {
     }
     let bare = name.strip_suffix(".gz").unwrap_or(name).to_ascii_lowercase();
     if let Some((_, format)) = ENDINGS.iter().find(|(ending, _)| bare.ends_with(ending)) {
-        return Ok(*format);
+        // Both kinds of protobuf can end in `.pb`.
+        return Ok(if bare.ends_with(".pb") { of_protobuf(&head).unwrap_or(*format) } else { *format });
     }
     match folded::shape(&head, is_cut) {
         Some(Shape::Counted) => return Ok(Format::Folded),
@@ -286,12 +287,13 @@ fn of_protobuf(head: &[u8]) -> Option<Format> {
             _ => return None,
         }
     }
-    // The first resource may be larger than the examined bytes.
-    format.or_else(|| is_long_resource(head).then_some(Format::Otlp))
+    format.or_else(|| starts_with_long_message(head).then_some(Format::Otlp))
 }
 
-fn is_long_resource(head: &[u8]) -> bool {
-    head.len() >= EXAMINED_BYTES && head.first() == Some(&0x0a)
+/// The first resource of OTLP, or its dictionary, may be larger than the examined bytes. No field of a pprof is.
+fn starts_with_long_message(head: &[u8]) -> bool {
+    let is_cut = || Fields::of(head).next().is_some_and(|field| field.is_err());
+    head.len() >= EXAMINED_BYTES && (head[0] == 0x0a || (head[0] == 0x12 && is_cut()))
 }
 
 #[cfg(test)]
