@@ -734,7 +734,7 @@ paths:
       summary: Get build information
       responses:
         "200":
-          description: The same fields as in Prometheus.
+          description: The same fields as in Prometheus, and `optimized`, which is false for a build of `cargo xtask run --dev`.
           content: { application/json: { schema: { type: object } } }
         default: { $ref: "#/components/responses/Error" }
   /api/v1/status/config:

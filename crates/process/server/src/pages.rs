@@ -125,6 +125,7 @@ async fn build_info() -> Response {
         "buildUser": "",
         "buildDate": "",
         "goVersion": "",
+        "optimized": !cfg!(debug_assertions),
     });
     axum::Json(json!({"status": "success", "data": data})).into_response()
 }

@@ -75,6 +75,9 @@ async fn serve(
     let grpc = listeners.grpc_addr().map(|address| address.to_string()).unwrap_or_default();
     let (http_tls, grpc_tls) = (trust.http.is_some(), trust.grpc.is_some());
     tracing::info!(http = %listeners.http_addr(), %grpc, http_tls, grpc_tls, "listening");
+    if cfg!(debug_assertions) {
+        tracing::info!("this build is not optimised: use `cargo xtask run` or a release for real loads and benchmarks");
+    }
     node.warn_if_open(listeners.http_addr());
     if context.config.server.attached {
         attached::report(listeners.http_addr());

@@ -37,6 +37,7 @@ export interface Build {
   version: string;
   revision: string;
   branch: string;
+  isOptimized: boolean;
 }
 
 export interface Reading {
@@ -107,7 +108,12 @@ export class Status {
 
   async build(signal?: AbortSignal): Promise<Build> {
     const data = fields(fields(await this.client.json('api/v1/status/buildinfo', signal)).data);
-    return { version: string(data.version), revision: string(data.revision), branch: string(data.branch) };
+    return {
+      version: string(data.version),
+      revision: string(data.revision),
+      branch: string(data.branch),
+      isOptimized: data.optimized !== false,
+    };
   }
 
   async metrics(signal?: AbortSignal): Promise<Reading | null> {

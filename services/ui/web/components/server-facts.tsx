@@ -65,9 +65,13 @@ function useRate(reading: Reading, name: string): string {
   return `${formatCount(grown / ((reading.at - earlier.at) / 1000))}/s`;
 }
 
-export function buildFacts({ version, revision, branch }: Build): (readonly [string, string])[] {
+export function buildFacts({ version, revision, branch, isOptimized }: Build): (readonly [string, string])[] {
   const source = [revision, branch].filter((part) => part && part !== 'unknown').join(' on ');
-  return [['Version', version], ...(source ? [['Revision', source] as const] : [])];
+  return [
+    ['Version', version],
+    ...(source ? [['Revision', source] as const] : []),
+    ...(isOptimized ? [] : [['Build', 'not optimised, so too slow for real loads'] as const]),
+  ];
 }
 
 export function ServerFacts({ build, reading }: { build: Build; reading: Reading }) {
