@@ -46,6 +46,43 @@ fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
 }
 
 #[test]
+fn connections_that_pile_up_do_not_hide_the_call_that_waits() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    past.push(&client, "app", "", 120..END, USUAL);
+    past.push_each(&client, "app.wall", "", 120..END, |minute| {
+        let (waiting, idle) = match minute - 190 {
+            ..0 => (THREAD / 10, THREAD),
+            0..5 => (5 * THREAD, 30 * THREAD),
+            _ => (5 * THREAD, 3 * THREAD / 2),
+        };
+        format!("{HANDLER};main.quota;net/http.Get {waiting}\nnet/http.(*persistConn).writeLoop {idle}\n")
+    });
+    let report = past.get(&client, "regressions", 120..END, "");
+    assert_eq!(fields(&report["notices"], &["function"]), json!([["main.quota"]]), "{report:#}");
+}
+
+#[test]
+fn a_wait_of_ten_minutes_is_listed_at_whichever_minute_it_starts() {
+    let (server, past) = (start(&[]), Past::start());
+    let client = server.client();
+    for first in [END - 21, END - 20] {
+        let service = format!("from{first}");
+        for minute in 0..20 {
+            let from = past.time_ms(first + minute) / 1000;
+            let waiting = if minute < 10 { 20 } else { 1150 };
+            let wall = format!("main.main;net/http.Serve 6000\n{HANDLER};main.quote;net/http.Get {waiting}\n");
+            for (kind, stacks) in [("cpu", "main.main;main.work 3000\n"), ("wall", &wall)] {
+                let path = format!("/ingest?name={service}.{kind}&from={from}&until={}&sampleRate=100", from + 60);
+                assert_eq!(client.post(&path, "text/plain", &[], stacks.as_bytes()).expect("an answer").0, 200);
+            }
+        }
+        let report = past.get(&client, "regressions", END - 60..END, &service);
+        assert_eq!(fields(&report["notices"], &["function"]), json!([["main.quote"]]), "{report:#}");
+    }
+}
+
+#[test]
 fn a_fast_leak_of_goroutines_is_listed_after_half_an_hour() {
     let (server, past) = (start(&[]), Past::start());
     let client = server.client();

@@ -67,17 +67,22 @@ impl Desk {
 }
 
 fn run_of(price_seconds: i64) -> Vec<u8> {
+    run_with(&[("main.price", price_seconds), ("main.ship", 4), ("main.pack", 2), ("main.bill", 1)])
+}
+
+/// Returns the pprof of a run on one core, with the seconds of each function.
+fn run_with(functions: &[(&str, i64)]) -> Vec<u8> {
     let mut out = PprofWriter::new();
     out.sample_type("cpu", "nanoseconds");
     out.period("cpu", "nanoseconds", SECOND / 100);
     let main = out.frame("main.main");
-    for (name, seconds) in [("main.price", price_seconds), ("main.ship", 4), ("main.pack", 2), ("main.bill", 1)] {
+    for (name, seconds) in functions {
         let frame = out.frame(name);
         out.sample(&[frame, main], &[seconds * SECOND], &[]);
     }
     let mut profile = flamestore_pprof::decode(&out.finish(), 0).unwrap();
     profile.time_nanos = LONG_AGO;
-    profile.duration_nanos = (price_seconds + 7) * SECOND;
+    profile.duration_nanos = functions.iter().map(|(_, seconds)| seconds * SECOND).sum();
     encode_profile(&profile)
 }
 
@@ -121,6 +126,14 @@ fn two_files_are_the_whole_gate_of_a_build() {
     assert_eq!(gate("before.pb.gz").code, Some(0));
     desk.write("other.folded", b"serve;render 900\n");
     gate("other.folded").failed(9, "almost no function in common");
+}
+
+#[test]
+fn a_long_run_that_is_slower_fails_the_build_also_if_the_machine_was_faster() {
+    let desk = Desk::new();
+    desk.write("old.pb.gz", &run_with(&[("main.price", 70), ("main.ship", 20)]));
+    desk.write("new.pb.gz", &run_with(&[("main.price", 52), ("main.ship", 12), ("main.load", 86)]));
+    desk.run(&["diff", "old.pb.gz", "new.pb.gz", "--fail-if", "regression>5%", "--file", "out"]).failed(1, "main.load");
 }
 
 #[test]

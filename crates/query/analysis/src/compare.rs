@@ -132,7 +132,7 @@ fn runs(sides: &[Parts; 2]) -> Runs {
     let [left, right] = sides.each_ref().map(|side| side.summary);
     if left.instances.round() != right.instances.round() {
         Runs::No
-    } else if left.is_short_run && right.is_short_run {
+    } else if [left, right].iter().all(|side| side.is_short_run || side.profiles == 1) {
         Runs::Likely
     } else if sides.iter().all(Parts::is_within_range) && left.instances.round() <= 1.0 {
         Runs::Perhaps

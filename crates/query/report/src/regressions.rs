@@ -315,7 +315,7 @@ impl Regression {
             && (has_same_deploy || self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS)
             && self.place() == other.place()
             && is_growth(self) == is_growth(other)
-            && !other.is_about_lock()
+            && (!other.is_about_lock() || self.call.as_ref().is_some_and(|call| call.contains("Lock")))
     }
 
     /// Returns the own code that has the change, if there is some.

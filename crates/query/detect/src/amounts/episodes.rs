@@ -79,15 +79,20 @@ impl<'a> Episodes<'a> {
         is_known: impl Fn(&HistoryScope) -> bool,
     ) -> Result<Vec<Rise<'a>>, H::Error> {
         let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
-        let mut suspects: Vec<Suspect> = unknown.filter_map(|at| self.suspect(at)).collect();
+        let mut suspects: Vec<Suspect> = unknown.flat_map(|at| self.suspects(at)).collect();
         suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
-        for (examined, suspect) in (1..=MAX_COMPARED).zip(&suspects) {
-            let rise = self.rise(reader, suspect).await?;
+        for examined in 1..=MAX_COMPARED {
+            if suspects.is_empty() {
+                break;
+            }
+            let suspect = suspects.remove(0);
             // The suspects after one without an episode are even weaker.
-            reader.has_more_episodes = examined == MAX_COMPARED && examined < suspects.len() && rise.is_some();
-            rises.extend(rise);
+            let Some(rise) = self.rise(reader, &suspect).await? else { continue };
+            suspects.retain(|other| other.cell != suspect.cell);
+            reader.has_more_episodes = examined == MAX_COMPARED && !suspects.is_empty();
+            rises.push(rise);
         }
         rises.retain(|rise| !self.is_of_shares || rise.replaced.is_none());
         Ok(rises)
@@ -104,7 +109,8 @@ impl<'a> Episodes<'a> {
         }
     }
 
-    fn suspect(&self, at: usize) -> Option<Suspect> {
+    /// Returns the three clearest rises of a cell. The first can be a gradual effect, such as more idle connections.
+    fn suspects(&self, at: usize) -> Vec<Suspect> {
         let (scope, cell) = &self.grid.cells[at];
         let total = self.total(scope);
         let earlier = &self.grid.cells[at.saturating_sub(2)..at];
@@ -115,8 +121,13 @@ impl<'a> Episodes<'a> {
             Suspect { cell: at, key, usual, value: share * total }
         };
         let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
-        all.filter(|it| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added)
-            .max_by(|a, b| a.weight().total_cmp(&b.weight()))
+        let has_risen = |it: &Suspect| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added;
+        let mut risen = Vec::from_iter(all.filter(has_risen));
+        risen.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
+        // The callers and callees of a function have about its rise.
+        risen.dedup_by(|later, kept| later.weight() > 0.8 * kept.weight());
+        risen.truncate(3);
+        risen
     }
 
     fn has_ended_before(&self, suspect: &Suspect, time_ms: i64) -> bool {
@@ -157,8 +168,10 @@ impl<'a> Episodes<'a> {
     ) -> Result<Option<Rise<'a>>, H::Error> {
         let cell = &self.grid.cells[suspect.cell].0;
         let earliest_ms = cell.from_ms - EARLIER_MS;
-        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR_MS, cell.until_ms + self.lasting_ms).await?;
-        let mut starts = (2..parts.len()).filter(|at| (earliest_ms..cell.until_ms).contains(&parts[*at].0.from_ms));
+        // A short cell can end within a part, so that the first whole part of the episode follows it.
+        let latest_ms = cell.until_ms.max(cell.from_ms + EARLIER_MS / 2);
+        let parts = self.parts(reader, suspect.key, earliest_ms - HOUR_MS, latest_ms + self.lasting_ms).await?;
+        let mut starts = (2..parts.len()).filter(|at| (earliest_ms..latest_ms).contains(&parts[*at].0.from_ms));
         let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
         let since_ms = parts[at].0.from_ms;
         let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;

@@ -106,7 +106,7 @@ impl Regression {
         if let Some(work) = self.runtime_work {
             return match self.allocations {
                 Some(_) => format!("{place} allocates more{}, which causes {}", self.callee(), work.words()),
-                None => format!("{} takes it, in {function}", work.words()),
+                None => format!("the runtime spends it on {}, in {function}", work.words()),
             };
         }
         if let Some(title) = waste {
@@ -186,6 +186,7 @@ impl Regression {
 
     fn cost_and_time(&self) -> String {
         let mut text = match self.waiting {
+            Some(_) if self.cost >= 1.0 => format!("{} more waiting threads in all", number(self.cost)),
             Some(_) => format!("{} in all", more_waiting(self.cost)),
             None => format!("{} more in all", self.amount(self.cost)),
         };
