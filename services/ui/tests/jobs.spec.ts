@@ -204,7 +204,7 @@ test('own code has its colour, and takes the cost of what it calls', async ({ pa
   let questions = 0;
   await page.route('**/api/v1/costs?*', (route) => {
     questions += 1;
-    return route.fulfill({ json: {} });
+    return route.fulfill({ json: { rows: [] } });
   });
   await Promise.all([page.waitForResponse('**/api/v1/costs?*'), page.reload()]);
   await loaded(page);

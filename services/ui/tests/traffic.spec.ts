@@ -153,7 +153,16 @@ test('side panels wait for the graph, and only the outliers of a day need single
 
 test('the first page of a large fleet shows the stored advice, unless it has a filter', async ({ page }) => {
   const item = { service: SERVICE, rule: 'logging', title: 'Logs heavily', cost: 1, share: 0.5, link: `/${EXPLORE}` };
-  const advice = { advice: [item], matched: 1, services: 101, fromMs: (NOW - HOUR) * 1000, untilMs: NOW * 1000 };
+  const gaps = { notJudged: [], skipped: [], withUnknownCode: [] };
+  const advice = {
+    advice: [item],
+    matched: 1,
+    services: 101,
+    judged: 101,
+    ...gaps,
+    fromMs: (NOW - HOUR) * 1000,
+    untilMs: NOW * 1000,
+  };
   await page.route('**/api/v1/regressions/current', (route) =>
     route.fulfill({ json: { enabled: true, evaluatedAtMs: NOW * 1000, regressions: [], advice } }),
   );

@@ -40,17 +40,18 @@ export class Client {
     private readonly onRefused: (status: number) => void = () => {},
   ) {}
 
-  call(method: string, message: unknown, signal?: AbortSignal): Promise<unknown> {
+  call<T = unknown>(method: string, message: unknown, signal?: AbortSignal): Promise<T> {
     const headers = { 'Content-Type': 'application/json', Accept: `${ACCEPT}; allow-utf8-labelnames=true` };
     return this.queued(method, { method: 'POST', headers, body: JSON.stringify(message) }, signal);
   }
 
-  json(path: string, signal?: AbortSignal): Promise<unknown> {
+  json<T = unknown>(path: string, signal?: AbortSignal): Promise<T> {
     return this.queued(path, { headers: { Accept: ACCEPT } }, signal);
   }
 
-  private queued(path: string, init: RequestInit, signal?: AbortSignal): Promise<unknown> {
-    const send = async () => (await this.fetch(path, { ...init, signal: signal ?? null })).json();
+  /** `T` is not checked. It is a type of `answers.ts`, which is generated from those of the server. */
+  private queued<T>(path: string, init: RequestInit, signal?: AbortSignal): Promise<T> {
+    const send = async () => (await this.fetch(path, { ...init, signal: signal ?? null })).json() as Promise<T>;
     return this.queue.run((signal && priorities.get(signal)) ?? 'main', send, signal);
   }
 

@@ -1,7 +1,11 @@
 import { expect, test } from 'vitest';
+import type { LineReport } from './answers';
 import { readLines } from './lines';
 
-const read = (...builds: object[]) => readLines({ builds }).builds;
+const read = (...builds: object[]) =>
+  readLines({
+    builds: builds.map((one) => ({ buildIds: [] as string[], files: [] as object[], ...one })),
+  } as LineReport).builds;
 
 test('only web addresses become links', () => {
   const urls = ['https://git.example/a#L1', 'http://git.example/a', 'javascript:alert(1)//https://', '//git.example'];

@@ -1,17 +1,10 @@
 /** The reasons why a figure is inexact, or is less than the name of its type says. The server has their words. */
 
+import type { Mark } from './answers';
 import { fields, string } from './decode';
 
-export interface Mark {
-  id: string;
-  title: string;
-  /** The title is a better name for the figure than that of its profile type. */
-  namesType: boolean;
-  text: string;
-}
-
 export interface Marked {
-  marks: readonly Mark[];
+  marks?: readonly Mark[];
 }
 
 export function readMark(value: unknown): Mark {
@@ -29,5 +22,7 @@ export function distinctMarks(figures: readonly (Marked | undefined)[]): Mark[] 
 export function markedTitle(figures: readonly (Marked | undefined)[]): string | undefined {
   const [named, ...others] = distinctMarks(figures).filter((mark) => mark.namesType);
   if (!named || others.length > 0) return undefined;
-  return figures.every((figure) => !figure || figure.marks.some(({ id }) => id === named.id)) ? named.title : undefined;
+  return figures.every((figure) => !figure || figure.marks?.some(({ id }) => id === named.id))
+    ? named.title
+    : undefined;
 }

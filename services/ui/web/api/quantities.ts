@@ -7,7 +7,7 @@ import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Marked, readMark } from './marks';
 
 /** A selection over a whole range. Rates are in the unit of the profile for each second, levels in that unit. */
-export interface Summary extends Marked {
+export interface Summary extends Required<Marked> {
   /** The mean of all instances together, over the time in which any of them ran. */
   mean: number;
   perInstance: number;

@@ -4,11 +4,11 @@ import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/gra
 import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
+import type { MissingNames } from './answers';
 import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
-import { type MissingNames, readMissingNames } from './missing-names';
 import { type Quantities, readQuantities, readSeries, readSummary, type SeriesSummary } from './quantities';
 import { readSandwich, type Sandwich } from './sandwich';
 
@@ -296,9 +296,8 @@ export class Querier {
     return readLines(await this.client.call('api/v1/lines', { selection: select(selection), function: name }, signal));
   }
 
-  async missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {
-    const body = await this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
-    return readMissingNames(body);
+  missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {
+    return this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
   }
 
   async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {

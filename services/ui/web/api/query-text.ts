@@ -1,20 +1,15 @@
 /** The text language of queries, which only the server reads. */
 
-import { type ProfileType, profileType, sumOf } from '../query/profile-type';
+import { profileType, sumOf } from '../query/profile-type';
 import { parseQuery, type Query, SHORT_TYPES } from '../query/selector';
 import type { Period } from '../query/time';
+import type { LeftOut } from './answers';
 import type { Client } from './client';
 import { fields, list, number, string } from './decode';
 
-/** A type that a word means, but that cannot be added to the others. */
-export interface LeftOut {
-  type: ProfileType;
-  services: string[];
-}
-
-export function readLeftOut(value: unknown): LeftOut {
+function readLeftOut(value: unknown): LeftOut {
   const one = fields(value);
-  return { type: profileType(string(one.profileType)), services: list(one.services, string) };
+  return { profileType: string(one.profileType), services: list(one.services, string) };
 }
 
 async function parse(client: Client, query: string, period: Period | undefined, signal?: AbortSignal) {

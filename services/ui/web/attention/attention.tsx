@@ -51,7 +51,7 @@ export function Attention({ current, advice, services, range, find }: Props) {
   const findings = findingsOf(current.data, analysis).filter(fits);
   const open = findings.filter(({ state }) => state === 'open');
   const closed = findings.filter(({ state }) => state !== 'open');
-  const waste = withoutFound(advice.data?.items ?? [], open).filter(fits);
+  const waste = withoutFound(advice.data?.advice ?? [], open).filter(fits);
   const accepted = closed.some(({ state }) => state === 'accepted');
   return (
     <section

@@ -1,6 +1,6 @@
 /** The rows of the list "Needs attention": findings and waste, in one form. */
 
-import type { AdviceItem } from '../api/advice';
+import type { Advice } from '../api/answers';
 import { describeAge, describeConfinement, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
 import { formatInstant } from '../query/time';
@@ -36,20 +36,20 @@ export function itemsOfFindings(findings: readonly Finding[]): Item[] {
     topic: TOPICS[finding.topic],
     isOpen: finding.state === 'open',
     headline: finding.headline,
-    cause: finding.cause && [shortCause(finding), ...describeConfinement(finding)].join(', '),
-    age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.since, utc.value)}` },
+    cause: finding.cause ? [shortCause(finding), ...describeConfinement(finding)].join(', ') : '',
+    age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.sinceMs, utc.value)}` },
     address: regressionAddress(finding),
   }));
 }
 
-function describeWaste({ rule, title, caller, otherCallers }: AdviceItem): string {
+function describeWaste({ rule, title, caller, otherCallers }: Advice): string {
   if (!caller) return title;
   if (rule === GARBAGE_COLLECTION) return `${title}. Most is allocated in ${shortName(caller)}`;
   const others = otherCallers > 0 ? `, like ${countOf(otherCallers, 'other function')}` : '';
   return `${shortName(caller)} ${title.charAt(0).toLowerCase()}${title.slice(1)}${others}`;
 }
 
-export function itemOfWaste(waste: AdviceItem): Item {
+export function itemOfWaste(waste: Advice): Item {
   return {
     topic: 'Waste',
     isOpen: false,

@@ -1,15 +1,16 @@
 /** What the list "Needs attention" may lack. */
 
-import type { Advice } from '../api/advice';
+import type { AdviceReport, WatchedServices } from '../api/answers';
 import { type Current, countExamined, type Report } from '../api/regressions';
 import { listServices } from '../components/left-out';
+import { profileType } from '../query/profile-type';
 import { countOf } from '../state/chart';
 
 const MOST_GAPS = 100;
 const LIMITS_OF_SEARCH =
   'The search can miss a small change, or one in a single instance. It also misses one that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost while each instance got less load. Compare shows those.';
 
-function gapsOfStored({ notJudged, notJudgedNames }: Current): string[] {
+function gapsOfStored({ notJudged, notJudgedNames }: WatchedServices): string[] {
   if (notJudged === 0) return [];
   return [`Too new, or too little data to find a change: ${listServices(notJudgedNames, notJudged)}.`];
 }
@@ -17,10 +18,13 @@ function gapsOfStored({ notJudged, notJudgedNames }: Current): string[] {
 function gapsOfReport({ checks, otherChecks, otherTypes }: Report): string[] {
   const ofChecks = [...checks, ...otherChecks]
     .filter(({ reason }) => reason)
-    .map(({ service, type, reason }) => `${service || 'without a name'}, ${type.title}: ${reason}`);
+    .map(
+      ({ service, profileType: id, reason }) => `${service || 'without a name'}, ${profileType(id).title}: ${reason}`,
+    );
   const servicesByTitle = new Map<string, Set<string>>();
-  for (const { service, type } of otherTypes) {
-    servicesByTitle.set(type.title, (servicesByTitle.get(type.title) ?? new Set<string>()).add(service));
+  for (const { service, profileType: id } of otherTypes) {
+    const { title } = profileType(id);
+    servicesByTitle.set(title, (servicesByTitle.get(title) ?? new Set<string>()).add(service));
   }
   const ofTypes = [...servicesByTitle].map(
     ([title, services]) => `${title} is not searched for changes: ${listServices([...services])}.`,
@@ -28,7 +32,7 @@ function gapsOfReport({ checks, otherChecks, otherTypes }: Report): string[] {
   return [...ofChecks, ...ofTypes];
 }
 
-function gapsOfAdvice({ items, matched, notJudged, skipped, withUnknownCode }: Advice): string[] {
+function gapsOfAdvice({ advice: items, matched, notJudged, skipped, withUnknownCode }: AdviceReport): string[] {
   return [
     matched > items.length && `Of ${matched} cases of waste, only the ${items.length} most expensive are listed.`,
     notJudged.length > 0 && `Too little data to find waste: ${listServices(notJudged)}.`,
@@ -41,18 +45,18 @@ function gapsOfAdvice({ items, matched, notJudged, skipped, withUnknownCode }: A
 interface Props {
   stored: Current | undefined;
   report: Report | undefined;
-  advice: Advice | undefined;
+  advice: AdviceReport | undefined;
 }
 
 export function NotExamined({ stored, report, advice }: Props) {
   const gaps = [
-    ...(stored ? gapsOfStored(stored) : []),
+    ...(stored?.services ? gapsOfStored(stored.services) : []),
     ...(report ? gapsOfReport(report) : []),
     ...(advice ? gapsOfAdvice(advice) : []),
   ];
   if (gaps.length === 0 && !report) return null;
   // An analysis is of the range that is shown, so its count replaces that of the continuous search.
-  const services = report ? countExamined(report).others : (stored?.notJudged ?? 0);
+  const services = report ? countExamined(report).others : (stored?.services?.notJudged ?? 0);
   return (
     <details class="attention-fold">
       <summary>Not examined{services > 0 && `: ${countOf(services, 'service')}`}</summary>

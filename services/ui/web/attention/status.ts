@@ -15,12 +15,13 @@ export function describeStored({ data, error }: Loaded<Current>): string {
   if (error) return `The stored regressions are not available. ${isUnreachable(error) ? '' : error.message}`;
   if (!data) return '';
   if (!data.enabled) return 'The continuous search for regressions is off.';
-  if (!data.evaluatedAt) return 'The first search for regressions is still to come.';
-  const age = now.value - data.evaluatedAt;
+  if (!data.evaluatedAtMs) return 'The first search for regressions is still to come.';
+  const age = now.value - data.evaluatedAtMs;
   const when = age < MINUTE ? 'just now' : `${roughly(age)} ago`;
   const isClear = data.regressions.every(({ state }) => state !== 'open');
-  if (data.judged === 0 && isClear) return 'No service has enough recent profiles to find a regression.';
-  const services = data.judged ? countOf(data.judged, 'service') : 'the services';
+  const judged = data.services?.judged;
+  if (judged === 0 && isClear) return 'No service has enough recent profiles to find a regression.';
+  const services = judged ? countOf(judged, 'service') : 'the services';
   return isClear ? `No regression in ${services}, examined ${when}.` : `Examined ${services} ${when}.`;
 }
 
@@ -37,8 +38,8 @@ export function describeAnalysis({ period, report, error }: Analysis): string {
 export function describeAdvice({ data, error, loading, ask }: FleetAdvice): string {
   if (error) return isUnreachable(error) ? '' : `Waste could not be searched. ${error.message}`;
   if (!data) return loading ? 'Looking for waste…' : '';
-  const storedPeriod = ask ? formatPeriod(data.period, utc.value) : '';
-  if (data.items.length > 0) return storedPeriod && `Waste is that of ${storedPeriod}.`;
+  const storedPeriod = ask ? formatPeriod({ start: data.fromMs, end: data.untilMs }, utc.value) : '';
+  if (data.advice.length > 0) return storedPeriod && `Waste is that of ${storedPeriod}.`;
   if (data.judged === 0) return '';
   return `No well-known waste in ${countOf(data.judged, 'service')}${storedPeriod && ` for ${storedPeriod}`}.`;
 }

@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks';
-import type { Advice, AdviceItem } from '../api/advice';
+import type { Advice, AdviceReport } from '../api/answers';
 import { isUnreachable } from '../api/client';
 import { type Regression, readUnit } from '../api/regressions';
 import { shortName } from '../flame/names';
@@ -11,7 +11,7 @@ import type { Loaded } from '../state/load';
 /** The number of items that are shown at first. */
 const FIRST = 3;
 
-function Items({ items, withService }: { items: readonly AdviceItem[]; withService: boolean }) {
+function Items({ items, withService }: { items: readonly Advice[]; withService: boolean }) {
   const [all, setAll] = useState(false);
   const unit = columnUnit(
     readUnit('cores'),
@@ -57,7 +57,7 @@ function Items({ items, withService }: { items: readonly AdviceItem[]; withServi
 }
 
 interface Props {
-  of: Loaded<Advice>;
+  of: Loaded<AdviceReport>;
   withService: boolean;
   /** The open findings of the service. */
   open: readonly Regression[];
@@ -68,7 +68,7 @@ export function ServiceAdvice({ of: { data, error }, withService, open }: Props)
   if (error)
     return isUnreachable(error) ? null : <p class="quiet no-advice">Advice is not available. {error.message}</p>;
   // The graph beside it has means over the time in which the selection ran.
-  const items = withoutFound(data?.items ?? [], open).map((item) =>
+  const items = withoutFound(data?.advice ?? [], open).map((item) =>
     withService ? item : { ...item, cost: item.costWhileRunning },
   );
   if (items.length === 0) return null;

@@ -28,14 +28,14 @@ export function describeChange(
   name: (name: string) => string,
 ): string {
   const { kind, related, change, growthPerHour } = row;
-  if (kind === 'noise') return breakdown.isLoad ? 'no change of its own' : 'within noise';
-  if (kind === 'follows') return `because of ${name(related)}`;
+  if (kind === 'noise') return breakdown?.isLoad ? 'no change of its own' : 'within noise';
+  if (kind === 'follows') return related ? `because of ${name(related)}` : '';
   if (kind === 'moved') return related ? `moved ${row.after > row.before ? 'from' : 'to'} ${name(related)}` : 'moved';
   const callers = row.callers.filter((call) => call.change / change > NOTABLE_PART).map((call) => name(call.name));
   return [
     includesWaiting(type) && shortTypeOf(type) !== 'wall' && (kind === 'slower' ? 'waits more' : 'waits less'),
     describeSize(row),
-    growthPerHour !== 0 && `grows by ${formatRate(growthPerHour, type)}/h`,
+    growthPerHour && `grows by ${formatRate(growthPerHour, type)}/h`,
     !row.caller && callers.length > 0 && `called by ${callers.join(', ')}`,
   ]
     .filter(Boolean)

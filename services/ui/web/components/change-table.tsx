@@ -21,11 +21,14 @@ type Row = FunctionChange | Sum;
 const isSum = (row: Row): row is Sum => 'note' in row;
 
 function sumsOf(comparison: Comparison): Sum[] {
+  if (!comparison.breakdown) return [];
   const { whole, causes, otherCauses, rest, isLoad } = comparison.breakdown;
   const note = isLoad ? 'most other functions moved together' : 'no other function changed clearly';
   return [
     ...(otherCauses ? [{ kind: 'rest', name: 'other causes', note: '', ...otherCauses } as const] : []),
-    ...(causes.length > 0 || isLoad ? [{ kind: 'rest', name: titleOfRest(comparison), note, ...rest } as const] : []),
+    ...(causes.length > 0 || isLoad
+      ? [{ kind: 'rest', name: titleOfRest(comparison, comparison.breakdown), note, ...rest } as const]
+      : []),
     { kind: 'whole', name: `total, ${basisOf(comparison)}`, note: '', ...whole },
   ];
 }

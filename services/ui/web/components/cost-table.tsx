@@ -1,4 +1,6 @@
-import type { Cost, Costs } from '../api/costs';
+import type { CostReport, CostRow } from '../api/answers';
+import { kindOf } from '../api/costs';
+import { readUnit } from '../api/regressions';
 import { INFERRED, isKind, KINDS } from '../flame/kinds';
 import { formatRunningTime } from '../query/lead';
 import { columnUnit, formatDifference, formatMoney, formatValue, type Unit } from '../query/units';
@@ -11,7 +13,7 @@ import { KindMark } from './kinds';
 const SMALLEST_CHANGE = 0.001;
 
 /** The unit and the price of the whole, or of a row. A short run reads as an amount, and has no price for a month. */
-export function scaleOf({ unit, seconds, price }: Costs, isShortRun: boolean, isEstimate = false) {
+export function scaleOf({ seconds, price }: CostReport, unit: Unit, isShortRun = false, isEstimate = false) {
   const shown: Unit = isShortRun ? { kind: unit.kind, factor: unit.factor * seconds } : unit;
   return { unit: { ...shown, isEstimate }, price: price && isShortRun ? null : price };
 }
@@ -21,11 +23,11 @@ function WhileItRan({
   row: { total, runningSeconds, isEstimate },
   costs: { seconds, unit },
 }: {
-  row: Cost;
-  costs: Costs;
+  row: CostRow;
+  costs: CostReport;
 }) {
   if (!runningSeconds) return null;
-  const rate = formatValue((total * seconds) / runningSeconds, { ...unit, isEstimate });
+  const rate = formatValue((total * seconds) / runningSeconds, { ...readUnit(unit), isEstimate });
   return (
     <span class="other-mean">
       {' '}
@@ -35,29 +37,29 @@ function WhileItRan({
 }
 
 interface Props {
-  costs: Costs;
+  costs: CostReport;
   /** `function`, `library`, `service` or a label. */
   by: string;
   /** Whether only some frames count for a row, so that its self value differs from its total. */
   ofFrames: boolean;
   defaultSort: string;
-  address(row: Cost): string | undefined;
+  address(row: CostRow): string | undefined;
 }
 
 export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) {
   const { rows, total, earlierTotal, matched } = costs;
-  const means = rows.filter((row) => !row.isShortRun).flatMap((row) => [row.self, row.total, row.earlierTotal]);
-  const ofColumn = { ...costs, unit: columnUnit(costs.unit, means) };
-  const scale = (row: Cost) => scaleOf(ofColumn, row.isShortRun, row.isEstimate);
+  const means = rows.filter((row) => !row.isShortRun).flatMap((row) => [row.self, row.total, row.earlier?.total ?? 0]);
+  const ofColumn = columnUnit(readUnit(costs.unit), means);
+  const scale = (row: CostRow) => scaleOf(costs, ofColumn, row.isShortRun, row.isEstimate);
   const ofCode = by === 'function' || by === 'library';
-  const text = (id: string, title: string, key: (row: Cost) => string): Column<Cost> => ({
+  const text = (id: string, title: string, key: (row: CostRow) => string): Column<CostRow> => ({
     id,
     title,
     minor: true,
     key,
     cell: key,
   });
-  const cost = (id: 'self' | 'total', title: string): Column<Cost> => ({
+  const cost = (id: 'self' | 'total', title: string): Column<CostRow> => ({
     id,
     title,
     numeric: true,
@@ -70,8 +72,8 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       </>
     ),
   });
-  const change = (row: Cost) => row.total - row.earlierTotal;
-  const columns: (Column<Cost> | false)[] = [
+  const change = ({ total, earlier }: CostRow) => (earlier ? total - earlier.total : 0);
+  const columns: (Column<CostRow> | false)[] = [
     {
       id: 'name',
       title: ofCode || by === 'service' ? by.charAt(0).toUpperCase() + by.slice(1) : by,
@@ -89,7 +91,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       },
     },
     rows.some(({ file }) => file) && {
-      ...text('file', 'File', (row) => row.file),
+      ...text('file', 'File', (row) => row.file ?? ''),
       minor: false,
       cell: ({ file }) => (
         <span class="cost-file clip clip-start" title={file}>
@@ -97,36 +99,41 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
         </span>
       ),
     },
-    by === 'function' && rows.some(({ library }) => library) && text('library', 'Library', (row) => row.library),
+    by === 'function' && rows.some(({ library }) => library) && text('library', 'Library', (row) => row.library ?? ''),
     ofCode && {
-      ...text('kind', 'Kind', (row) => row.kind),
-      cell: ({ kind, isKindInferred }) =>
-        isKind(kind) && (
-          <span class="with-kind">
-            <KindMark kind={kind} />
-            {KINDS[kind]}
-            {isKindInferred && (
-              <span class="quiet" title={INFERRED}>
-                (inferred)
-              </span>
-            )}
-          </span>
-        ),
+      ...text('kind', 'Kind', kindOf),
+      cell: (row) => {
+        const kind = kindOf(row);
+        return (
+          isKind(kind) && (
+            <span class="with-kind">
+              <KindMark kind={kind} />
+              {KINDS[kind]}
+              {row.isKindInferred && (
+                <span class="quiet" title={INFERRED}>
+                  (inferred)
+                </span>
+              )}
+            </span>
+          )
+        );
+      },
     },
     ofFrames && cost('self', 'Self'),
     cost('total', 'Total'),
-    earlierTotal > 0 && {
+    Boolean(earlierTotal) && {
       id: 'change',
       title: 'Total since last week',
       numeric: true,
       key: change,
       cell: (row) => {
+        if (!row.earlier) return '–';
         const { unit, price } = scale(row);
         return Math.abs(change(row)) <= SMALLEST_CHANGE * row.total ? (
           '±0'
         ) : (
           <span class="amount plain">
-            <span>{formatDifference(row.earlierTotal, row.total, unit)}</span>
+            <span>{formatDifference(row.earlier.total, row.total, unit)}</span>
             {price && (
               <span class="money">
                 {change(row) > 0 && '+'}
@@ -143,7 +150,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
       caption={`Costs by ${by}`}
       rows={rows}
       columns={columns.filter((column) => column !== false)}
-      name={(row) => `${row.name} ${row.library} ${row.file} ${row.kind}`}
+      name={(row) => `${row.name} ${row.library ?? ''} ${row.file ?? ''} ${kindOf(row)}`}
       param="sort"
       defaultSort={defaultSort}
       search=""

@@ -1,5 +1,5 @@
+import type { DeployMark } from '../api/answers';
 import type { Selection } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { formatMoment, type Period } from '../query/time';
 import { useLoad } from '../state/load';
 import { href } from '../state/location';
@@ -8,7 +8,7 @@ import { regressions, tenant, utc } from '../state/session';
 import { SAME } from '../state/sides';
 
 /** The deploys of a selection that names one service. They only add to a chart, so a failure leaves them out. */
-export function useDeploys(selection: Selection | undefined, period: Period): Deploy[] {
+export function useDeploys(selection: Selection | undefined, period: Period): DeployMark[] {
   const query = selection ? selection.type + selection.selector : '';
   const { service } = readQuery(query);
   const { data = [] } = useLoad(
@@ -16,15 +16,15 @@ export function useDeploys(selection: Selection | undefined, period: Period): De
     (signal) => regressions.deploys(query, period, signal),
     `${tenant.value} ${query}`,
   );
-  return data.filter(({ time }) => time >= period.start && time < period.end);
+  return data.filter(({ timeMs }) => timeMs >= period.start && timeMs < period.end);
 }
 
-export function describeDeploy({ version, previousVersion }: Deploy): string {
-  return `Deploy of ${version}${previousVersion && `, after ${previousVersion}`}`;
+export function describeDeploy({ version, previousVersion }: DeployMark): string {
+  return `Deploy of ${version}${previousVersion ? `, after ${previousVersion}` : ''}`;
 }
 
 /** The comparison of the versions before and after a deploy, in a period that has both. */
-export function deployAddress(selection: Selection, deploy: Deploy, { start, end }: Period): string {
+export function deployAddress(selection: Selection, deploy: DeployMark, { start, end }: Period): string {
   const choice = readQuery(selection.type + selection.selector);
   const { versionLabel, version, previousVersion } = deploy;
   const after = withLabel(choice, versionLabel, '=', version);
@@ -35,7 +35,7 @@ export function deployAddress(selection: Selection, deploy: Deploy, { start, end
 
 interface Props {
   selection: Selection;
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
   range: Period;
 }
 
@@ -46,8 +46,8 @@ export function DeployMarks({ selection, deploys, range }: Props) {
   return (
     <ul class="deploys" aria-label="Deploys">
       {deploys.map((deploy, i) => {
-        const { time, version } = deploy;
-        const [previous, next] = [deploys[i - 1]?.time ?? range.start, deploys[i + 1]?.time ?? range.end];
+        const { timeMs: time, version } = deploy;
+        const [previous, next] = [deploys[i - 1]?.timeMs ?? range.start, deploys[i + 1]?.timeMs ?? range.end];
         const before = next === range.end && time - previous > 4 * (next - time);
         const [start, end] = before ? [(previous + time) / 2, time] : [time, next];
         return (

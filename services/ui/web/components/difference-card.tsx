@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import { type Comparison, unitOfSides } from '../api/comparison';
+import { amountsOfEach, type Comparison, unitOfSides } from '../api/comparison';
 import { isSparse } from '../api/quantities';
 import type { Selection } from '../api/querier';
 import { FindingLink } from '../finding/link';
@@ -27,13 +27,10 @@ async function load(left: Selection, right: Selection, nodes: number, signal: Ab
     querier.diff(left, right, nodes, signal),
   ]);
   const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
-  const { whole, rest, isLoad } = comparison.breakdown;
-  const loadFactor = isLoad ? rest.after / rest.before : 1;
-  const graph = weighted(
-    { ...sums, loadFactor },
-    (comparison.areRuns ? whole.before : comparison.left.perInstance) / (leftTotal || 1),
-    (comparison.areRuns ? whole.after : comparison.right.perInstance) / (rightTotal || 1),
-  );
+  const { breakdown } = comparison;
+  const loadFactor = breakdown?.isLoad ? breakdown.rest.after / breakdown.rest.before : 1;
+  const { before, after } = amountsOfEach(comparison);
+  const graph = weighted({ ...sums, loadFactor }, before / (leftTotal || 1), after / (rightTotal || 1));
   return { comparison, graph, sums, left, right };
 }
 
@@ -143,7 +140,7 @@ export function DifferenceGraph({ difference, kinds, service, table }: GraphProp
         graph={graph}
         kinds={kinds}
         selection={right}
-        causes={comparison.breakdown.causes.map(({ name }) => name)}
+        causes={comparison.breakdown?.causes.map(({ name }) => name)}
         unit={unitOfSides(comparison)}
         label={`Difference of ${comparison.type.title}`}
         actions={{

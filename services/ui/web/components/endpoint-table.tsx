@@ -1,4 +1,6 @@
-import type { Endpoint, Endpoints } from '../api/endpoints';
+import type { EndpointReport, EndpointRow } from '../api/answers';
+import { readUnit } from '../api/regressions';
+import { profileType } from '../query/profile-type';
 import { columnUnit, formatDifference, formatValue } from '../query/units';
 import { href, type Page } from '../state/location';
 import { rowAddress } from '../state/requests';
@@ -7,17 +9,13 @@ import { type Column, FunctionTable } from './function-table';
 import { BELOW_SAMPLE } from './span-table';
 
 /** Each number leads to its details: the name to the flame graph, the difference to its causes, the count to the spans. */
-export function EndpointTable({
-  endpoints: { rows, unit, type, matched },
-  choice,
-}: {
-  endpoints: Endpoints;
-  choice: Choice;
-}) {
-  const address = (page: Page, { service, name }: Endpoint) =>
+export function EndpointTable({ endpoints, choice }: { endpoints: EndpointReport; choice: Choice }) {
+  const { rows, matched } = endpoints;
+  const type = profileType(endpoints.profileType);
+  const address = (page: Page, { service, name }: EndpointRow) =>
     href(page, { ...carriedParams(), query: writeQuery(withLabel({ ...choice, service }, 'span_name', '=', name)) });
   const costUnit = columnUnit(
-    unit,
+    readUnit(endpoints.unit),
     rows.flatMap(({ cost, earlier = 0 }) => [cost, earlier]),
   );
   const usualUnit = columnUnit(
@@ -29,7 +27,7 @@ export function EndpointTable({
     rows.flatMap(({ slowest }) => slowest.map(({ value }) => value)),
   );
   const hasSpans = rows.some(({ spans }) => spans > 0);
-  const columns: (Column<Endpoint> | false)[] = [
+  const columns: (Column<EndpointRow> | false)[] = [
     {
       id: 'name',
       title: 'Endpoint',
@@ -94,7 +92,7 @@ export function EndpointTable({
       cell: ({ slowest }) => (
         <span class="slowest">
           {slowest.map((span) => (
-            <a key={span.span} href={rowAddress(span)} data-page title={`Span ${span.span}`}>
+            <a key={span.spanId} href={rowAddress(span)} data-page title={`Span ${span.spanId ?? ''}`}>
               {formatValue(span.value, spanUnit)}
             </a>
           ))}

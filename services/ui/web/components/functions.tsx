@@ -1,9 +1,10 @@
+import type { Price } from '../api/answers';
 import { ApiError } from '../api/client';
 import type { Selection, FunctionTable as Table } from '../api/querier';
 import type { CodeOf } from '../flame/kinds';
 import { escaped } from '../flame/search';
 import type { ProfileType, Unit } from '../query/profile-type';
-import { columnUnit, formatMoney, formatShare, formatValue, type Price } from '../query/units';
+import { columnUnit, formatMoney, formatShare, formatValue } from '../query/units';
 import { useLoad, useSettled } from '../state/load';
 import { querier, tenant } from '../state/session';
 import { ESTIMATE } from './estimate';

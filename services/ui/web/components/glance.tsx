@@ -1,6 +1,6 @@
+import type { DeployMark } from '../api/answers';
 import type { Series } from '../api/quantities';
 import { type Selection, typeFields } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { FindingLink } from '../finding/link';
 import { lastDeploy, type Version } from '../query/glance';
 import { haveOneMeasure, type ProfileType } from '../query/profile-type';
@@ -43,7 +43,7 @@ interface Props {
   choice: Choice;
   type: ProfileType;
   labels: readonly string[];
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
   open: readonly Finding[];
   instances: readonly Series[];
 }
@@ -53,7 +53,7 @@ export function Glance({ labels, selection, choice, type, deploys, open, instanc
   const whole = { ...typeFields(type), selector: selection.selector, range: selection.range };
   const running = useVersionNames(whole, labels);
   // The deploys are those of the whole service, also if the selection has a filter on the version.
-  const isFiltered = ({ versionLabel }: Deploy) => choice.matchers.some(({ name }) => name === versionLabel);
+  const isFiltered = ({ versionLabel }: DeployMark) => choice.matchers.some(({ name }) => name === versionLabel);
   const deploy = lastDeploy(deploys.filter((one) => !isFiltered(one) || running.includes(one.version)));
   const version = (deploy || running.length > 0) && { running, deploy };
   const { label, outliers } = useGraphOutliers(selection, labels, instances);

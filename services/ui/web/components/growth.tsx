@@ -1,4 +1,5 @@
-import { type Growth, type GrowthRow, loadGrowth } from '../api/growth';
+import type { GrowthReport, GrowthRow } from '../api/answers';
+import { loadGrowth } from '../api/growth';
 import { describePlace } from '../api/place';
 import type { Selection } from '../api/querier';
 import { ownFunction, type Regression } from '../api/regressions';
@@ -18,7 +19,7 @@ interface Props {
   leaks: readonly Regression[];
 }
 
-function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Growth }) {
+function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: GrowthReport }) {
   const { seconds, processes, perHour, rows, notJudged } = growth;
   if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
@@ -28,7 +29,7 @@ function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Grow
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   const sizeOf = (row: GrowthRow) =>
-    leaks.find((leak) => ownFunction(leak) === (row.caller || row.name))?.size ||
+    leaks.find((leak) => ownFunction(leak) === (row.caller || row.name))?.size?.text ||
     `${formatSigned(row.perHour, common)}/h`;
   return (
     <ul>
@@ -37,7 +38,7 @@ function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Grow
           <span>
             <FunctionLink name={row.caller || row.name} />
             <span class="change-note place">{describePlace(row.name, row, shortName).join(' · ')}</span>
-            {row.processes < processes && row.instanceNames.length === 0 && (
+            {row.processes < processes && !row.instanceNames?.length && (
               <span class="change-note">
                 in {row.processes} of {processes} processes
               </span>

@@ -1,4 +1,5 @@
-import type { LeftOut } from '../api/query-text';
+import type { LeftOut } from '../api/answers';
+import { profileType } from '../query/profile-type';
 import { countOf } from '../state/chart';
 import type { ChosenType } from '../state/type';
 import { Problem } from './notices';
@@ -14,9 +15,9 @@ export function listServices(names: readonly string[], count = names.length): st
 export function LeftOutNotes({ leftOut }: { leftOut: readonly LeftOut[] }) {
   return (
     <>
-      {leftOut.map(({ type, services }) => (
-        <p class="incomplete" key={type.id} title={type.id}>
-          Left out, because it cannot be added: {type.title} of {listServices(services)}
+      {leftOut.map(({ profileType: id, services }) => (
+        <p class="incomplete" key={id} title={id}>
+          Left out, because it cannot be added: {profileType(id).title} of {listServices(services)}
         </p>
       ))}
     </>

@@ -1,6 +1,7 @@
 /** The cost of a function by source line, for one build at a time. */
 
-import type { BuildCost, FileCost, Lines } from '../api/lines';
+import type { SourceFile } from '../api/answers';
+import type { BuildCost, Lines } from '../api/lines';
 import type { Selection } from '../api/querier';
 import type { Source } from '../api/source';
 import { shortName } from '../flame/names';
@@ -30,7 +31,7 @@ function SourceLink({ url, text }: { url: string | undefined; text: string }) {
 interface FileProps {
   name: string;
   build: BuildCost;
-  file: FileCost;
+  file: SourceFile;
   unit: Unit | undefined;
   /** The line to show first, in place of the most expensive one. */
   marked: number | undefined;
@@ -60,7 +61,7 @@ function LineTable({ build, file, unit }: FileProps) {
 }
 
 /** Names the file of the text, and that of the profile if it differs, so that a reader can check the match. */
-function SourceOrigin({ source, file }: { source: Source; file: FileCost }) {
+function SourceOrigin({ source, file }: { source: Source; file: SourceFile }) {
   return (
     <p class="quiet source-origin">
       {source.origin}
@@ -70,7 +71,7 @@ function SourceOrigin({ source, file }: { source: Source; file: FileCost }) {
 }
 
 /** Lines that do not belong to the file would link to other code. */
-function withoutLinks(file: FileCost): FileCost {
+function withoutLinks(file: SourceFile): SourceFile {
   return { ...file, url: undefined, lines: file.lines.map((line) => ({ ...line, url: undefined })) };
 }
 
@@ -80,9 +81,9 @@ function FileLines(props: FileProps) {
   const source = answer.data?.source;
   const absence = answer.data?.absence;
   const file = absence?.reason === 'mismatch' ? withoutLinks(props.file) : props.file;
-  const path = source?.path ?? file.file;
+  const path = source?.path ?? file.file ?? '';
   const line = marked ?? file.startLine;
-  const place = line > 0 ? `${path}:${line}` : path;
+  const place = line ? `${path}:${line}` : path;
   const url = source ? source.url : file.url;
   return (
     <div class="costs" aria-busy={answer.loading}>
@@ -168,7 +169,7 @@ export function Builds({ name, lines, unit, marked }: BuildsProps) {
           build={build}
           file={file}
           unit={unit}
-          marked={file.file === marked?.file ? marked.line : undefined}
+          marked={marked && file.file === marked.file ? marked.line : undefined}
         />
       ))}
       {hasLines(build) ? (

@@ -189,7 +189,7 @@ export function ServiceTable({ overview, rows, versions }: Props) {
       title: 'Version',
       descending: true,
       minor: true,
-      key: (row) => versions?.get(row.service)?.deploy?.time ?? 0,
+      key: (row) => versions?.get(row.service)?.deploy?.timeMs ?? 0,
       cell: ({ service, type }) => {
         const version = versions?.get(service);
         const { matchers, range } = overview;

@@ -2,7 +2,8 @@
 
 import { Fragment } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { type FileCost, type LineCost, mostExpensive } from '../api/lines';
+import type { SourceFile, SourceLine } from '../api/answers';
+import { mostExpensive } from '../api/lines';
 import type { Source } from '../api/source';
 import { excerpt, type LineRange } from '../query/excerpt';
 import { columnUnit, formatShare, formatValue, type Unit } from '../query/units';
@@ -22,7 +23,7 @@ function visible(text: string): string {
 
 interface Props {
   source: Source;
-  file: FileCost;
+  file: SourceFile;
   /** The total of the function. */
   total: number;
   /** Without a unit, only shares are shown. */
@@ -67,14 +68,14 @@ export function SourceListing({ source, file, total, unit, callLine }: Props) {
     if (row) box.current?.scrollTo({ top: row.offsetTop - box.current.clientHeight / 2 });
   }, [marked]);
 
-  const costs = new Map<number, LineCost>(file.lines.map((cost) => [cost.line, cost]));
+  const costs = new Map<number, SourceLine>(file.lines.map((cost) => [cost.line, cost]));
   const common =
     unit &&
     columnUnit(
       unit,
       file.lines.flatMap((cost) => [cost.self, cost.total]),
     );
-  const ranges = excerpt([file.startLine, ...costs.keys()], opened, source.lines.length);
+  const ranges = excerpt([file.startLine ?? 0, ...costs.keys()], opened, source.lines.length);
   // Kotlin numbers inlined code from the end of the file on.
   const beyondEnd = [...costs.keys()].filter((line) => line > source.lines.length);
   const open = (range: LineRange) => setOpened([...opened, range]);

@@ -1,4 +1,6 @@
-import { namesakesOf, type SpanRow, type Spans } from '../api/spans';
+import type { SpanName, SpanRow } from '../api/answers';
+import { nameOf, namesakesOf, serviceOf } from '../api/spans';
+import { profileType } from '../query/profile-type';
 import { formatMoment } from '../query/time';
 import { columnUnit, formatTimes, formatValue } from '../query/units';
 import { instanceLabel } from '../state/glance';
@@ -11,29 +13,28 @@ export const BELOW_SAMPLE = 'under one sample';
 const instanceOf = ({ labels }: SpanRow) => labels[instanceLabel(Object.keys(labels)) ?? ''] ?? '';
 
 /** Spans of one profile type. Each leads to its own page. */
-export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; names?: Spans['names'] }) {
+export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; names?: readonly SpanName[] }) {
   const text = (id: string, title: string, key: (row: SpanRow) => string) =>
     rows.some(key) && { id, title, minor: true, key, cell: key };
-  const namesakes = (row: SpanRow) => (row.name ? namesakesOf(row, names) : undefined);
+  const namesakes = (row: SpanRow) => (nameOf(row) ? namesakesOf(row, names) : undefined);
   const others = (row: SpanRow) => {
     const { spans = 0, total = 0 } = namesakes(row) ?? {};
     return spans > 1 ? (total - row.value) / (spans - 1) : 0;
   };
-  const unit =
-    rows[0] &&
-    columnUnit(
-      rows[0].type.unit,
-      rows.map(({ value }) => value),
-    );
+  const type = profileType(rows[0]?.profileType ?? '');
+  const unit = columnUnit(
+    type.unit,
+    rows.map(({ value }) => value),
+  );
   const columns: (Column<SpanRow> | false)[] = [
     {
       id: 'name',
       title: 'Span',
-      key: (row) => row.name,
+      key: nameOf,
       cell: (row) =>
-        row.span ? (
-          <a class="service-main clip" href={rowAddress(row)} data-page title={row.span}>
-            {row.name || row.span}
+        row.spanId ? (
+          <a class="service-main clip" href={rowAddress(row)} data-page title={row.spanId}>
+            {nameOf(row) || row.spanId}
           </a>
         ) : (
           'outside of spans'
@@ -41,10 +42,10 @@ export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; name
     },
     {
       id: 'value',
-      title: rows[0]?.type.title ?? '',
+      title: type.title,
       numeric: true,
       key: (row) => row.value,
-      cell: (row) => formatValue(row.value, unit ?? row.type.unit),
+      cell: (row) => formatValue(row.value, unit),
     },
     rows.some(others) && {
       id: 'usual',
@@ -58,10 +59,10 @@ export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; name
           others(row) > 0 && formatTimes(row.value, others(row))
         ),
     },
-    new Set(rows.map(({ service }) => service)).size > 1 && text('service', 'Service', (row) => row.service),
+    new Set(rows.map(serviceOf)).size > 1 && text('service', 'Service', serviceOf),
     text('instance', 'Instance', instanceOf),
-    text('time', 'Profile start', (row) => formatMoment(row.first, utc.value)),
-    text('id', 'Span id', (row) => row.span),
+    text('time', 'Profile start', (row) => formatMoment(row.startMs, utc.value)),
+    text('id', 'Span id', (row) => row.spanId ?? ''),
   ];
   return (
     <div class="spans">
@@ -69,7 +70,7 @@ export function SpanTable({ rows, names = [] }: { rows: readonly SpanRow[]; name
         caption="Spans by cost"
         rows={rows}
         columns={columns.filter((column) => column !== false)}
-        name={(row) => `${row.trace} ${row.span} ${row.service}`}
+        name={(row) => `${row.traceId ?? ''} ${row.spanId ?? ''} ${serviceOf(row)}`}
         noun="spans"
         param="spans"
         defaultSort="-value"

@@ -1,9 +1,9 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import uPlot from 'uplot';
+import type { DeployMark } from '../api/answers';
 import 'uplot/dist/uPlot.min.css';
 import type { Selection } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { describeAnnotation } from '../query/annotation';
 import { formatMoment, formatPeriod, type Range } from '../query/time';
 import { columnUnit, formatRate, formatShare, formatValue, rateUnit } from '../query/units';
@@ -16,7 +16,7 @@ interface Props {
   /** The deploys of this selection are marked, if it names one service. */
   deploysOf?: Selection;
   /** Those deploys, if the page has loaded them. */
-  deploys?: readonly Deploy[] | undefined;
+  deploys?: readonly DeployMark[] | undefined;
   height?: number;
   /** The colours of the series, if they mean something. */
   colors?: readonly string[];
@@ -113,7 +113,7 @@ function formatTicks(chart: Chart, ticks: readonly number[], isFlat: boolean): s
 }
 
 /** The text beside the pointer: the time of a step, its highest values, its deploys and its annotations. */
-function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): string {
+function describeStep(chart: Chart, start: number, deploys: readonly DeployMark[]): string {
   const { lines, rest, range, group } = chart;
   const at = ({ name, points }: Line) =>
     points.filter(({ time }) => time === start).map(({ value }) => ({ name, value }));
@@ -125,7 +125,7 @@ function describeStep(chart: Chart, start: number, deploys: readonly Deploy[]): 
   );
   const rows = listed.map(({ name }, i) => `${group || lines.length > 1 ? `${name}: ` : ''}${texts[i]}`);
   const when = formatPeriod({ start, end: Math.min(range.end, start + range.step) }, utc.value);
-  const deployed = deploys.filter(({ time }) => time >= start && time < start + range.step).map(describeDeploy);
+  const deployed = deploys.filter(({ timeMs }) => timeMs >= start && timeMs < start + range.step).map(describeDeploy);
   const notes = notesByStep(chart).get(start) ?? [];
   return [when, ...(rows.length > 0 ? rows : ['no profiles']), ...deployed, ...notes].join('\n');
 }
@@ -227,7 +227,7 @@ export function Timeline(props: Props) {
   const tip = useRef<HTMLDivElement>(null);
   const loaded = useDeploys(props.deploys ? undefined : props.deploysOf, props.chart.range);
   const { start, end, step } = props.chart.range;
-  const deploys = props.deploys?.filter(({ time }) => time >= start && time < end) ?? loaded;
+  const deploys = props.deploys?.filter(({ timeMs }) => timeMs >= start && timeMs < end) ?? loaded;
   const latest = useRef({ ...props, deploys });
   latest.current = { ...props, deploys };
   const look = `${scheme.value} ${utc.value}`;

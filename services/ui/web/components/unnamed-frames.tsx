@@ -1,7 +1,7 @@
 /** The note above a graph that has native frames without names, and the way to give them names. */
 
 import { useMemo } from 'preact/hooks';
-import type { MissingNames, UnnamedBinary } from '../api/missing-names';
+import type { MissingNames, UnnamedBinary } from '../api/answers';
 import type { Selection } from '../api/querier';
 import type { FlameGraph } from '../flame/graph';
 import { hasUnnamed } from '../flame/unnamed';
@@ -14,7 +14,7 @@ import { costColumns } from './functions';
 import { UploadCommand } from './upload-command';
 
 /** Profilers put memory that is no file in brackets: `[vdso]`, `[kernel.kallsyms]`. */
-const isFile = ({ name }: UnnamedBinary) => !/^(\[.*\]|unknown|)$/.test(name);
+const isFile = ({ name = '' }: UnnamedBinary) => !/^(\[.*\]|unknown|)$/.test(name);
 
 function advice(binary: UnnamedBinary): string {
   if (!binary.buildId) {
@@ -23,7 +23,7 @@ function advice(binary: UnnamedBinary): string {
       : 'Kernel or generated code without a file. Only the profiler can name it.';
   }
   switch (binary.stored) {
-    case '':
+    case undefined:
       return 'No file is stored.';
     case 'dynamic-symbols':
       return 'The stored file is stripped and names only exported functions. It needs the unstripped file.';
@@ -57,7 +57,7 @@ function Upload({ binaries, uploadsEnabled }: MissingNames) {
         Upload the unstripped binaries of these builds, or their separate debug files. Names appear within 30 s, also in
         older profiles.
       </p>
-      <UploadCommand binary={first.name} />
+      <UploadCommand binary={first.name ?? ''} />
     </>
   );
 }
@@ -110,13 +110,18 @@ function Note({ selection, side }: Omit<Props, 'graph'>) {
           <FunctionTable
             caption="Binaries with frames without names"
             rows={data.binaries}
-            name={({ buildId, name }) => `${name} ${buildId}`}
+            name={({ buildId = '', name = '' }) => `${name} ${buildId}`}
             param="binaries"
             defaultSort="rank"
             search=""
             noun="binaries"
             columns={[
-              { id: 'name', title: 'Binary and build id', key: ({ name }) => name, cell: (b) => <Binary binary={b} /> },
+              {
+                id: 'name',
+                title: 'Binary and build id',
+                key: ({ name = '' }) => name,
+                cell: (b) => <Binary binary={b} />,
+              },
               ...costColumns(data.binaries, data.total),
             ]}
             footer={

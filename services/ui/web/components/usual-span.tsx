@@ -1,4 +1,6 @@
-import type { SpanRow } from '../api/spans';
+import type { SpanRow } from '../api/answers';
+import { nameOf } from '../api/spans';
+import { profileType } from '../query/profile-type';
 import { formatTimes, formatValue } from '../query/units';
 import { countOf } from '../state/chart';
 import { useKinds } from '../state/kinds';
@@ -20,25 +22,25 @@ export function useUsual(row: SpanRow | undefined): Loaded<Usual | null> {
   const nodes = defaultNodes();
   const filter = frameFilter(location.value.params);
   return useLoad(
-    row?.span && row.name && row.type.cumulative ? JSON.stringify([nodes, filter]) : undefined,
+    row?.spanId && nameOf(row) && profileType(row.profileType).cumulative ? JSON.stringify([nodes, filter]) : undefined,
     async (signal) => (row ? loadUsual(row, filter, nodes, signal) : null),
-    `${tenant.value} ${row?.type.id} ${row?.span}`,
+    `${tenant.value} ${row?.profileType} ${row?.spanId}`,
   );
 }
 
 export function UsualVerdict({ row, usual: { value, mean, spans, isBelowSample } }: { row: SpanRow; usual: Usual }) {
-  const amount = (value: number) => formatValue(value, row.type.unit);
+  const amount = (value: number) => formatValue(value, profileType(row.profileType).unit);
   if (isBelowSample)
     return (
       <p class="usual quiet">
-        A usual {row.name} is {BELOW_SAMPLE}, so its cost is unknown.
+        A usual {nameOf(row)} is {BELOW_SAMPLE}, so its cost is unknown.
       </p>
     );
   return (
     <p class="usual">
       {mean > 0 && (
         <b class={value >= NOTABLE_FACTOR * mean ? 'grew' : ''}>
-          {formatTimes(value, mean)} a usual {row.name}
+          {formatTimes(value, mean)} a usual {nameOf(row)}
         </b>
       )}{' '}
       <span class="quiet">
@@ -51,7 +53,7 @@ export function UsualVerdict({ row, usual: { value, mean, spans, isBelowSample }
 /** The functions in which a span differs from the others of its name. */
 export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual | null> }) {
   const kinds = useKinds(answer.data ? [answer.data.selection] : [], answer.data?.graph);
-  const { unit } = row.type;
+  const { unit } = profileType(row.profileType);
   return (
     <section class="card" aria-label="Difference from usual spans">
       <Answer of={answer}>
@@ -61,7 +63,7 @@ export function UsualCard({ row, answer }: { row: SpanRow; answer: Loaded<Usual 
               graph={usual.graph}
               kinds={kinds}
               unit={unit}
-              label={`Difference from a usual ${row.name}`}
+              label={`Difference from a usual ${nameOf(row)}`}
               actions={{ sandwich: (fn) => set({ fn }) }}
               table={(text) => (
                 <GraphFunctions

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact';
-import { type Amounts, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
+import type { Breakdown } from '../api/answers';
+import { type Amounts, amountsOfEach, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
 import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
@@ -16,10 +17,11 @@ interface Outcome {
 }
 
 /** The verdict of a comparison in a few words. */
-function outcomeOf({ verdict, isBeyondNoise, concurrent, left, rows }: Comparison): Outcome {
+function outcomeOf({ verdict, change, noise, concurrent, left, rows }: Comparison): Outcome {
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   if (verdict === 'unchanged') {
-    if (isBeyondNoise) return { text: 'changed, but no single function explains it', tone: 'quiet' };
+    if (change !== null && Math.abs(change) > noise)
+      return { text: 'changed, but no single function explains it', tone: 'quiet' };
     return { text: rows.some(({ kind }) => kind === 'moved') ? 'code moved' : 'within usual variation', tone: 'quiet' };
   }
   if (verdict === 'changed') {
@@ -38,6 +40,7 @@ function scalingOf({ left, right }: Comparison): 'more' | 'fewer' | undefined {
 
 /** The likely reason why most functions moved together, unless it is the load of the service. */
 function reasonOfRest(comparison: Comparison): string | undefined {
+  if (!comparison.breakdown) return undefined;
   const { before, after } = comparison.breakdown.rest;
   if (comparison.areRuns)
     return after > before ? 'a longer run or a slower machine' : 'a shorter run or a faster machine';
@@ -54,9 +57,8 @@ function describeTotal(comparison: Comparison): string {
 }
 
 /** The name of all stacks that no cause explains. */
-export function titleOfRest(comparison: Comparison): string {
+export function titleOfRest(comparison: Comparison, { rest, isLoad }: Breakdown): string {
   const { concurrent, type } = comparison;
-  const { rest, isLoad } = comparison.breakdown;
   if (!isLoad) return 'everything else';
   // Sides that ran at the same time had about the same load, and a level is no work.
   if (concurrent || !type.cumulative) return 'everything else alike';
@@ -66,8 +68,8 @@ export function titleOfRest(comparison: Comparison): string {
 /** The parts add up to the change of the cost. */
 function explain(comparison: Comparison, unit: Unit): string {
   const { verdict, concurrent, type, breakdown } = comparison;
-  const [cause, ...others] = breakdown.causes;
-  if (cause) {
+  const [cause, ...others] = breakdown?.causes ?? [];
+  if (breakdown && cause) {
     const part = (title: string, all: readonly Amounts[]) => {
       const sum = (side: keyof Amounts) => all.reduce((total, one) => total + one[side], 0);
       return `${title} ${formatDifference(sum('before'), sum('after'), unit)}`;
@@ -75,7 +77,7 @@ function explain(comparison: Comparison, unit: Unit): string {
     const more = [...others, ...(breakdown.otherCauses ? [breakdown.otherCauses] : [])];
     const second =
       more.length === 1 && others[0] ? shortName(ownFunctionOf(comparison, others[0].name)) : 'other causes';
-    const rest = part(titleOfRest(comparison), [breakdown.rest]);
+    const rest = part(titleOfRest(comparison, breakdown), [breakdown.rest]);
     return [
       part(shortName(ownFunctionOf(comparison, cause.name)), [cause]),
       ...(more.length > 0 ? [part(second, more)] : []),
@@ -97,14 +99,16 @@ interface Props {
 
 /** The change of the total or of the cost for each instance, and its explanation. */
 export function Verdict({ comparison, growthLink, size }: Props) {
-  const { type, left, right, verdict, breakdown, truncated, areRuns, hasTotal, isWarmingUp } = comparison;
+  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings } = comparison;
   if (verdict === 'no-data') return null;
   const { tone } = outcomeOf(comparison);
-  const each = areRuns ? breakdown.whole : { before: left.perInstance, after: right.perInstance };
+  const each = amountsOfEach(comparison);
   // The total of one instance would repeat its cost.
-  const leadsWithTotal = hasTotal && !areRuns && Math.max(left.instances, right.instances) > NOTABLE_SCALING;
+  const leadsWithTotal =
+    typeof totalChange === 'number' && !areRuns && Math.max(left.instances, right.instances) > NOTABLE_SCALING;
   const lead = leadsWithTotal ? { before: left.mean, after: right.mean } : each;
-  const amounts = [each, breakdown.rest, ...breakdown.causes].flatMap(({ before, after }) => [before, after]);
+  const parts = breakdown ? [breakdown.rest, ...breakdown.causes] : [];
+  const amounts = [each, ...parts].flatMap(({ before, after }) => [before, after]);
   const unit = columnUnit(unitOfSides(comparison), amounts);
   const ofEach = `${formatSides(each.before, each.after, unit)} ${basisOf(comparison)}`;
   // A function can grow while the whole shrinks.
@@ -127,12 +131,14 @@ export function Verdict({ comparison, growthLink, size }: Props) {
         </a>
       )}
       <Marks of={[left, right]} />
-      {isWarmingUp && (
+      {warnings.includes('warming-up') && (
         <span class="incomplete">
           The runtime compiles more than before, as it does after a start. That is not counted as a cause.
         </span>
       )}
-      {truncated && <span class="warning">The profiles are too large: small functions are missing.</span>}
+      {warnings.includes('truncated') && (
+        <span class="warning">The profiles are too large: small functions are missing.</span>
+      )}
     </header>
   );
 }

@@ -8,12 +8,13 @@ import { formatChange, formatShare, formatSides, formatValue } from '../query/un
 import { countOf } from '../state/chart';
 import { utc } from '../state/session';
 
-function describeOnset({ kind, version, previousVersion, growthPerHour, unit }: Regression): string {
+function describeOnset({ kind, version = '', previousVersion, growthPerHour, unit }: Regression): string {
   if (kind === 'deploy') return previousVersion ? `${previousVersion} → ${version}` : version;
-  return kind === 'growth' ? `grows by ${formatValue(growthPerHour, unit)}/h per instance` : 'without a deploy';
+  if (kind !== 'growth') return 'without a deploy';
+  return growthPerHour === undefined ? 'keeps growing' : `grows by ${formatValue(growthPerHour, unit)}/h per instance`;
 }
 
-function describeAffected({ instances: { affected, total }, instanceNames }: Regression): string {
+function describeAffected({ instances: { affected, total }, instanceNames = [] }: Regression): string {
   const count = `${affected.toLocaleString('en')} of ${countOf(total, 'instance')}`;
   return instanceNames.length > 0 ? `${count}: ${instanceNames.join(', ')}` : count;
 }
@@ -21,8 +22,8 @@ function describeAffected({ instances: { affected, total }, instanceNames }: Reg
 const nameOfWork = (work: string) => (work === 'compilation' ? 'JIT compilation' : work.replaceAll('-', ' '));
 
 /** The effects of a finding on the runtime, or a doubt. */
-function notesOf({ function: name, runtimeWork, allocations, effects, unit }: Regression): string[] {
-  const work = nameOfWork(runtimeWork);
+function notesOf({ function: name, runtimeWork, allocations, effects = [], unit }: Regression): string[] {
+  const work = runtimeWork ? nameOfWork(runtimeWork) : '';
   return [
     name === ALL_FUNCTIONS ? 'may also have more load' : '',
     allocations ? `adds ${formatShare(allocations, 1)} to the allocations, so that ${work} costs more` : work,
@@ -30,9 +31,9 @@ function notesOf({ function: name, runtimeWork, allocations, effects, unit }: Re
   ].filter(Boolean);
 }
 
-function describeState({ state, ended, acceptedBy }: Regression): string {
-  if (state === 'accepted') return `accepted${acceptedBy && ` by ${acceptedBy}`}`;
-  return state === 'resolved' && ended ? `resolved ${formatInstant(ended, utc.value)}` : state;
+function describeState({ state, endedMs, acceptedBy }: Regression): string {
+  if (state === 'accepted') return acceptedBy ? `accepted by ${acceptedBy}` : 'accepted';
+  return state === 'resolved' && endedMs ? `resolved ${formatInstant(endedMs, utc.value)}` : state;
 }
 
 function sizeOf(regression: Regression): [title: string, text: string] {
@@ -47,7 +48,7 @@ function sizeOf(regression: Regression): [title: string, text: string] {
 }
 
 export function RegressionFacts({ regression }: { regression: Regression }) {
-  const { type, kind, since, state, caller, endpoint, waiting, cost, unit, isNotice } = regression;
+  const { type, kind, sinceMs, state, caller, endpoint, waiting, cost, unit, isNotice } = regression;
   const everywhere = regression.function === ALL_FUNCTIONS;
   const notes = notesOf(regression).join(' · ');
   const call = regression.call || (caller && regression.function);
@@ -65,7 +66,7 @@ export function RegressionFacts({ regression }: { regression: Regression }) {
           sizeOf(regression),
           [kind === 'deploy' ? 'Deploy' : 'Change', describeOnset(regression)],
           ['Affected', describeAffected(regression)],
-          ['Since', formatInstant(since, utc.value)],
+          ['Since', formatInstant(sinceMs, utc.value)],
           ['Profile', type.title],
           ...(isNotice ? [['Alert', 'none, because this is a notice'] as const] : []),
           ...(call ? [['Calls', <FunctionLink key="call" name={call} />] as const] : []),

@@ -32,12 +32,12 @@ function describeCause(regression: Regression): string {
 
 /** The answer: one sentence with one size, then the line and the remedy. `children` are its actions. */
 export function FindingHead({ regression, children }: { regression: Regression; children: ComponentChildren }) {
-  const { topic, state, since, headline, cause, remedy } = regression;
+  const { topic, state, sinceMs, headline, cause, remedy } = regression;
   return (
     <header class="card finding-head">
       <div>
         <b class={state === 'open' ? 'grew' : 'quiet'}>{TOPICS[topic]}</b>{' '}
-        <span class="quiet" title={`Since ${formatInstant(since, utc.value)}`}>
+        <span class="quiet" title={`Since ${formatInstant(sinceMs, utc.value)}`}>
           {describeAge(regression, now.value)}
         </span>
       </div>

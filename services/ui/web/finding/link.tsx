@@ -11,7 +11,7 @@ export function FindingLink({ finding }: { finding: Finding }) {
     <>
       <b class="grew">{TOPICS[topic]}:</b>{' '}
       <a class="clip" href={regressionAddress(finding)} data-page title={headline}>
-        {[size, name].filter(Boolean).join(', in ') || headline}
+        {[size?.text, name].filter(Boolean).join(', in ') || headline}
       </a>
     </>
   );

@@ -1,6 +1,7 @@
 /** The words around a finding. Its sentence and its size come from the server, and are shown as they are. */
 
-import type { Regression, Topic } from '../api/regressions';
+import type { Topic } from '../api/answers';
+import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { roughly } from '../query/time';
 
@@ -16,13 +17,13 @@ export const TOPICS: Record<Topic, string> = {
 const LONGEST_NAME = 50;
 
 /** The server's words for the cause, with long names shortened. */
-export function shortCause({ cause, caller, call, function: name }: Regression): string {
+export function shortCause({ cause = '', caller = '', call = '', function: name }: Regression): string {
   const long = [caller, call, name].filter((one) => one.length > LONGEST_NAME);
   return long.reduce((text, one) => text.replace(one, () => shortName(one)), cause);
 }
 
 /** The part of the service to which the change is confined, such as `only in GET /cart`. */
-export function describeConfinement({ endpoint, label, instanceNames }: Regression): string[] {
+export function describeConfinement({ endpoint = '', label, instanceNames = [] }: Regression): string[] {
   return [
     endpoint && `only in ${endpoint}`,
     label ? `only for ${label.name}=${label.value}` : '',
@@ -30,8 +31,8 @@ export function describeConfinement({ endpoint, label, instanceNames }: Regressi
   ].filter(Boolean);
 }
 
-export function describeAge({ state, since, ended, isGradual }: Regression, now: number): string {
+export function describeAge({ state, sinceMs, endedMs, isGradual }: Regression, now: number): string {
   if (state === 'accepted') return 'accepted';
-  if (state === 'resolved') return ended ? `ended ${roughly(now - ended)} ago` : 'ended';
-  return isGradual ? `rose over ${roughly(now - since)}` : `began ${roughly(now - since)} ago`;
+  if (state === 'resolved') return endedMs ? `ended ${roughly(now - endedMs)} ago` : 'ended';
+  return isGradual ? `rose over ${roughly(now - sinceMs)}` : `began ${roughly(now - sinceMs)} ago`;
 }

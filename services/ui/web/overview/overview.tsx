@@ -1,7 +1,8 @@
+import type { DeployMark } from '../api/answers';
 import { markedTitle } from '../api/marks';
 import type { Point } from '../api/quantities';
 import { type Selection, typeOf } from '../api/querier';
-import type { Deploy, Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { latestOf } from '../query/lead';
 import { countsIdleThreads, haveOneMeasure, measureOf, type ProfileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
@@ -28,7 +29,7 @@ export interface OverviewProps {
   stored: readonly string[] | undefined;
   range: Range;
   labels: readonly string[];
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
   open: readonly Regression[];
 }
 
@@ -96,7 +97,7 @@ function TypeTile({ choice, range, open, type, total: given, axis }: TypeProps) 
       summary={summary?.coverage ? format(latest ?? summary.mean) : describeAbsence(total)}
       format={format}
       step={total.data?.range.step}
-      findings={open.filter((one) => haveOneMeasure(one.type, type) && one.since < axis.range.end)}
+      findings={open.filter((one) => haveOneMeasure(one.type, type) && one.sinceMs < axis.range.end)}
       axis={axis}
     />
   );

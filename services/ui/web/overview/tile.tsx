@@ -1,5 +1,6 @@
+import type { DeployMark } from '../api/answers';
 import type { Point } from '../api/quantities';
-import type { Deploy, Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { DAY, formatMoment, type Period, type Range } from '../query/time';
 import { countOf } from '../state/chart';
 import { utc } from '../state/session';
@@ -13,7 +14,7 @@ const HIGHEST = 0.9 * SIZE;
 /** The time axis of all charts. */
 export interface Axis {
   range: Range;
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
   pointer: Pointer;
 }
 
@@ -63,7 +64,7 @@ export function Tile({ title, link, isBusy, points, step, summary, note, format,
   const { range, deploys, pointer } = axis;
   const { line, area } = pathsOf(points, { ...range, step: step ?? range.step });
   const pointed = points.find(({ time }) => time === pointer.time);
-  const since = Math.min(...findings.map((one) => one.since));
+  const since = Math.min(...findings.map((one) => one.sinceMs));
   return (
     <a class="card tile" href={link} data-page={link ? true : undefined} draggable={false} aria-busy={isBusy}>
       <span class="tile-line">
@@ -87,7 +88,7 @@ export function Tile({ title, link, isBusy, points, step, summary, note, format,
         {findings.length > 0 && <Band kind="tile-finding" start={since} end={range.end} range={range} />}
         <path class="tile-area" d={area} />
         <path class="tile-values" d={line} />
-        <path class="tile-deploys" d={deploys.map(({ time }) => `M${xOf(time, range)} 0V${SIZE}`).join('')} />
+        <path class="tile-deploys" d={deploys.map(({ timeMs }) => `M${xOf(timeMs, range)} 0V${SIZE}`).join('')} />
         {pointer.dragged && <Band kind="tile-dragged" {...pointer.dragged} range={range} />}
         {pointer.time !== undefined && (
           <path class="tile-pointer" d={`M${xOf(pointer.time + range.step / 2, range)} 0V${SIZE}`} />

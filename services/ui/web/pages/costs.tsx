@@ -1,5 +1,7 @@
 import { useState } from 'preact/hooks';
-import { type Cost, type Costs, loadCosts } from '../api/costs';
+import type { CostReport, CostRow } from '../api/answers';
+import { loadCosts } from '../api/costs';
+import { readUnit } from '../api/regressions';
 import { CostTable, scaleOf } from '../components/cost-table';
 import { Estimate } from '../components/estimate';
 import { LabelFilter, useLabelNames } from '../components/filters';
@@ -29,7 +31,7 @@ const GROUPS = [
 ] as const;
 
 /** The next step from a row: to the services that use it, to the functions of a library in one, and to the flame graph. */
-function addressOf({ name, library, file }: Cost, by: string, choice: Choice): string | undefined {
+function addressOf({ name, library, file }: CostRow, by: string, choice: Choice): string | undefined {
   const { params } = location.value;
   const costs = (changes: Record<string, string>) => href('costs', changed(params, { sort: null, ...changes }));
   const filter = (narrower: Choice) => writeQuery({ ...narrower, type: '' });
@@ -47,11 +49,11 @@ function addressOf({ name, library, file }: Cost, by: string, choice: Choice): s
   return costs({ costs: 'function', filter: filter({ ...choice, service: name }) });
 }
 
-function EstimateNote({ costs: { estimatedShare, earlierEstimatedShare } }: { costs: Costs }) {
+function EstimateNote({ costs: { estimatedShare, earlierEstimatedShare } }: { costs: CostReport }) {
   const { params } = location.value;
   const parts = [
-    estimatedShare > 0 && `${formatShare(estimatedShare, 1)} of the cost`,
-    earlierEstimatedShare > 0 && `${formatShare(earlierEstimatedShare, 1)} of last week's`,
+    estimatedShare && `${formatShare(estimatedShare, 1)} of the cost`,
+    earlierEstimatedShare && `${formatShare(earlierEstimatedShare, 1)} of last week's`,
   ].filter(Boolean);
   if (parts.length === 0) return null;
   return (
@@ -62,9 +64,9 @@ function EstimateNote({ costs: { estimatedShare, earlierEstimatedShare } }: { co
   );
 }
 
-function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period | undefined }) {
+function Summary({ costs, of, range }: { costs: CostReport; of: string; range: Period | undefined }) {
   const { total, measuredTotal, earlierTotal, seconds, isShortRun, leftOut } = costs;
-  const { unit, price } = scaleOf(costs, isShortRun);
+  const { unit, price } = scaleOf(costs, readUnit(costs.unit), isShortRun);
   const isMean = !isShortRun && seconds > 0;
   const isBrief = isMean && range && seconds * 1000 < (range.end - range.start) / 2;
   const isGuess = isMean && price && seconds < LEAST_SECONDS_FOR_PRICE;
@@ -77,7 +79,7 @@ function Summary({ costs, of, range }: { costs: Costs; of: string; range: Period
       </h2>
       {measuredTotal !== undefined && <Estimate measured={formatValue(measuredTotal, unit)} />}
       <span class="mean">
-        {earlierTotal > 0 ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
+        {earlierTotal ? `${formatChange(earlierTotal, total)} since last week` : 'No profiles a week earlier'}
       </span>
       <Marks of={[costs]} />
       <EstimateNote costs={costs} />

@@ -1,4 +1,5 @@
-import { ALL_FUNCTIONS, ownFunction, type QueryWindow, type Regression } from '../api/regressions';
+import type { QueryWindow } from '../api/answers';
+import { ALL_FUNCTIONS, ownFunction, type Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
 import {
   DifferenceTable,
@@ -29,12 +30,14 @@ import { now } from '../state/time';
 /** The parameters of a link to another page that shows `period`. */
 const showing = ({ start, end }: Period) => ({ ...carriedParams(), from: String(start), until: String(end) });
 
+const withPeriod = ({ query, fromMs, untilMs }: QueryWindow) => ({ query, start: fromMs, end: untilMs });
+
 const functionToOpen = (name: string) => (name === ALL_FUNCTIONS ? undefined : name);
 
 /** The timeline reaches to the end of the analysis, or to now. It begins at least as long before the regression. */
-function timelineRange({ since, ended }: Regression, { ranged, period }: Wanted): Range {
-  const end = Math.min(now.value, ranged ? period.end : ended ? ended + HOUR : now.value);
-  return readSegments(location.value.params.get('within'))[0] ?? grid(since - Math.max(HOUR, end - since), end);
+function timelineRange({ sinceMs, endedMs }: Regression, { ranged, period }: Wanted): Range {
+  const end = Math.min(now.value, ranged ? period.end : endedMs ? endedMs + HOUR : now.value);
+  return readSegments(location.value.params.get('within'))[0] ?? grid(sinceMs - Math.max(HOUR, end - sinceMs), end);
 }
 
 interface Props {
@@ -46,8 +49,10 @@ interface Props {
 
 function Details({ regression, wanted, onAccepted }: Props) {
   const { params } = location.value;
-  const { service, type, versionLabel, baseline, comparison } = regression;
-  const side = ({ query, start, end }: QueryWindow) =>
+  const { service, type, versionLabel = '' } = regression;
+  const baseline = withPeriod(regression.baseline);
+  const comparison = withPeriod(regression.comparison);
+  const side = ({ query, start, end }: Period & { query: string }) =>
     selectionOf(readQuery(query), type, { ...grid(start, end), start, end }, params);
   const left = side(baseline);
   const right = side(comparison);
@@ -81,7 +86,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
         <StackFilters />
       </FindingHead>
       <div class="finding-columns">
-        <FindingChart selection={overVersions} name={own} since={regression.since} />
+        <FindingChart selection={overVersions} name={own} since={regression.sinceMs} />
         {own && <LinesCard selection={right} name={own} marked={regression.source} />}
       </div>
       <FindingGraph answer={difference} kinds={kinds} service={service} name={own} />

@@ -1,5 +1,5 @@
 import { useEffect } from 'preact/hooks';
-import type { SpanRow, Spans } from '../api/spans';
+import type { SpanReport, SpanRow } from '../api/answers';
 import { GraphCard } from '../components/graph-card';
 import { Answer, Problem } from '../components/notices';
 import { RangePicker } from '../components/range-picker';
@@ -34,7 +34,7 @@ function Title({
   rows,
 }: {
   id: string;
-  kind: Spans['kind'];
+  kind: SpanReport['kind'];
   rows: readonly [SpanRow, ...SpanRow[]];
 }) {
   const [first] = rows;
@@ -44,8 +44,8 @@ function Title({
   const { service_name: service, span_name: name } = Object.fromEntries(shared);
   const { start, end } = periodOf(rows);
   const around = { from: String(start - CONTEXT), until: String(end + CONTEXT) };
-  const query = writeQuery({ type: first.type.id, service: service ?? '', matchers: [] });
-  const spans = rows.filter(({ span }) => span).length;
+  const query = writeQuery({ type: first.profileType, service: service ?? '', matchers: [] });
+  const spans = rows.filter(({ spanId }) => spanId).length;
   const untitled = kind === 'trace' ? `Trace with ${countOf(spans, 'span')}` : kind === 'span' ? 'Span' : 'Profile';
   return (
     <header class="request-title">
@@ -56,7 +56,7 @@ function Title({
         </a>
       )}
       <span title="Samples have no times of their own. This is the start of their profile.">
-        {rows.every(({ last }) => last === start)
+        {rows.every(({ lastMs }) => lastMs === start)
           ? `in the profile of ${formatInstant(start, utc.value)}`
           : `in profiles of ${formatPeriod({ start, end }, utc.value)}`}
       </span>
@@ -67,29 +67,31 @@ function Title({
             <span class="quiet">{label}</span> {value}
           </span>
         ))}
-      {kind === 'span' && first.trace && (
-        <a href={requestAddress(first.trace, { start: start - CONTEXT, end: end + CONTEXT })} data-page>
+      {kind === 'span' && first.traceId && (
+        <a href={requestAddress(first.traceId, { start: start - CONTEXT, end: end + CONTEXT })} data-page>
           Whole trace
         </a>
       )}
-      <TraceLink ids={{ trace: first.trace, span: first.span, [kind]: id }}>Open in the tracing system</TraceLink>
+      <TraceLink ids={{ trace: first.traceId ?? '', span: first.spanId ?? '', [kind]: id }}>
+        Open in the tracing system
+      </TraceLink>
     </header>
   );
 }
 
-function Found({ id, found: { kind, rows: all, matched } }: { id: string; found: Spans }) {
+function Found({ id, found: { kind, rows: all, matched } }: { id: string; found: SpanReport }) {
   const { params } = location.value;
-  const types = withoutSampleCounts([...new Set(all.map(({ type }) => type.id))])
+  const types = withoutSampleCounts([...new Set(all.map((row) => row.profileType))])
     .map(profileType)
     .sort(compareTypes);
-  const ofType = (type: string | undefined) => all.filter((row) => row.type.id === type);
+  const ofType = (type: string | undefined) => all.filter((row) => row.profileType === type);
   const chosen = types.find((type) => type.id === params.get('type')) ?? types[0];
   const [first, ...others] = ofType(chosen?.id);
   // A trace also has rows for its samples outside of spans.
-  const largest = kind === 'profile' ? undefined : ofType(chosen?.id).find(({ span }) => span);
+  const largest = kind === 'profile' ? undefined : ofType(chosen?.id).find(({ spanId }) => spanId);
   const usual = useUsual(largest);
   if (!first) return null;
-  const { type } = first;
+  const type = profileType(first.profileType);
   const rows = [first, ...others] as const;
   const selection = {
     ...selectionOfRows(rows, kind),

@@ -23,7 +23,14 @@ const flat = (value: number, minutes: number): number[] => Array(minutes).fill(v
 test('the version is the first label that changes, and a canary runs beside its predecessor', () => {
   const old = (minutes: number) => series({ version: '1', commit: 'a' }, 0, flat(1, minutes));
   const next = series({ version: '1', commit: 'b' }, 10, flat(1, 10));
-  const deploy = { service: 's', versionLabel: 'commit', version: 'b', previousVersion: 'a', time: 10 * MINUTE };
+  const deploy = {
+    service: 's',
+    versionLabel: 'commit',
+    version: 'b',
+    previousVersion: 'a',
+    timeMs: 10 * MINUTE,
+    lastMs: 30 * MINUTE,
+  };
   expect(versionOf([old(10), next], ['version', 'commit'], [deploy])).toEqual({ running: ['b'], deploy });
   expect(versionOf([old(20), next], ['version', 'commit'], [deploy])).toEqual({ running: ['b', 'a'], deploy });
   // After a rollback, the old version runs again.

@@ -1,19 +1,19 @@
 /** What the series of a service tell at a glance: its version, and instances that stand out. */
 
+import type { DeployMark } from '../api/answers';
 import type { Point, Series } from '../api/quantities';
-import type { Deploy } from '../api/regressions';
 import { MINUTE } from './time';
 
 export interface Version {
   /** The versions at the end of the service's data, the newest first. */
   running: string[];
   /** The newest deploy of a version that still runs. */
-  deploy: Deploy | undefined;
+  deploy: DeployMark | undefined;
 }
 
 /** The newest deploy that has replaced a known version. */
-export function lastDeploy(deploys: readonly Deploy[]): Deploy | undefined {
-  return deploys.filter((one) => one.previousVersion).sort((a, b) => b.time - a.time)[0];
+export function lastDeploy(deploys: readonly DeployMark[]): DeployMark | undefined {
+  return deploys.filter((one) => one.previousVersion).sort((a, b) => b.timeMs - a.timeMs)[0];
 }
 
 /** Profiles of one moment differ by up to this time. */
@@ -74,7 +74,7 @@ export function changedServices(byService: ReadonlyMap<string, Series[]>, labels
 export function versionOf(
   series: readonly Series[],
   labels: readonly string[],
-  deploys: readonly Deploy[],
+  deploys: readonly DeployMark[],
 ): Version | undefined {
   const [versions] = versionsByContainer(series, labels);
   if (!versions) return undefined;

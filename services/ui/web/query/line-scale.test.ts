@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { readLines } from '../api/lines';
+import type { Lines } from '../api/lines';
 import { lineScale } from './line-scale';
 
 const costs = [
   { line: 352, total: 10 },
   { line: 361, total: 650 },
 ];
-const lines = readLines({ builds: [{ total: 660, files: [{ file: 'core.py', lines: costs }] }] });
+const lines = { builds: [{ total: 660, files: [{ file: 'core.py', lines: costs }] }], omittedBuilds: 0 } as Lines;
 
 test('each frame of a function gives its lines the same values', () => {
   expect(lineScale(lines, 'convert (core.py)', 1320)).toBe(2);

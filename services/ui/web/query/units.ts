@@ -1,5 +1,6 @@
 /** Numbers with their units. */
 
+import type { Price } from '../api/answers';
 import type { SeriesSummary } from '../api/quantities';
 import type { ProfileType } from './profile-type';
 
@@ -280,12 +281,6 @@ export const NO_DIFFERENCE = '±0';
 export function formatSigned(value: number, unit: Unit): string {
   if (value === 0) return NO_DIFFERENCE;
   return `${unit.isEstimate ? '~' : ''}${value > 0 ? '+' : ''}${formatValue(value, { ...unit, isEstimate: false })}`;
-}
-
-/** The money for one unit of a cost, for a month. The currency is free text, and may be empty. */
-export interface Price {
-  perMonth: number;
-  currency: string;
 }
 
 /** `1,250 USD/mo`. Amounts below 10 have cents. */

@@ -5,7 +5,7 @@ import { Answer } from '../components/notices';
 import { RequestField } from '../components/request-field';
 import { SpanTable } from '../components/span-table';
 import { TabTools } from '../components/tab-tools';
-import { type ProfileType, shortTypeOf } from '../query/profile-type';
+import { type ProfileType, profileType, shortTypeOf } from '../query/profile-type';
 import type { Range } from '../query/time';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
@@ -81,7 +81,8 @@ function EndpointList({ query, range, choice }: Question & { choice: Choice }) {
               <header class="card-head">
                 <h2 class="totals">{countOf(endpoints.matched, 'endpoint')}</h2>
                 <span class="mean">
-                  {describeValues(endpoints.type)} Usual is the mean of the requests that have samples.
+                  {describeValues(profileType(endpoints.profileType))} Usual is the mean of the requests that have
+                  samples.
                 </span>
                 {endpoints.omittedServices > 0 && (
                   <p class="incomplete">

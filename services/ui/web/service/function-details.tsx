@@ -1,5 +1,5 @@
+import type { DeployMark } from '../api/answers';
 import { type Selection, withFunction } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { HistoryNote } from '../components/history-note';
 import { LineCosts } from '../components/line-costs';
 import { Answer } from '../components/notices';
@@ -17,7 +17,7 @@ interface Props {
   question: string;
   /** Those of the graph beside it. */
   kinds: CodeOf | undefined;
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
 }
 
 function History({ selection, name, deploys }: Props) {

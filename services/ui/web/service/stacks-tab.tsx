@@ -1,6 +1,6 @@
+import type { DeployMark } from '../api/answers';
 import type { Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { ServiceAdvice } from '../components/advice';
 import { Glance } from '../components/glance';
 import { GraphCard } from '../components/graph-card';
@@ -28,7 +28,7 @@ interface Props {
   type: ProfileType;
   services: Services | undefined;
   labels: readonly string[];
-  deploys: readonly Deploy[];
+  deploys: readonly DeployMark[];
   open: readonly Finding[];
   onTitle(title: string | undefined): void;
 }

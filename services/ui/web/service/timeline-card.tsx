@@ -1,7 +1,8 @@
 import { useMemo } from 'preact/hooks';
+import type { DeployMark } from '../api/answers';
 import type { Point } from '../api/quantities';
 import { isOfOneFunction, narrowsStacks, type Selection } from '../api/querier';
-import type { Deploy, Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { Heatmap } from '../components/heatmap';
 import { HistoryNote } from '../components/history-note';
 import { Legend } from '../components/legend';
@@ -34,7 +35,7 @@ interface Props {
   /** The time of the chosen profile, once it is known. */
   chosenTime: Period | undefined;
   /** The deploys of the service, if the page has loaded them. */
-  deploys: readonly Deploy[] | undefined;
+  deploys: readonly DeployMark[] | undefined;
   /** The open regressions of the service. */
   open: readonly Regression[];
 }
@@ -108,7 +109,7 @@ function Rates({ selection, chart, labels, chosenTime, deploys, open: findings }
             chart={data}
             deploysOf={selection}
             deploys={deploys}
-            since={findings.length > 0 ? Math.min(...findings.map(({ since }) => since)) : undefined}
+            since={findings.length > 0 ? Math.min(...findings.map(({ sinceMs }) => sinceMs)) : undefined}
             height={data.group ? 130 : 80}
             onBrush={(from, to) => setSpan({ from: String(from), until: String(to) })}
             onStep={(start) =>
@@ -134,7 +135,7 @@ export function TimelineCard(props: Props) {
   const { params } = location.value;
   const group = params.get('group') ?? '';
   const kind = (labels && (['profiles', 'spans'] as const).find((one) => one === params.get('chart'))) ?? 'rate';
-  const open = props.open.filter((one) => haveOneMeasure(one.type, type) && one.since < selection.range.end);
+  const open = props.open.filter((one) => haveOneMeasure(one.type, type) && one.sinceMs < selection.range.end);
   return (
     <>
       <section class="card timeline-card" aria-label="Timeline">

@@ -1,7 +1,8 @@
 /** Loads the advice about well-known waste, and links to its stacks. */
 
 import { useState } from 'preact/hooks';
-import { type Advice, type AdviceItem, loadAdvice } from '../api/advice';
+import { loadAdvice } from '../api/advice';
+import type { Advice, AdviceReport } from '../api/answers';
 import { ownFunction, type Regression } from '../api/regressions';
 import { rangeOfAdvice } from '../query/summary-ranges';
 import type { Period } from '../query/time';
@@ -16,7 +17,7 @@ const FEW_SERVICES = 10;
 export const GARBAGE_COLLECTION = 'garbage-collection';
 
 /** The advice for a selection of so many services. Asks nothing without a period. */
-export function useAdvice(selector: string, period: Period | undefined, services = 1): Loaded<Advice> {
+export function useAdvice(selector: string, period: Period | undefined, services = 1): Loaded<AdviceReport> {
   const range = period && rangeOfAdvice(period, services, now.value);
   return useLoad(
     range && `${range.start} ${range.end}`,
@@ -29,7 +30,7 @@ export function useAdvice(selector: string, period: Period | undefined, services
   );
 }
 
-export interface FleetAdvice extends Pick<Loaded<Advice>, 'data' | 'error' | 'loading'> {
+export interface FleetAdvice extends Pick<Loaded<AdviceReport>, 'data' | 'error' | 'loading'> {
   /** Asks for the advice of the selection. Is absent once that is shown. */
   ask?: () => void;
 }
@@ -39,7 +40,7 @@ export function useFleetAdvice(
   selector: string,
   period: Period | undefined,
   services: number,
-  stored: Advice | undefined,
+  stored: AdviceReport | undefined,
 ): FleetAdvice {
   const [isAsked, setAsked] = useState(false);
   const computes = isAsked || services <= FEW_SERVICES;
@@ -49,22 +50,28 @@ export function useFleetAdvice(
 }
 
 /** Leaves out the waste that is an open finding too, and would give it a second size. */
-export function withoutFound(items: readonly AdviceItem[], open: readonly Regression[]): AdviceItem[] {
-  const isFinding = ({ service, caller, remedy }: AdviceItem) =>
-    open.some((one) => one.service === service && ownFunction(one) === caller && one.remedy.includes(remedy));
+export function withoutFound(items: readonly Advice[], open: readonly Regression[]): Advice[] {
+  const isFinding = ({ service, caller, remedy }: Advice) =>
+    open.some((one) => one.service === service && ownFunction(one) === caller && one.remedy?.includes(remedy));
   return items.filter((item) => !isFinding(item));
 }
 
-export function stacksAddress({ stacks }: AdviceItem): string {
+/** The parameters with which the page of a service shows the stacks of the waste. */
+const stacksOf = ({ link }: Advice) => new URLSearchParams(link.replace(/^[^?]*/, ''));
+
+function exploreAddress(stacks: URLSearchParams): string {
   const { params } = location.value;
   return href('explore', changed(stacks, { tenant: params.get('tenant'), utc: params.get('utc') }));
 }
 
+export const stacksAddress = (item: Advice) => exploreAddress(stacksOf(item));
+
 /** The page has only the stacks of the waste, or the allocations, so the most expensive line of the caller is the cause. */
-export function wasteAddress(item: AdviceItem): string {
+export function wasteAddress(item: Advice): string {
   if (!item.caller) return stacksAddress(item);
-  const query = item.stacks.get('query') ?? '';
+  const stacks = stacksOf(item);
+  const query = stacks.get('query') ?? '';
   const allocations = { query: query.replace(/^[^{]*/, 'alloc_space'), keep: null };
   const changes = { fn: item.caller, ...(item.rule === GARBAGE_COLLECTION && allocations) };
-  return stacksAddress({ ...item, stacks: changed(item.stacks, changes) });
+  return exploreAddress(changed(stacks, changes));
 }

@@ -1,6 +1,7 @@
 /** The last search for regressions that the user has asked for. The tab keeps its result, so a reload does not repeat it. */
 
 import { signal } from '@preact/signals';
+import type { RegressionReport } from '../api/answers';
 import { type Report, readReport } from '../api/regressions';
 import type { Period } from '../query/time';
 import { identity, regressions, tenant } from './session';
@@ -24,7 +25,7 @@ interface Run {
 /** `answer` is the server's own, so that a later version of the UI can read it too. */
 interface Kept extends Pick<Analysis, 'query' | 'period'> {
   owner: string;
-  answer: unknown;
+  answer: RegressionReport;
 }
 
 const currentOwner = () => JSON.stringify([identity.value.name, tenant.value]);

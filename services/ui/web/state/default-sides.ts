@@ -36,7 +36,7 @@ async function ofDeploy({ type, selector, range }: Selection, signal: AbortSigna
   if (!choice.service) return undefined;
   // Without the deploys, the runs or the halves can still be compared.
   const deploy = lastDeploy(await regressions.deploys(type + selector, range, signal).catch(() => []));
-  if (!deploy || deploy.time <= range.start) return undefined;
+  if (!deploy?.previousVersion || deploy.timeMs <= range.start) return undefined;
   // The sides of a deploy would replace the user's filter on the version.
   if (choice.matchers.some(({ name }) => name === deploy.versionLabel)) return undefined;
   const of = (version: string) => writeQuery(withLabel(choice, deploy.versionLabel, '=', version));

@@ -26,11 +26,11 @@ export function useFindingsOfSides(
   return findingsOf(current.data, analysisOf(right?.range)).filter(
     (one) =>
       one.state === 'open' &&
-      one.size !== '' &&
+      one.size !== undefined &&
       one.service === after.service &&
       haveOneMeasure(one.type, type) &&
       one.versionLabel === after.name &&
-      one.previousVersion === before.value &&
+      (one.previousVersion ?? '') === before.value &&
       one.version === after.value,
   );
 }

@@ -1,9 +1,9 @@
 /** Loads what stands beside the cost of a service. A page does not wait for it, and leaves it out if it fails. */
 
+import type { DeployMark } from '../api/answers';
 import { fields, string } from '../api/decode';
 import type { Series } from '../api/quantities';
 import { narrowsStacks, type Selection } from '../api/querier';
-import type { Deploy } from '../api/regressions';
 import { escaped } from '../flame/search';
 import {
   changedServices,
@@ -53,7 +53,11 @@ async function versionLabels(signal: AbortSignal): Promise<string[]> {
 }
 
 /** The server decides which version a deploy has replaced. If it fails, the versions have no deploys. */
-async function deploysOf(services: string[], selection: Selection | undefined, signal: AbortSignal): Promise<Deploy[]> {
+async function deploysOf(
+  services: string[],
+  selection: Selection | undefined,
+  signal: AbortSignal,
+): Promise<DeployMark[]> {
   if (!selection || services.length === 0) return [];
   const names = services.slice(0, MOST_DEPLOYED).map(escaped).join('|');
   const query = writeQuery(withLabel(readQuery(selection.selector), 'service_name', '=~', names));

@@ -1,6 +1,6 @@
 import { useRef } from 'preact/hooks';
 import { missing } from '../api/client';
-import { type Cost, loadCosts } from '../api/costs';
+import { kindOf, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
 import { type CodeOf, codeByName, type FunctionOrigin } from '../flame/kinds';
@@ -16,7 +16,7 @@ const MOST_FUNCTIONS = 10_000;
 const MANY_DAYS = 10 * DAY;
 const NOT_YET: CodeOf = () => undefined;
 
-function loadFunctions(selection: Selection, signal: AbortSignal): Promise<Cost[]> {
+function loadFunctions(selection: Selection, signal: AbortSignal): Promise<FunctionOrigin[]> {
   const exact = lookup(selection.range);
   return loadWidened(rangeOfKinds(exact), exact, (period) => functionsIn(selection, period, signal));
 }
@@ -31,7 +31,8 @@ async function functionsIn({ type, selector }: Selection, { start, end }: Period
     limit: String(MOST_FUNCTIONS),
     round: 'true',
   });
-  return (await loadCosts(client, question, signal)).rows;
+  const { rows } = await loadCosts(client, question, signal);
+  return rows.map((row) => ({ library: '', file: '', ...row, kind: kindOf(row) }));
 }
 
 export async function loadKinds(selections: readonly Selection[], signal: AbortSignal): Promise<CodeOf> {

@@ -1,8 +1,9 @@
 /** The rows of the page Services. The number of queries depends on the profile types, and not on the services. */
 
+import type { LeftOut } from '../api/answers';
 import { isSparse, type Series, type SeriesSummary } from '../api/quantities';
 import { typeFields } from '../api/querier';
-import { type LeftOut, resolveType } from '../api/query-text';
+import { resolveType } from '../api/query-text';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { formatSelector, isFullType, type Matcher } from '../query/selector';
 import { DAY, MINUTE, type Range } from '../query/time';
@@ -115,6 +116,6 @@ export async function loadOverview(
   const types = [...new Set([...rows.values()].map(({ type }) => type))].sort(compareTypes);
   const memoryType = answers.find(({ id }) => id === MEMORY)?.type ?? memory.type;
   // Types in other units have their own columns.
-  const leftOut = first.leftOut.filter(({ type }) => haveOneUnit(type, first.type));
+  const leftOut = first.leftOut.filter((one) => haveOneUnit(profileType(one.profileType), first.type));
   return { rows: [...rows.values()], range, matchers, types, memoryType, leftOut };
 }

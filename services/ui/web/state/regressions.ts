@@ -25,8 +25,8 @@ export interface Finding extends Regression {
 /** The stored findings, and the others of an analysis. One that is in both keeps its stored size. */
 export function findingsOf(current: Current | undefined, analysis: Analysis | undefined): Finding[] {
   const stored = current?.regressions ?? [];
-  const isStored = ({ id, since }: Regression) =>
-    stored.some((one) => one.id === id && Math.abs(one.since - since) <= SAME_START);
+  const isStored = ({ id, sinceMs }: Regression) =>
+    stored.some((one) => one.id === id && Math.abs(one.sinceMs - sinceMs) <= SAME_START);
   const others = analysis?.report?.regressions.filter((one) => !isStored(one)) ?? [];
   return [...stored, ...others.map((one) => ({ ...one, period: analysis?.period }))];
 }
@@ -38,7 +38,7 @@ export function regressionAddress(one: Finding): string {
     service: one.service,
     type: one.type.id,
     function: one.function,
-    since: String(one.since),
+    since: String(one.sinceMs),
     version: one.version,
     workload: one.workload,
     notice: one.isNotice ? '1' : '',
@@ -49,7 +49,8 @@ export function regressionAddress(one: Finding): string {
 }
 
 /** The regression that an address names. `since` is 0 if it names no time. */
-export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'workload' | 'since'> {
+export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'workload'> {
+  since: number;
   type: string;
   /** Selects the profiles to analyse. */
   query: string;
@@ -91,10 +92,10 @@ function pick(all: readonly Regression[], wanted: Wanted): Regression | undefine
       one.function === wanted.function &&
       (!wanted.version || one.version === wanted.version) &&
       (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
-      (!wanted.since || Math.abs(one.since - wanted.since) <= SAME_START),
+      (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START),
   );
   // An address without a time means the current regression, and the open ones are first.
-  return (wanted.since ? fitting.find(({ version }) => version === wanted.version) : undefined) ?? fitting[0];
+  return (wanted.since ? fitting.find(({ version = '' }) => version === wanted.version) : undefined) ?? fitting[0];
 }
 
 export interface Found {

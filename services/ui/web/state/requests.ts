@@ -1,7 +1,8 @@
 /** Finds the samples of a trace, a span or a profile, and the usual span to compare them with. */
 
+import type { SpanReport, SpanRow } from '../api/answers';
 import { type FrameFilter, narrowsStacks, type Selection } from '../api/querier';
-import { loadSpans, namesakesOf, type SpanRow, type Spans } from '../api/spans';
+import { loadSpans, nameOf, namesakesOf, serviceOf } from '../api/spans';
 import { type FlameGraph, weighted } from '../flame/graph';
 import { escaped } from '../flame/search';
 import { againstOthers } from '../flame/usual';
@@ -31,10 +32,14 @@ export function requestAddress(id: string, period?: Period, others: Record<strin
 
 /** The range in which the profiles of rows start. */
 export function periodOf(rows: readonly SpanRow[]): Period {
-  return { start: Math.min(...rows.map(({ first }) => first)), end: Math.max(...rows.map(({ last }) => last)) + 1000 };
+  return {
+    start: Math.min(...rows.map(({ startMs }) => startMs)),
+    end: Math.max(...rows.map(({ lastMs }) => lastMs)) + 1000,
+  };
 }
 
-export const rowAddress = (row: SpanRow) => requestAddress(row.span, periodOf([row]), { type: row.type.id });
+export const rowAddress = (row: SpanRow) =>
+  requestAddress(row.spanId ?? '', periodOf([row]), { type: row.profileType });
 
 /** Searches the time that the address has for the request, then a range, and then the last day. */
 export async function findRequest(
@@ -42,7 +47,7 @@ export async function findRequest(
   { start, end }: Period,
   now: number,
   signal: AbortSignal,
-): Promise<Spans> {
+): Promise<SpanReport> {
   const search = (period: Period) => loadSpans(client, { id, limit: String(MOST_ROWS) }, period, signal);
   const from = Number(location.value.params.get('idFrom'));
   const until = Number(location.value.params.get('idUntil'));
@@ -59,13 +64,13 @@ const oneOf = (name: string, values: readonly string[]): Matcher =>
   values.length > 1 ? { name, op: '=~', value: values.map(escaped).join('|') } : equal(name, values[0] ?? '');
 
 /** The samples of the rows of one type. */
-export function selectionOfRows(rows: readonly SpanRow[], kind: Spans['kind']): Selection {
+export function selectionOfRows(rows: readonly SpanRow[], kind: SpanReport['kind']): Selection {
   const unique = (text: (row: SpanRow) => string) => [...new Set(rows.map(text))];
-  const services = unique((row) => row.service);
+  const services = unique(serviceOf);
   const { start, end } = periodOf(rows);
-  const ids = unique((row) => row[kind ?? 'span']);
+  const ids = unique((row) => (kind === 'trace' ? row.traceId : kind === 'profile' ? row.profileId : row.spanId) ?? '');
   return {
-    type: rows[0]?.type.id ?? '',
+    type: rows[0]?.profileType ?? '',
     selector: formatSelector([oneOf('service_name', services)]),
     range: { ...grid(start, end), start, end },
     [kind === 'trace' ? 'traces' : kind === 'profile' ? 'profiles' : 'spans']: ids,
@@ -93,13 +98,13 @@ export async function loadUsual(
   nodes: number,
   signal: AbortSignal,
 ): Promise<Usual | null> {
-  const selector = formatSelector([equal('service_name', row.service), equal('span_name', row.name)]);
-  const selection = { type: row.type.id, selector, range: grid(row.first - AROUND, row.last + AROUND) };
+  const selector = formatSelector([equal('service_name', serviceOf(row)), equal('span_name', nameOf(row))]);
+  const selection = { type: row.profileType, selector, range: grid(row.startMs - AROUND, row.lastMs + AROUND) };
   const filtered = { ...selection, filter };
   const [{ names }, all, one, unfiltered] = await Promise.all([
     loadSpans(client, { query: selection.type + selector, limit: '1' }, selection.range, signal),
     querier.flameGraph(filtered, nodes, signal),
-    querier.flameGraph({ ...filtered, spans: [row.span] }, nodes, signal),
+    querier.flameGraph({ ...filtered, spans: [row.spanId ?? ''] }, nodes, signal),
     narrowsStacks(filtered) ? querier.functions(selection, 1, signal) : undefined,
   ]);
   const { spans = 0, total = 0, isUsualBelowSample = false } = namesakesOf(row, names) ?? {};

@@ -1,28 +1,29 @@
 /** Loads the source text of a file. */
 
+import type { SourceFile } from '../api/answers';
 import { ApiError } from '../api/client';
-import type { BuildCost, FileCost } from '../api/lines';
-import { loadSource, type SourceAnswer, sourceAddress } from '../api/source';
+import type { BuildCost } from '../api/lines';
+import { type FoundSource, loadSource, sourceAddress } from '../api/source';
 import { sourceOfDemo } from '../demo/source';
 import { type Loaded, useLoad } from './load';
 import { client, tenant } from './session';
 
 /** During an upgrade, a query-frontend may lack the route. */
-function withoutRoute(error: unknown): SourceAnswer {
+function withoutRoute(error: unknown): FoundSource {
   if (error instanceof ApiError && error.status === 404) return {};
   throw error;
 }
 
 /** The text of one build is dropped as soon as another one is shown, so that it never stands beside foreign costs. */
-export function useSource(name: string, build: BuildCost, file: FileCost): Loaded<SourceAnswer> {
+export function useSource(name: string, build: BuildCost, file: SourceFile): Loaded<FoundSource> {
   const address = sourceAddress(name, build, file);
-  const isWanted = file.file !== '' && file.lines.some(({ line }) => line > 0);
+  const isWanted = Boolean(file.file) && file.lines.some(({ line }) => line > 0);
   const subject = `${tenant.value} ${sourceAddress(name, build, { ...file, lines: [] })} ${isWanted}`;
   return useLoad(
     isWanted ? address : undefined,
     async (signal) => {
       const answer = await loadSource(client, address, signal).catch(withoutRoute);
-      const source = answer.source ?? (await sourceOfDemo(build.service, file.file));
+      const source = answer.source ?? (await sourceOfDemo(build.service ?? '', file.file ?? ''));
       return source ? { source } : answer;
     },
     subject,

@@ -1,6 +1,7 @@
 /** The profile type of a page. The server resolves words such as `cpu`, and a query without a type. */
 
-import { type LeftOut, resolveType } from '../api/query-text';
+import type { LeftOut } from '../api/answers';
+import { resolveType } from '../api/query-text';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { formatQuery, isFullType } from '../query/selector';
 import type { Range } from '../query/time';
