@@ -2324,7 +2324,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
-        cause: { type: string, description: "The own code and its work, such as `main.save spends it in xml.Encode`." }
+        cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
         cost: { type: number, description: "The increase of this cause alone, in all affected instances together." }
@@ -2514,7 +2514,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
-        cause: { type: string, description: "The own code and its work, such as `main.save spends it in xml.Encode`." }
+        cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }

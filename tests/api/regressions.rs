@@ -56,7 +56,7 @@ fn regressions_of_a_deploy_and_of_a_change_are_found_and_load_is_none() {
     let text = |field: &str| deploy[field].as_str().unwrap();
     assert_near(&deploy["size"]["change"], 0.1, 0.005);
     let size = deploy["size"]["text"].as_str().unwrap();
-    let sentence = format!("checkout needs {size} since 1.8.2: {CALLER} spends it in {CAUSE} (");
+    let sentence = format!("checkout needs {size} since 1.8.2: {CALLER} spends the extra time in {CAUSE} (");
     assert!(size.ends_with(" % more CPU") && text("summary").starts_with(&sentence), "{deploy}");
     assert!(text("link").starts_with("https://profiles.example.org/regression?service=checkout&type="), "{deploy}");
     assert_eq!(deploy["baseline"]["query"], format!(r#"{CPU}{{service_name="checkout", version="1.8.1"}}"#));

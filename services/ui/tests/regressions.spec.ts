@@ -72,7 +72,7 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await page.getByRole('button', { name: 'Look for regressions' }).press('Enter');
   await page.getByRole('combobox', { name: /^Service to analyse/ }).press('Enter');
   const row = attention(page).getByRole('link', { name: /^Slower shop / });
-  await expect(row).toContainText(`shop needs 20 % more CPU since ${VERSION} serve spends it in ${SLOWER}`);
+  await expect(row).toContainText(`shop needs 20 % more CPU since ${VERSION} serve spends the extra time in ${SLOWER}`);
   await attention(page).getByText('Not examined: 1 service').press('Enter');
   await expect(attention(page).getByText(/^young, CPU time: \w/)).toBeVisible();
 
@@ -91,7 +91,7 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await expect(row).toBeVisible();
   await page.reload();
   await expect(row).toBeVisible();
-  await page.getByRole('button', { name: 'Forget this search' }).click();
+  await page.getByRole('button', { name: 'Clear these results' }).click();
   await expect(row).toHaveCount(0);
   expect(asked).toEqual(['']);
 

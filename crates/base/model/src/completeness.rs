@@ -77,7 +77,7 @@ impl Missing {
             Missing::ExpiredProfiles => "expired profiles (only their summaries remain)",
             Missing::History => "expired profiles that no summary has",
             Missing::Stacks => "stacks over querier.max_query_bytes",
-            Missing::Deduplication => "the removal of retried profiles that count twice",
+            Missing::Deduplication => "which retried profiles count twice",
             Missing::Process(name) => name,
         }
     }

@@ -226,7 +226,7 @@ pub struct Regression {
     /// The service and the size, such as `catalog needs 76 % more CPU since 1.1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headline: Option<String>,
-    /// The own code and its work, such as `main.save spends it in xml.Encode`.
+    /// The own code and its work, such as `main.save spends the extra time in xml.Encode`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub cause: Option<String>,
     /// One sentence for people, with the headline, the cause, the cost and the time.

@@ -597,7 +597,7 @@ export interface Regression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
-  /** The own code and its work, such as `main.save spends it in xml.Encode`. */
+  /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
   /** The container, if the service has several. Each is examined alone. */
@@ -874,7 +874,7 @@ export interface TrackedRegression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
-  /** The own code and its work, such as `main.save spends it in xml.Encode`. */
+  /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
   /** The last time at which profiles showed the regression. */

@@ -68,7 +68,7 @@ export function Attention({ current, advice, services, range, find }: Props) {
           {describeAdvice(advice)}{' '}
           {analysis && (
             <button type="button" class="link" onClick={dropAnalysis}>
-              {isAnalysing ? 'Cancel' : 'Forget this search'}
+              {isAnalysing ? 'Cancel' : 'Clear these results'}
             </button>
           )}{' '}
           {advice.ask && (

@@ -16,7 +16,7 @@ const BUNDLE_PATHS: [&str; 7] =
     [".bundle.", "dist/bundle.", "build/bundle.", ".min.", ".next/", ".output/", "/chunks/"];
 /// Each frame of Go may be compared with all modules.
 const MAX_GO_MODULES: usize = 256;
-/// The same for the frames of an installed application, and the scripts.
+/// Each frame of an installed application may be compared with all own scripts.
 const MAX_OWN_SCRIPTS: usize = 64;
 
 #[derive(Debug, Default)]

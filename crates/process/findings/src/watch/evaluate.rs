@@ -124,7 +124,7 @@ pub(super) struct Evaluation<'a> {
     pause_left: Duration,
     analysed: BTreeSet<SubjectKey>,
     /// The subjects that only have notices. They get the room that is left, and their failures raise no alert.
-    further: BTreeSet<SubjectKey>,
+    further_measures: BTreeSet<SubjectKey>,
     pub observations: Vec<Observation>,
     /// The services with recent profiles. `None` if some may be missing.
     pub services: Option<BTreeSet<String>>,
@@ -153,7 +153,7 @@ impl<'a> Evaluation<'a> {
             pacing,
             pause_left,
             analysed,
-            further: BTreeSet::new(),
+            further_measures: BTreeSet::new(),
             observations,
             services: None,
             failure,
@@ -167,7 +167,8 @@ impl<'a> Evaluation<'a> {
         known: &[Tracked],
     ) -> Result<(), Fault> {
         let (subjects, is_partial) = self.subjects(self.until_ms - RECENT_MS, self.until_ms).await?;
-        self.further = subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.clone()).collect();
+        self.further_measures =
+            subjects.iter().filter(|(_, it)| it.is_further_measure).map(|(key, _)| key.clone()).collect();
         screens.retain(|key, _| is_partial || subjects.contains_key(key));
         self.add_screens(screens, max_screens, &subjects).await;
         let mut watched: Vec<_> = subjects.iter().filter(|(key, _)| screens.contains_key(*key)).collect();
@@ -287,7 +288,7 @@ impl<'a> Evaluation<'a> {
     fn note<T>(&mut self, key: &SubjectKey, result: Result<T, Fault>) -> Option<T> {
         let keep = |fault: Fault| {
             let fault = fault.at(format_args!("{} ({})", key.service, key.profile_type));
-            if self.further.contains(key) {
+            if self.further_measures.contains(key) {
                 tracing::warn!(tenant = %self.tenant, %fault, "cannot look for notices");
             } else {
                 self.failure.get_or_insert(fault);
@@ -319,18 +320,20 @@ impl<'a> Evaluation<'a> {
         subjects: &BTreeMap<SubjectKey, Subject>,
     ) {
         let mut new: Vec<&SubjectKey> = subjects.keys().filter(|key| !screens.contains_key(*key)).collect();
-        let new_main = new.iter().filter(|key| !self.further.contains(*key)).count();
+        let new_main = new.iter().filter(|key| !self.further_measures.contains(*key)).count();
         let excess = (screens.len() + new_main).saturating_sub(max_screens);
-        screens.extract_if(.., |key, _| self.further.contains(key)).take(excess).for_each(drop);
+        screens.extract_if(.., |key, _| self.further_measures.contains(key)).take(excess).for_each(drop);
         let room = max_screens.saturating_sub(screens.len());
         if new_main > room {
             let message = format!(
                 "only {max_screens} of {} profile types of services are watched: raise memory_limit",
-                subjects.len() - self.further.len()
+                subjects.len() - self.further_measures.len()
             );
             self.failure.get_or_insert(Fault::unavailable(message));
         }
-        new.sort_by_cached_key(|key| (self.further.contains(*key), is_lock_time(&subjects[*key].profile_type)));
+        new.sort_by_cached_key(|key| {
+            (self.further_measures.contains(*key), is_lock_time(&subjects[*key].profile_type))
+        });
         new.truncate(room);
         if new.is_empty() {
             return;

@@ -108,7 +108,7 @@ pub(super) const RULES: [Rule; 10] = [
     Rule {
         id: "regex-compile",
         title: "Compiles a regular expression again and again",
-        remedy: "Compile it once and keep it, for example in a constant. Helpers that take the pattern as text compile it too.",
+        remedy: "Compile it once and keep it, for example in a global variable. A function that takes the pattern as text compiles it in each call.",
         min_share: MIN_SHARE,
         signs: &[
             sign("regexp", "compile Compile MustCompile"),

@@ -106,7 +106,7 @@ impl Regression {
         if let Some(work) = self.runtime_work {
             return match self.allocations {
                 Some(_) => format!("{place} allocates more{}, which causes {}", self.callee(), work.words()),
-                None => format!("the runtime spends it on {}, in {function}", work.words()),
+                None => format!("the runtime spends the extra time on {}, in {function}", work.words()),
             };
         }
         if let Some(title) = waste {
@@ -117,18 +117,19 @@ impl Regression {
         let callee = self.callee();
         match topic {
             Topic::Slower if callee.is_empty() => format!("{place} does more work"),
-            Topic::Slower => format!("{place} spends it{callee}"),
+            Topic::Slower => format!("{place} spends the extra time{callee}"),
             Topic::Leak if self.cost_unit != BYTES => format!("they stay in {place}"),
             Topic::Leak | Topic::Allocations => format!("{place} allocates it{callee}"),
             // Go's profile of mutexes has the stack that has made others wait.
-            Topic::Lock if callee.contains("Unlock") => format!("{place} holds the lock"),
+            Topic::Lock if callee.contains("Unlock") => format!("{place} holds the lock, and releases it"),
             Topic::Lock | Topic::Waiting => format!("{place} waits{callee}"),
         }
     }
 
     fn usual_remedy(&self, topic: Topic) -> Option<&'static str> {
         Some(match topic {
-            Topic::Slower => return None,
+            Topic::Slower if self.runtime_work.is_some() || self.callee().is_empty() => return None,
+            Topic::Slower => "Check whether this call runs more often than before, as in a loop, or with more data.",
             Topic::Leak if self.cost_unit == BYTES => {
                 "Find what still refers to these objects. Release them, or limit their number."
             }
@@ -250,8 +251,9 @@ mod tests {
         };
         assert_eq!(
             in_words(found, None).summary,
-            "checkout needs 9.3 % more CPU since 1.8.2: main.save spends it in xml.Encode, at save.go:50, only in /cart, \
-             only for tenant=acme (3.20 cores more in all, and 0.500 cores for garbage collection, since 2026-11-18 14:05 UTC)"
+            "checkout needs 9.3 % more CPU since 1.8.2: main.save spends the extra time in xml.Encode, at save.go:50, \
+             only in /cart, only for tenant=acme (3.20 cores more in all, and 0.500 cores for garbage collection, \
+             since 2026-11-18 14:05 UTC)"
         );
     }
 
