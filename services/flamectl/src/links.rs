@@ -50,11 +50,14 @@ pub(crate) fn to_services(url: &str, tenant: Option<&str>, range: MillisRange) -
 }
 
 pub(crate) fn to_comparison(url: &str, sides: [(String, MillisRange); 2]) -> String {
+    let [(left_query, left), (right_query, right)] = sides;
     let mut parameters = Serializer::new(String::new());
-    for (side, (query, range)) in ["left", "right"].into_iter().zip(sides) {
-        parameters.append_pair(&format!("{side}Query"), &query);
-        parameters.append_pair(&format!("{side}From"), &range.from_ms.to_string());
-        parameters.append_pair(&format!("{side}Until"), &range.until_ms.to_string());
+    parameters.extend_pairs([("leftQuery", left_query), ("rightQuery", right_query)]);
+    parameters.extend_pairs([("from", right.from_ms.to_string()), ("until", right.until_ms.to_string())]);
+    if left == right {
+        parameters.append_pair("against", "same");
+    } else {
+        parameters.extend_pairs([("leftFrom", left.from_ms.to_string()), ("leftUntil", left.until_ms.to_string())]);
     }
     format!("{url}/diff?{}", parameters.finish())
 }

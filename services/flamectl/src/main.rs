@@ -104,7 +104,7 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Push(ref args) => push::run(&cli.connection, args),
         Command::Query(args) => read_files_too(&cli.connection, args, |client, args| query::run(client, args, color)),
         Command::Top(ref args) => read(&client()?, |client| top::run(client, args)),
-        Command::Calls(args) => read_files_too(&cli.connection, args, |client, args| calls::run(client, args)),
+        Command::Calls(args) => read_files_too(&cli.connection, args, calls::run),
         Command::Advice(args) => read_files_too(&cli.connection, args, |client, args| advice::run(client, args, color)),
         Command::Endpoints(ref args) => read(&client()?, |client| endpoints::run(client, args)),
         Command::Spans(ref args) => read(&client()?, |client| spans::run(client, args)),

@@ -35,18 +35,23 @@ test('the link to a file logs in, and a function has the source text of the fold
   await page.goto(await open('after.folded'));
   await loaded(page);
   expect(page.url()).not.toContain('token');
-  await page.getByRole('tab', { name: 'Functions' }).click();
-  await page.getByRole('row', { name: /price/ }).click();
+  await page.getByRole('link', { name: 'Functions' }).click();
+  await page
+    .locator('.functions')
+    .getByRole('button', { name: /^price/ })
+    .first()
+    .click();
   await expect(page.getByText('return sum(range(1000))')).toBeVisible();
 });
 
 test('two files open their comparison', async ({ page }) => {
   await page.goto(await open('before.folded', 'after.folded'));
-  await expect(page.getByRole('row', { name: /price.*slower|slower.*price/ })).toBeVisible();
+  await expect(page.locator('.verdict')).toContainText(/\+60\.0\s%.*price/);
+  await expect(page.locator('.incomplete')).toHaveCount(0);
 });
 
 test('without the token, the page asks for a login', async ({ page }) => {
   await page.goto((await open('after.folded')).replace(/#.*/, ''));
-  await expect(page.getByRole('button', { name: 'Log in' })).toBeVisible();
+  await expect(page.getByRole('heading', { name: 'Log in' })).toBeVisible();
   await expect(page.getByText('price')).toHaveCount(0);
 });

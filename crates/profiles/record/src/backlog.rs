@@ -85,6 +85,8 @@ impl PushPauses {
 /// Stores one profile. It may block.
 pub type Sink = Box<dyn FnMut(&Recorded) -> Result<(), Refusal> + Send>;
 
+type Keeper = Box<dyn Fn(&Recorded) + Send>;
+
 #[derive(Default)]
 pub(crate) struct Backlog {
     queue: Mutex<Queue>,
@@ -98,7 +100,7 @@ struct Queue {
     bytes: usize,
     is_closed: bool,
     /// Gets each profile that is given up.
-    keep_dropped: Option<Box<dyn Fn(&Recorded) + Send>>,
+    keep_dropped: Option<Keeper>,
 }
 
 impl Queue {
@@ -122,7 +124,7 @@ impl Queue {
 }
 
 impl Backlog {
-    pub(crate) fn keep_dropped(&self, keep: Box<dyn Fn(&Recorded) + Send>) {
+    pub(crate) fn keep_dropped(&self, keep: Keeper) {
         self.queue.lock().keep_dropped = Some(keep);
     }
 
