@@ -22,7 +22,7 @@ fn the_python_client_finds_the_slower_function_in_three_calls() {
             let did = work(command.arg(sources("mcp/agent.py")).args([mode, server.client().url()]).args(flamectl));
             assert_eq!((did["protocol"].as_str(), number(&did, "read_only")), (Some(protocol), 12));
             let answer = |call: usize| did["answers"][call].as_str().expect("an answer");
-            has(answer(0), &["\nopen ", "shop 1.1 xml.Encode\n"]);
+            has(answer(0), &["\nopen ", "shop 1.1 \"25 % more CPU\" xml.Encode\n"]);
             has(answer(1), &["function\nslower 0.10 cores 0.35 cores +0.25 cores xml.Encode\n"]);
             has(answer(2), &["Function: xml.Encode", "\n100.0% 1.05 cores handle\n"]);
         }

@@ -48,9 +48,15 @@ export function useDifference(before: Selection | undefined, after: Selection | 
   );
 }
 
+/** Two short sides that differ by less than this factor in length are whole recordings, such as two files. */
+const ALIKE_LENGTHS = 4;
+
 /** A rate needs some time on both sides. A run is complete, and so is one snapshot of a gauge. */
 function lacksSamples(comparison: Comparison, left: Selection, right: Selection): boolean {
   if (comparison.areRuns || !comparison.type.cumulative) return false;
+  const before = comparison.left.coverage * (left.range.end - left.range.start);
+  const after = comparison.right.coverage * (right.range.end - right.range.start);
+  if (Math.max(before, after) < ALIKE_LENGTHS * Math.min(before, after)) return false;
   return isSparse(comparison.left, left.range) || isSparse(comparison.right, right.range);
 }
 
