@@ -46,7 +46,7 @@ test('the link to a file logs in, and a function has the source text of the fold
 
 test('two files open their comparison', async ({ page }) => {
   await page.goto(await open('before.folded', 'after.folded'));
-  await expect(page.locator('.verdict')).toContainText(/\+60\.0\s%.*price/);
+  await expect(page.locator('.verdict')).toContainText(/\+60\s%.*price/);
   await expect(page.locator('.incomplete')).toHaveCount(0);
 });
 
