@@ -7,7 +7,7 @@ import type { Selection } from './querier';
 
 export interface Source {
   path: string;
-  /** Where the text comes from, for people. */
+  /** The origin of the text, in words. */
   origin: string;
   /** The page of the file. */
   url: string | undefined;

@@ -1,4 +1,4 @@
-/** What the list "Needs attention" may lack. */
+/** The services and measures that the list "Needs attention" may lack. */
 
 import type { AdviceReport, WatchedServices } from '../api/answers';
 import { type Current, countExamined, type Report } from '../api/regressions';

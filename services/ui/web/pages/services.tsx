@@ -81,7 +81,7 @@ function List({ overview, find }: { overview: Overview; find: string }) {
   );
 }
 
-/** What needs attention, and all services at a glance: those that changed since yesterday first, then the costliest. */
+/** The list "Needs attention", and all services: those that changed since yesterday first, then the costliest. */
 export function Services() {
   const { params } = location.value;
   const { range, problem } = resolved.value;
