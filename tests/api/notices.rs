@@ -28,7 +28,8 @@ fn pool(threads: i64) -> String {
 
 #[test]
 fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     push_waiting(&client, &past, "some", &pool(4), false);
     push_waiting(&client, &past, "all", &pool(2), true);
@@ -47,7 +48,8 @@ fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
 
 #[test]
 fn connections_that_pile_up_do_not_hide_the_call_that_waits() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     past.push(&client, "app", "", 120..END, USUAL);
     past.push_each(&client, "app.wall", "", 120..END, |minute| {
@@ -64,7 +66,8 @@ fn connections_that_pile_up_do_not_hide_the_call_that_waits() {
 
 #[test]
 fn a_wait_of_ten_minutes_is_listed_at_whichever_minute_it_starts() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     for first in [END - 21, END - 20] {
         let service = format!("from{first}");
@@ -84,7 +87,8 @@ fn a_wait_of_ten_minutes_is_listed_at_whichever_minute_it_starts() {
 
 #[test]
 fn a_fast_leak_of_goroutines_is_listed_after_half_an_hour() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     past.push(&client, "app", "", 170..END, USUAL);
     let stacks = |leaked: i64| format!("main.worker;runtime.gopark 35\nmain.watchPrice;runtime.gopark {leaked}\n");
@@ -95,7 +99,8 @@ fn a_fast_leak_of_goroutines_is_listed_after_half_an_hour() {
 
 #[test]
 fn an_episode_that_has_ended_is_listed_with_its_times_and_is_not_open() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     for (minutes, extra) in [(0..120, 0.0), (120..160, 0.8), (160..END, 0.0)] {
         past.push(&client, "app", "", minutes, Work { extra, ..USUAL });
@@ -108,7 +113,8 @@ fn an_episode_that_has_ended_is_listed_with_its_times_and_is_not_open() {
 
 #[test]
 fn a_step_of_the_scheduler_without_a_deploy_is_only_listed() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     past.push_each(&client, "app.cpu", "", 0..END, |minute| {
         let wakes = if minute < 120 { 300 } else { 900 };

@@ -128,7 +128,8 @@ fn regressions_follow_the_version_label_of_the_tenant_and_end_with_a_rollback() 
 #[test]
 fn regressions_include_memory_that_keeps_growing() {
     const MIB: i64 = 1 << 20;
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     let heap = |cache: i64| format!("main;serve;buffer {}\nmain;serve;cache.Add {}\n", 200 * MIB, cache * MIB);
     past.push_each(&client, "leaking.inuse_space", "", 0..END, |minute| heap(20 + minute));
@@ -145,7 +146,8 @@ fn regressions_include_memory_that_keeps_growing() {
 
 #[test]
 fn regressions_refuse_invalid_parameters_and_accept_any_range() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     past.push(&client, "app", "version=1", 220..230, USUAL);
     past.push(&client, "app", "version=2", 230..END, USUAL);
@@ -177,7 +179,8 @@ fn regressions_refuse_invalid_parameters_and_accept_any_range() {
 
 #[test]
 fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     // A pod has 30,000 samples in a profile of one core.
     let stacks = |compile: i64, gc: i64| {
@@ -215,7 +218,8 @@ fn work_of_the_runtime_is_an_effect_and_a_cause_names_the_own_code_that_calls_it
 
 #[test]
 fn source_files_tell_the_own_code_if_names_do_not() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     let (own, library) = ("/app/shop.py", "/venv/site-packages/schema/core.py");
     for minute in (180..END).step_by(5) {
@@ -244,7 +248,8 @@ fn source_files_tell_the_own_code_if_names_do_not() {
 
 #[test]
 fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     let stacks = |first: i64, checkout: i64| {
         let handler = |line: i64| {
@@ -264,7 +269,8 @@ fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
 
 #[test]
 fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods_have() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     let stacks = |export: i64| format!("main.serve;main.export {export}\nmain.serve;main.render 9000\n");
     for (service, others) in [("confined", 1000), ("spread", 4000)] {
@@ -282,7 +288,8 @@ fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods
 
 #[test]
 fn a_measure_without_a_search_is_named() {
-    let (server, past) = (start(&[]), Past::start());
+    let server = start(&[]);
+    let past = Past::start();
     let client = server.client();
     past.push(&client, "app", "", 220..END, USUAL);
     let mut writer = PprofWriter::new();

@@ -111,7 +111,8 @@ func (r *releases) profile(p pod, k kind, tick time.Time) *pprof {
 		return profiles.take(p.service, k, mix(p.slot, uint64(tick.Unix()))%releasePool)
 	}
 	number := p.service % uint64(len(r.programs))
-	shape, program := *r.shape, r.programs[number][k]
+	shape := *r.shape
+	program := r.programs[number][k]
 	if isSlower {
 		shape.events, program = shape.events+int(slowdown*float64(shape.events)), r.slowerCPU[number]
 	}

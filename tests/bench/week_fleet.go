@@ -119,7 +119,8 @@ func (w *weekRun) version(at time.Time) string {
 
 // next returns what the pods send for a period.
 func (w *weekRun) next(at time.Time, duration time.Duration) (periods []drawnPeriod) {
-	pods, busyShare := w.pods, w.traffic(at)
+	pods := w.pods
+	busyShare := w.traffic(at)
 	if pods == 0 {
 		units := 1 + 3.5*busyShare
 		pods = int(math.Ceil(units / scaleAbove))

@@ -121,7 +121,8 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let parts = RecorderParts::new(clock.clone(), Arc::new(SeededRng::from_system()), fetch, std::env::temp_dir());
     let recorder = TargetRecorder::start(target, parts, sink, |problem: &Problem| say(&problem.message))?;
 
-    let (kept, own_summary) = (destination.kept.clone(), summary.clone());
+    let kept = destination.kept.clone();
+    let own_summary = summary.clone();
     recorder.keep_dropped(move |profile| {
         own_summary.add(profile);
         // The recorder has reported a profile that cannot be read.

@@ -102,7 +102,9 @@ impl Sources {
     }
 
     async fn read_local(&self, folder: &Path, file: &str) -> Result<SourceText, Absence> {
-        let (folder, file, max_bytes) = (folder.to_owned(), file.to_owned(), self.settings.max_file_bytes);
+        let folder = folder.to_owned();
+        let file = file.to_owned();
+        let max_bytes = self.settings.max_file_bytes;
         let read = blocking(move || {
             let checkout = Checkout::scan(&folder, std::slice::from_ref(&file));
             let external = FileOrigin { function: "", binary: "", root_path: "" }.is_external(&file);

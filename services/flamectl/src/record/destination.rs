@@ -54,7 +54,8 @@ impl<'a> Destination<'a> {
         }
         let client = Client::new(connection)?;
         let last_exit = sink::LastExit::default();
-        let (url, tenant) = (client.url().to_owned(), connection.tenant.clone());
+        let url = client.url().to_owned();
+        let tenant = connection.tenant.clone();
         destination.server = Some(Server { url, tenant, last_exit: last_exit.clone() });
         Ok((destination, sink::to_server(client, last_exit)))
     }
