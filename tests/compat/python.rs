@@ -29,6 +29,7 @@ fn check_sdk(expect: Expect) {
     let tagged = r#"{service_name="compat.python", phase="spin"}"#;
     expect.check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
     let selector = r#"{service_name="compat.python", version="1.4"}"#;
+    expect.check(&server, CPU, selector, "hash_for_flamestore", running(&did["native"]));
     // The leaf frame of an allocation has the same function name as its caller.
     let leaf = "allocate_for_flamestore.";
     for (profile_type, expected) in [

@@ -87,6 +87,32 @@ fn python_sends_waiting_time_and_spans() {
 }
 
 #[test]
+#[ignore = "measures the Python SDK; needs curl"]
+fn each_endpoint_of_fastapi_has_the_native_work_of_its_own_handler() {
+    if !tools::python_has("pyroscope.otel") {
+        return;
+    }
+    let server = follow("fastapi_spans", None);
+    let endpoints = ["thread", "first", "second"];
+    for endpoint in endpoints {
+        let selector = format!(r#"{{span_name="GET /{endpoint}"}}"#);
+        for handler in endpoints {
+            let amount = if handler == endpoint { LEAST_NANOS..=i64::MAX } else { 0..=LEAST_NANOS };
+            Expect::Amounts.check(&server, CPU, &selector, &format!("{handler}_handler"), amount);
+        }
+    }
+}
+
+#[test]
+#[ignore = "measures version 2 of the Python SDK"]
+fn python_sends_the_time_of_the_cpu_clock() {
+    if tools::python_has("pyroscope") {
+        let server = follow("python_cpu_clock", None);
+        Expect::Amounts.check(&server, CPU, r#"{version="1.4"}"#, "compute_price", 900_000_000..=1_100_000_000);
+    }
+}
+
+#[test]
 #[ignore = "measures the Node SDK; needs curl"]
 fn a_bundle_sends_waiting_time_with_the_lines_of_its_typescript() {
     let Some(sdk) = node::install() else { return };
