@@ -1,4 +1,4 @@
-# A cluster for production, sized for 100 services with 300 pods (docs/operations/sizing.md). Put the bucket, the registry and your changes
+# A cluster for production, sized for 100 services with 300 pods. Put the bucket, the registry and your changes
 # into a second file (docs/operations/cluster.md):
 #
 #   helm install flamestore helm/flamestore --values helm/flamestore/values-cluster.yaml --values values.yaml

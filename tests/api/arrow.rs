@@ -267,7 +267,8 @@ fn pyarrow_runs_the_example_of_the_manual_and_refuses_a_broken_stream() {
         push(&client, "checkout{pod=a}", start, &samples);
         push(&client, "checkout{pod=b}", start + 1, &[("main;encode", SECOND / 2, &[]), ("main", 2 * SECOND, &[])]);
         let address = server.http().to_string();
-        let example = replaced(&snippet("docs/using/exports.md", "In a notebook"), &[("localhost:4040", &address)]);
+        let manual = snippet("docs/using/integrations.md", "In a notebook");
+        let example = replaced(&manual, &[("localhost:4040", &address)]);
         let expected = "5500000000 nanoseconds\n[('a', 'encode', 3.0), ('b', 'main', 2.0), ('b', 'encode', 0.5)]\n";
         assert_eq!(python(&example), expected);
     }

@@ -114,7 +114,7 @@ fn the_tools_are_read_only_and_refuse_what_they_do_not_declare() {
             "growth"
         ]
     );
-    let manual = include_str!("../../docs/using/agents.md");
+    let manual = include_str!("../../docs/reference/analyses.md");
     for (tool, name) in tools.iter().zip(names) {
         assert_eq!(tool["annotations"]["readOnlyHint"], true);
         has(&result(&client, name, &json!({"servce": "a"}), true), &["has no parameter \"servce\": use", "until"]);

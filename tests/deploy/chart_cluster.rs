@@ -70,7 +70,7 @@ fn check_cluster(rendered: &Rendered, ingester: &str) {
     assert!(config["limits"]["ingestion_rate_mb"].as_f64().unwrap() > 1.5 * PUSHED_MIB_PER_SECOND);
     // All pods may push their 15 seconds at once.
     assert!(config["limits"]["ingestion_burst_size_mb"].as_f64().unwrap() > 15.0 * PUSHED_MIB_PER_SECOND);
-    // The rule of sizing.md, while one of three is down.
+    // The rule of cluster.md, while one of three is down.
     assert!(2 * memory_mib(rendered, ingester) > 2 * 1024 + 12 * SERVICES);
 
     let monitor = rendered.all("ServiceMonitor")[0];

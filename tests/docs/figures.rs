@@ -3,7 +3,7 @@
 use super::read;
 
 const PERFORMANCE: &str = "docs/operations/performance.md";
-const SIZING: &str = "docs/operations/sizing.md";
+const SIZING: &str = "docs/operations/cluster.md";
 const BENCHMARK: &str = "### At an ordinary rate, with compacted blocks";
 
 /// The title of each row of the README's table, that of its row in the benchmark, and which figure of a cell it has.

@@ -29,11 +29,9 @@ fn the_go_snippet_is_tested_code() {
 #[test]
 fn the_go_recipes_are_tested_code() {
     let program = read("tests/compat/recipes/go/main.go");
-    for (page, heading) in
-        [("docs/using/waiting.md", "Send the waiting time"), ("docs/using/requests.md", "Link spans")]
-    {
-        let code = snippet(page, heading);
-        assert!(program.contains(&code), "the program lacks this code of {page}:\n{code}");
+    for heading in ["Send the waiting time", "Link spans"] {
+        let code = snippet(PAGE, heading);
+        assert!(program.contains(&code), "the program lacks this code of {PAGE}:\n{code}");
     }
 }
 

@@ -10,7 +10,7 @@ const WIDTHS = { phone: [390, 844], desktop: [1440, 900], wide: [2560, 1300] } a
 
 /** The file names of the pictures that the manual shows. */
 export const IN_MANUAL = Array.from(
-  readFileSync(join(DOCS, 'using/ui.md'), 'utf8').matchAll(/\.\.\/ui\/([\w-]+\.png)/g),
+  readFileSync(join(DOCS, 'reference/ui.md'), 'utf8').matchAll(/\.\.\/ui\/([\w-]+\.png)/g),
   ([, file]) => file,
 );
 

@@ -187,7 +187,7 @@ test('a click on a frame opens its side panel, and its callers become the breadc
 });
 
 test('the manual has each setting that the overview names', () => {
-  const manual = ['send-profiles', 'waiting', 'record']
+  const manual = ['send-profiles', 'regressions', 'record']
     .map((page) => readFileSync(join(DOCS, `using/${page}.md`), 'utf8'))
     .join();
   const words = MEASURES.flatMap(({ settings }) => Object.values(settings).flat()).flatMap((text) =>

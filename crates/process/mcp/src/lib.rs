@@ -1,4 +1,4 @@
-//! Handles `/mcp`: read-only tools for coding agents, in the Model Context Protocol. See docs/using/agents.md.
+//! Handles `/mcp`: read-only tools for coding agents, in the Model Context Protocol. See docs/reference/analyses.md.
 //!
 //! [`tools`] declares the tools, and each tool has a file. [`scope`] resolves the arguments that select profiles, and
 //! [`page`] lays out an answer within its size.
