@@ -20,7 +20,7 @@ pub(super) fn classify(bytes: &[u8]) {
         black_box(frame::is_closure(name));
         black_box(frame::java_file(name));
         black_box(RuntimeWork::of(name));
-        black_box(flamestore_pprof::fold_generated_name(name));
+        black_box(flamestore_model::frame::fold_generated_name(name));
     }
 }
 

@@ -2,6 +2,8 @@
 //!
 //! Stored names stay as the profiler wrote them. Everything here is derived from them.
 
+mod dotnet;
+mod generated;
 mod known;
 mod languages;
 mod origin;
@@ -12,6 +14,8 @@ pub mod synthetic;
 
 use std::borrow::Cow;
 
+pub use dotnet::is_allocated_class;
+pub use generated::fold_generated_name;
 pub use known::RuntimeWork;
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
 pub use own::{OwnCode, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path};
@@ -43,10 +47,15 @@ pub fn names_of(frame: &str) -> [Cow<'_, str>; 8] {
 
 /// Converts a name that a user gives to one of the [names](names_of) of its frames.
 ///
-/// `go tool pprof` prints marks for inlining, and the shapes of generic functions, which are removed from uploads.
+/// `go tool pprof` prints marks for inlining, and the shapes of generic functions, which are removed from uploads. So
+/// are the generated parts of names.
 pub fn selecting_name(given: &str) -> Cow<'_, str> {
     let name = without_inline_mark(given);
-    if is_go_generic(name) && NamedPosition::parse(name).is_none() { without_generics(name) } else { name.into() }
+    if is_go_generic(name) && NamedPosition::parse(name).is_none() {
+        without_generics(name)
+    } else {
+        fold_generated_name(name)
+    }
 }
 
 fn is_go_generic(name: &str) -> bool {

@@ -68,7 +68,8 @@ impl Mark {
         id: "python-cpu",
         title: "Approximate CPU time",
         names_type: false,
-        text: "Python's profilers also count threads that wait for a core, so they report too much on a busy machine.",
+        text: "Unless the Python SDK has gil_only=False, it misses native code that releases the GIL, such as NumPy and \
+               PyTorch. Python's profilers also count threads that wait for a core, so they report too much on a busy machine.",
     };
     pub const MAIN_THREAD: Mark = Mark {
         bit: 7,
@@ -114,10 +115,18 @@ impl Mark {
         text: "Profiles of the Java agent have regular gaps, which count as idle time. If the agent pauses, the rate is too \
                low. Send the label profile_interval.",
     };
+    pub const ASSUMED_CLOCK: Mark = Mark {
+        bit: 13,
+        id: "assumed-clock",
+        title: "Assumed clock",
+        names_type: false,
+        text: "Some profiles count as CPU time, but may be wall time, which includes waiting. Name their type: cpu or wall.",
+    };
 
-    pub const ALL: [Mark; 13] = [
+    pub const ALL: [Mark; 14] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
+        Mark::ASSUMED_CLOCK,
         Mark::LONG_PROFILE,
         Mark::SAMPLED_HEAP,
         Mark::NEW_LIVE_OBJECTS,

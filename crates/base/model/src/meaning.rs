@@ -46,12 +46,19 @@ struct Spelling {
     pattern: &'static str,
     /// Follows the title in brackets.
     detail: &'static str,
-    /// The profiler of the spelling before this one stores both, and they add up.
+    /// One profiler stores this type beside another one, and they add up.
     #[serde(skip)]
-    is_further_part: bool,
+    further_part_of: Option<FirstPart>,
     /// OpenTelemetry's series with any id of this spelling are [synonyms](synonyms).
     #[serde(skip)]
     has_synonyms: bool,
+}
+
+/// The id of a first part is that of its further part, with `first` in place of `own`.
+#[derive(Debug, PartialEq, Eq)]
+struct FirstPart {
+    own: &'static str,
+    first: &'static str,
 }
 
 /// The place of a type in the table. The most useful type has the smallest.
@@ -118,13 +125,22 @@ impl Entry {
     fn spelling(self) -> &'static Spelling {
         &self.meaning().spellings[self.spelling]
     }
+}
 
-    /// Returns the first part that the profiler of this type stores, if it stores several.
-    pub(crate) fn first_part(self) -> Option<Entry> {
-        if self.spelling().is_further_part {
-            return Some(Entry { spelling: self.spelling - 1, ..self });
-        }
-        self.meaning().spellings.get(self.spelling + 1)?.is_further_part.then_some(self)
+impl ProfileType {
+    /// Returns the type to which this one adds, if it is a further part.
+    pub(crate) fn first_part(&self) -> Option<ProfileType> {
+        let id = self.to_string();
+        let FirstPart { own, first } = Entry::of(&id)?.spelling().further_part_of.as_ref()?;
+        ProfileType::parse(&id.replacen(own, first, 1)).ok().filter(|first| first != self)
+    }
+
+    /// Returns the type that a profiler may store beside this one, and that adds to it.
+    pub fn further_part(&self) -> Option<ProfileType> {
+        let id = self.to_string();
+        let parts = Entry::of(&id)?.meaning().spellings.iter().filter_map(|it| it.further_part_of.as_ref());
+        let mut further = parts.filter_map(|part| ProfileType::parse(&id.replacen(part.first, part.own, 1)).ok());
+        further.find(|further| further.first_part().as_ref() == Some(self))
     }
 }
 
@@ -166,6 +182,8 @@ mod tests {
             ("space:inuse_space:bytes:space:bytes", "Memory in use"),
             ("object_sampler:object_sampler:bytes:object_sampler:bytes", "Allocated bytes"),
             ("object_sampler:object_sampler:count:object_sampler:bytes", "Allocation samples"),
+            ("process_cpu:heap_space:bytes:cpu_time:nanoseconds", "Memory in use"),
+            ("lock_tracer:lock_tracer:ns:lock_tracer:ns", "Mutex delay"),
             ("own:threadcreate:count:threadcreate:count", ""),
         ] {
             assert_eq!(Meaning::of(&ProfileType::parse(id).unwrap()).map(|it| it.title), Some(title), "{id}");

@@ -17,11 +17,12 @@ pub const INTERVAL_LABEL: &str = "profile_interval";
 /// The server gives this label the value [`START`] if an upload shows that its time is not the end, as the table expects.
 pub const TIME_LABEL: &str = "__profile_time__";
 pub const START: &str = "start";
-/// The server sets this label if it has guessed the duration of an upload, its sample rate, or both.
+/// The server sets this label if it has guessed the duration of an upload, its sample rate or its clock. Commas separate
+/// the words for these.
 pub const ASSUMED_LABEL: &str = "__assumed__";
 pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
-pub const ASSUMED_BOTH: &str = "duration,rate";
+pub const ASSUMED_CLOCK: &str = "clock";
 
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
 pub const LONGEST_PROFILE_NANOS: i64 = 3_720_000_000_000;
@@ -82,6 +83,8 @@ const SANITISED_SCOPE: &str = "otel_scope_name";
 const ALLOY_SCRAPE: &str = "com.grafana.alloy/pyroscope.scrape";
 const OTEL_LABELS: &[&[(&str, &str)]] = &[&[(names::OTEL, ANY)]];
 const ALLOY_EBPF_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.grafana.alloy/pyroscope.ebpf")]];
+const DOTNET_LABELS: &[&[(&str, &str)]] =
+    &[&[(SCOPE, "com.grafana.pyroscope/dotnet")], &[("spy_name", "dotnetspy")], &[(names::SPY, "dotnetspy")]];
 /// In a condition: any value.
 const ANY: &str = "*";
 
@@ -164,8 +167,8 @@ const SENDERS: &[Sender] = &[
         labels: &[&[(SCOPE, "com.grafana.pyroscope/python")]],
         timing: SILENT_WHEN_IDLE,
         marks: PYTHON_MARKS,
-        types: "`cpu` is the time of threads that hold the GIL, also while they wait for a core. With `oncpu=False` it is \
-                wall time under the same name, so sleeping threads cost cores.",
+        types: "`cpu` is the time of threads that hold the GIL, or with `gil_only=False` of all running threads, also while \
+                they wait for a core. With `oncpu=False` it is wall time under the same name, so sleeping threads cost cores.",
     },
     Sender {
         name: "Rust and Ruby SDKs",
@@ -173,6 +176,14 @@ const SENDERS: &[Sender] = &[
         timing: SILENT_WHEN_IDLE,
         marks: &[],
         types: "`cpu` is CPU time.",
+    },
+    Sender {
+        name: ".NET SDK",
+        labels: DOTNET_LABELS,
+        timing: SILENT_WHEN_IDLE,
+        marks: &[],
+        types: "`process_cpu:cpu` lacks the threads of the garbage collector, which are in `gc:cpu`. The short type `cpu` and \
+                the search for regressions add both. `alloc_samples` counts samples, not objects.",
     },
     Sender {
         name: "flamectl record: wall",
@@ -279,6 +290,11 @@ pub fn may_be_ebpf(labels: &impl LabelLookup) -> bool {
     [OTEL_LABELS, ALLOY_EBPF_LABELS].contains(&sender_of(labels).labels)
 }
 
+/// Returns whether the CPU time of a series has a [further part](crate::ProfileType::further_part).
+pub fn sends_collector_apart(labels: &impl LabelLookup) -> bool {
+    sender_of(labels).labels == DOTNET_LABELS
+}
+
 /// Finds the marks of series. It keeps the meaning of the last type, because finding one takes regular expressions.
 #[derive(Default)]
 pub struct MarkFinder {
@@ -313,6 +329,7 @@ fn mark_of_assumption(word: &str) -> Option<Mark> {
     match word {
         ASSUMED_DURATION => Some(Mark::GUESSED_DURATION),
         ASSUMED_RATE => Some(Mark::ASSUMED_RATE),
+        ASSUMED_CLOCK => Some(Mark::ASSUMED_CLOCK),
         _ => None,
     }
 }
@@ -378,7 +395,7 @@ pub fn reference() -> String {
     let list = |labels: &[&str]| labels.iter().map(|name| format!("`{name}`")).collect::<Vec<_>>().join(", ");
     let _ = write!(
         page,
-        "\nThe rows for Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\n\
+        "\nThe rows for .NET, Ruby, Alloy and eBPF come from their sources and manuals; the others from [the real SDKs](clients.md).\n\n\
          ## Say that a profiler pauses\n\n\
          If you profile for 10 seconds of every minute, send the label `{INTERVAL_LABEL}=60s`. Each profile then stands for a minute,\n\
          and a rate is [marked as an estimate](quantities.md#estimates). The interval can be up to an hour. With\n\
@@ -441,8 +458,8 @@ mod tests {
             ((names::SPY, "javaspy"), CPU, ""),
             ((names::SPY, "gospy"), HEAP, ""),
             ((names::OTEL, "true"), "off_cpu:off_cpu:nanoseconds::", " [Sampled off-CPU time]"),
-            ((ASSUMED_LABEL, ASSUMED_BOTH), CPU, " [Guessed duration, Assumed sample rate]"),
-            ((ASSUMED_LABEL, ASSUMED_BOTH), HEAP, ""),
+            ((ASSUMED_LABEL, "duration,rate,clock"), CPU, " [Guessed duration, Assumed sample rate, Assumed clock]"),
+            ((ASSUMED_LABEL, "duration,rate"), HEAP, ""),
         ] {
             let labels = Labels::from_pairs([label, (names::PROFILE_TYPE, type_id)]);
             assert_eq!(finder.marks_of(&labels).clause(), clause, "{label:?} {type_id}");

@@ -20,7 +20,7 @@ use crate::selector::{Matcher, Selector};
 use crate::time::TimeRange;
 use table::{CPU, ShortType};
 
-pub use table::table_for_ui;
+pub use table::{table_for_ui, word_for};
 
 /// The number of services that a message names.
 const MAX_NAMED_SERVICES: usize = 3;
@@ -212,6 +212,12 @@ impl TypeWanted {
 /// Returns the type that a short type means if nothing is stored. `None` for any other text.
 pub fn usual_type(word: &str) -> Option<ProfileType> {
     ProfileType::parse(table::find(word).ok()?.usual).ok()
+}
+
+/// Returns the name, the sample type and the unit of the [usual type](usual_type) of a word.
+pub fn usual_parts(word: &str) -> Option<[&'static str; 3]> {
+    let mut parts = table::find(word).ok()?.usual.split(':');
+    Some([parts.next()?, parts.next()?, parts.next()?])
 }
 
 /// Returns the usual spelling of a short type.

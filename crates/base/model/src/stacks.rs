@@ -6,7 +6,7 @@ use regex::{RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
-use crate::frame::{is_interpreter_frame, names_of, selecting_name, shown_name};
+use crate::frame::{fold_generated_name, is_interpreter_frame, names_of, selecting_name, shown_name};
 use crate::re2;
 use crate::selector::MAX_REGEX_BYTES;
 
@@ -28,6 +28,7 @@ pub struct StackFilter {
 impl StackFilter {
     /// Only stacks that start, at the root, with these functions.
     pub fn at(call_site: Vec<String>) -> Self {
+        let call_site = call_site.iter().map(|name| fold_generated_name(name).into_owned()).collect();
         StackFilter { call_site, frames: FrameFilter::default() }
     }
 

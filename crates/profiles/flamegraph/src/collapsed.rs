@@ -15,13 +15,21 @@ pub struct Lines<T> {
     /// Nodes to visit, each with the length of its callers' text.
     todo: Vec<(u32, usize)>,
     stack: String,
+    /// The value that is written as 1.
+    unit: i64,
 }
 
 impl<T: Borrow<Tree>> Lines<T> {
     pub fn of(tree: T) -> Self {
         let children = Children::of(tree.borrow());
         let todo = children.get(0).iter().rev().map(|node| (*node, 0)).collect();
-        Lines { tree, children, todo, stack: String::new() }
+        Lines { tree, children, todo, stack: String::new(), unit: 1 }
+    }
+
+    /// Rounds the values to multiples of a unit. Stacks with less than half of it get no line.
+    #[must_use]
+    pub fn in_unit(self, unit: i64) -> Self {
+        Lines { unit, ..self }
     }
 }
 
@@ -38,7 +46,7 @@ impl<T: Borrow<Tree>> Iterator for Lines<T> {
                 '\n' | '\r' => ' ',
                 c => c,
             }));
-            let value = tree.self_values()[node as usize];
+            let value = tree.self_values()[node as usize].saturating_add(self.unit / 2) / self.unit;
             let line = (value != 0).then(|| format!("{} {value}\n", self.stack));
             self.stack.push(';');
             self.todo.extend(self.children.get(node).iter().rev().map(|child| (*child, self.stack.len())));

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use flamestore_model::frame::{function_of, is_interpreter_frame, shown_name};
+use flamestore_model::frame::{function_of, is_allocated_class, is_interpreter_frame, shown_name};
 use flamestore_stacks::tables::{ROOT, push, reserve};
 use flamestore_stacks::{ChildIndex, Strings};
 use hashbrown::HashMap;
@@ -110,9 +110,10 @@ impl Tree {
         sum_up(&self.parent, self.self_values.clone())
     }
 
-    /// Joins the frames of each [function](function_of). Returns `None` if that changes no name.
+    /// Joins the frames of each [function](function_of), and each allocated class with its caller. Returns `None` if that
+    /// changes no name.
     pub fn by_function(&self) -> Option<Tree> {
-        self.renamed(function_of)
+        self.renamed(|name| if is_allocated_class(name) { "".into() } else { function_of(name) })
     }
 
     /// Gives the frames the [names of a graph](shown_name).
@@ -120,7 +121,8 @@ impl Tree {
         self.renamed(shown_name).unwrap_or(self)
     }
 
-    /// Joins the siblings that get the same name, and each run of an interpreter's frames. Returns `None` if no name changes.
+    /// Joins the siblings that get the same name, and each run of an interpreter's frames. A frame that loses its name joins
+    /// its caller. Returns `None` if no name changes.
     pub(crate) fn renamed<'a>(&'a self, rename: impl Fn(&'a str) -> Cow<'a, str>) -> Option<Tree> {
         let stored = (0..self.names.len() as u32).map(|id| self.names.get(id));
         if stored.clone().all(|name| rename(name) == name) {
@@ -139,7 +141,12 @@ impl Tree {
             let parent = nodes[self.parent[node] as usize];
             let name = names[self.name[node] as usize];
             let continues_run = tree.name[parent as usize] == name && is_interpreter_frame(tree.names.get(name));
-            let known = if continues_run { Some(parent) } else { index.find(&tree.parent, &tree.name, parent, name) };
+            let is_removed = name == 0 && self.name[node] != 0 && parent != ROOT;
+            let known = if continues_run || is_removed {
+                Some(parent)
+            } else {
+                index.find(&tree.parent, &tree.name, parent, name)
+            };
             nodes[node] = known.unwrap_or_else(|| {
                 let child = tree.push(parent, name, 0);
                 index.insert(&tree.parent, &tree.name, child);

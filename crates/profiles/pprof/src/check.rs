@@ -1,4 +1,4 @@
-//! Validates decoded profiles: checks a tenant's limits, and names that queries cannot express.
+//! Validates decoded profiles.
 
 use flamestore_model::{Fault, FaultId};
 
@@ -15,7 +15,7 @@ pub struct ProfileLimits {
     pub spy: Spy,
 }
 
-/// Rejects profiles that exceed `caps` (`samples_limit`, `sample_labels_limit`) or whose sample types contain `-`
+/// Rejects profiles that exceed `caps` (`samples_limit`, `sample_labels_limit`) or have a function without an id
 /// (`malformed_profile`). All errors are of kind `Invalid`.
 pub fn check(profile: &Profile, caps: &ProfileLimits) -> Result<(), Fault> {
     let (samples, max) = (profile.samples.len(), caps.max_samples);
@@ -30,16 +30,8 @@ pub fn check(profile: &Profile, caps: &ProfileLimits) -> Result<(), Fault> {
             caps.max_sample_labels,
         ));
     }
-    if caps.spy == Spy::Dotnet {
-        return Ok(());
-    }
-    if profile.functions_lack_ids {
+    if profile.functions_lack_ids && caps.spy != Spy::Dotnet {
         return Err(Fault::of(FaultId::ProfileMalformed, "a function has id 0: number functions from 1"));
     }
-    match profile.sample_types.iter().map(|t| profile.str(t.kind)).find(|kind| kind.contains('-')) {
-        Some(kind) => {
-            Err(Fault::of(FaultId::ProfileMalformed, format!("sample type {kind:?} contains '-': write '_' instead")))
-        }
-        None => Ok(()),
-    }
+    Ok(())
 }

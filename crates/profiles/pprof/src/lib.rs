@@ -27,11 +27,8 @@ mod repair;
 
 mod shrink;
 
-mod generated_names;
-
 pub use check::{ProfileLimits, check};
 pub use decode::decode;
-pub use generated_names::fold_generated_name;
 pub use inflate::declared_bytes;
 pub use normalize::{GROUP_ORDER, normalize};
 pub use profile::{

@@ -156,7 +156,7 @@ const ENTRIES: [(RuntimeWork, &[&str]); 3] = [
             "runtime.wbBufFlush",
             "gcWriteBarrier",
             "(garbage collector)",
-            "Garbage Collection",
+            "Garbage Collect",
             "(garbage collection)",
             "(marking)",
             "(sweeping)",

@@ -1,5 +1,6 @@
 //! Finds the library and its kind by the conventions of each language for paths and names.
 
+use super::dotnet::dotnet;
 use super::known::{self, has};
 use super::origin::CodeKind::{self, Dependency, Own, Runtime, StandardLibrary, Unknown};
 use super::origin::{CodeOrigin, origin};
@@ -68,7 +69,11 @@ pub(super) fn python_package(name: &str) -> CodeOrigin {
 pub(super) fn php(file: &str) -> CodeOrigin {
     match after(file, "/vendor/").or_else(|| file.strip_prefix("vendor/")) {
         Some(path) => origin(leading(path.rsplit_once('/').map_or("composer", |(folder, _)| folder), 2), Dependency),
-        None => origin(own_folder(file), Own),
+        // Linux distributions install libraries here.
+        None => match file.strip_prefix("/usr/share/php/") {
+            Some(path) => origin(first(path, &['/', '.']), Dependency),
+            None => origin(own_folder(file), Own),
+        },
     }
 }
 
@@ -166,13 +171,11 @@ pub(super) fn jvm(package: &[&str]) -> CodeOrigin {
     }
 }
 
-pub(super) fn dotnet(namespace: &str) -> CodeOrigin {
-    let parts: Vec<&str> = namespace.split('.').take(2).collect();
-    origin(parts.join("."), listed(parts[0], "Interop System", known::DOTNET_COMMON))
-}
-
 pub(super) fn of_binary(path: &str) -> CodeOrigin {
     let file = path.rsplit(['/', '\\']).next().unwrap_or_default();
+    if let Some(assembly) = file.strip_suffix(".dll").map(dotnet).filter(|found| found.kind != Own) {
+        return assembly;
+    }
     let library = file.find(".so").map_or(file, |at| &file[..at + 3]);
     let is_installed = path == file || ["/lib", "/usr/lib"].iter().any(|folder| path.starts_with(folder));
     match listed(known::plain_binary(file), known::STANDARD_BINARIES, known::RUNTIME_BINARIES) {

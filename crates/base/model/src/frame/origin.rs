@@ -2,10 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::dotnet::{MappedMethod, dotnet, is_allocated_class, namespace_of, of_method};
 use super::known::{self, RuntimeWork, has, has_start_of};
 use super::languages::{
-    after, dotnet, first, go, is_jvm_package, javascript, jvm, listed, of_binary, php, php_namespace, python,
-    python_package, ruby, ruby_constant,
+    after, first, go, is_jvm_package, javascript, jvm, listed, of_binary, php, php_namespace, python, python_package,
+    ruby, ruby_constant,
 };
 use super::own::OwnCode;
 use super::position::{NamedPosition, is_interpreter_frame, unnamed_binary, with_binary, without_tier};
@@ -135,6 +136,15 @@ impl Frame<'_> {
         if let Some(library) = synthetic::runtime_of(name) {
             return Some(origin(library, Runtime));
         }
+        if is_allocated_class(name) {
+            return Some(origin("allocated classes", Runtime));
+        }
+        if matches!(name, ".NET" | "Garbage Collector") || (name.starts_with("stub ") && name.ends_with('>')) {
+            return Some(origin("libcoreclr.so", Runtime));
+        }
+        if let Some(method) = MappedMethod::parse(name) {
+            return Some(of_method(&method.short_name(), method.assembly));
+        }
         // V8 names a module of WebAssembly by its hash.
         if name.starts_with("wasm://") || file.starts_with("wasm://") {
             return Some(origin("wasm", Unknown));
@@ -212,8 +222,9 @@ impl Frame<'_> {
         if has_start_of(known::V8_STARTS, name) {
             return origin("v8", Runtime);
         }
-        if let Some((module, _)) = name.split_once('!').filter(|(module, _)| !module.contains([':', ' '])) {
-            return dotnet(module);
+        let has_assembly = !file.is_empty() && self.program.is_some_and(|program| program.is_dotnet);
+        if has_assembly || namespace_of(name).is_some() {
+            return of_method(name, file);
         }
         if let Some(found) = php_namespace(name).or_else(|| ruby_constant(name)) {
             return found;
@@ -407,6 +418,11 @@ mod tests {
         System.Text.Json!JsonSerializer.Serialize|||System.Text|standard library
         Newtonsoft.Json.JsonConvert.SerializeObject|||Newtonsoft.Json|dependency
         Acme.Shop.Api!Cart.Add|||Acme.Shop|own code
+        cls:System.Byte[]|||allocated classes|runtime
+        .NET|||libcoreclr.so|runtime
+        void [shop] Shop.Pricing::Total()[OptimizedTier1]|||Shop|own code
+        void [shop] Program::Main()[QuickJitted]|||shop|own code
+        System.Private.CoreLib.dll+0x1f||/usr/lib/dotnet/System.Private.CoreLib.dll|System.Private|standard library
         <alloc::vec::Vec<T> as core::clone::Clone>::clone|||alloc|standard library
         tokio::runtime::park::Inner::park|||tokio|dependency
         rare::f|/root/.cargo/registry/src/x/rare-1.0.0/src/lib.rs|/app/shop|rare|dependency
@@ -473,6 +489,7 @@ mod tests {
         {closure:/app/src/Cart.php(3)}|||src|own code
         {closure:/app/vendor/rare/pipe/src/Pipe.php(9)}|||rare/pipe|dependency
         /app/vendor/autoload.php|||composer|dependency
+        Twig\Template::render|/usr/share/php/Twig/Template.php||Twig|dependency
         /srv/shop/index.php|||shop|own code
         Rare\Pipe::run|/app/vendor/rare/pipe/src/Pipe.php||rare/pipe|dependency
         vendor/twig/twig/src/Template.php:12 - Twig\Template::render|||twig/twig|dependency

@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::dotnet::MappedMethod;
 use super::known::is_interpreter;
 
 /// The extensions that mark a file in a name without a line.
@@ -78,6 +79,9 @@ impl<'a> NamedPosition<'a> {
 /// Returns the name of a frame in a graph. It lacks what would split one call into several boxes: the tier of a compiler,
 /// and the address of unnamed code in an interpreter.
 pub fn shown_name(name: &str) -> Cow<'_, str> {
+    if let Some(method) = MappedMethod::parse(name) {
+        return method.short_name().into();
+    }
     match unnamed_binary(name) {
         Some(binary) if is_interpreter(binary) => format!("[{binary}]").into(),
         _ => match name.strip_prefix("JS:").and_then(|rest| rest.strip_prefix(V8_TIERS)) {

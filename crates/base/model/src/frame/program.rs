@@ -23,6 +23,8 @@ const MAX_OWN_SCRIPTS: usize = 64;
 pub struct ProfiledProgram {
     pub(super) is_jvm: bool,
     pub(super) is_node: bool,
+    /// It comes from the SDK for .NET, which sends the assembly in place of the file.
+    pub(super) is_dotnet: bool,
     bundles: BTreeSet<String>,
     /// A file of Go's package `main`.
     go_main_file: String,
@@ -48,6 +50,7 @@ impl ProfiledProgram {
             }
             program.add_script(name, file);
             program.is_jvm |= reveals_jvm(name);
+            program.is_dotnet |= file == "System.Private.CoreLib" || file == "mscorlib";
             program.is_node |= file.starts_with("node:") || name.contains("node:internal/");
             let Some((script, line)) = place_in_script(name, file, line) else { continue };
             let count = in_line.entry((script, line)).or_default();

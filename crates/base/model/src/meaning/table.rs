@@ -3,7 +3,7 @@
 //! Summaries are written differently for CPU time and for gauges. A type that becomes one of these, or ceases to be one,
 //! needs a new version of summaries.
 
-use super::{Dimension, Meaning, Spelling};
+use super::{Dimension, FirstPart, Meaning, Spelling};
 use crate::profile_type::QuantityKind;
 
 /// The most useful is first. A type has the first meaning that matches.
@@ -26,6 +26,7 @@ pub const MEANINGS: &[&Meaning] = &[
     &BLOCK_TIME,
     &BLOCK_COUNT,
     &DELAY,
+    &DELAY_COUNT,
     &GOROUTINES,
     &LEAKED_GOROUTINES,
     &EXCEPTIONS,
@@ -48,22 +49,23 @@ const RATE: Meaning = Meaning {
 const GAUGE: Meaning = Meaning { kind: QuantityKind::Level, ..RATE };
 
 const fn plain(pattern: &'static str) -> Spelling {
-    Spelling { pattern, detail: "", is_further_part: false, has_synonyms: false }
+    Spelling { pattern, detail: "", further_part_of: None, has_synonyms: false }
 }
 
 const fn variant(pattern: &'static str, detail: &'static str) -> Spelling {
     Spelling { detail, ..plain(pattern) }
 }
 
-const fn further_part(pattern: &'static str, detail: &'static str) -> Spelling {
-    Spelling { is_further_part: true, ..variant(pattern, detail) }
+const fn further_part(pattern: &'static str, detail: &'static str, own: &'static str, first: &'static str) -> Spelling {
+    Spelling { further_part_of: Some(FirstPart { own, first }), ..variant(pattern, detail) }
 }
 
 const fn synonyms(pattern: &'static str) -> Spelling {
     Spelling { has_synonyms: true, ..plain(pattern) }
 }
 
-/// It has no synonyms: one sender may export it as counts and as nanoseconds, which must not add up.
+/// It has no synonyms: one sender may export it as counts and as nanoseconds, which must not add up. The SDK for .NET
+/// sends the threads of the garbage collector as a profile of their own.
 pub const CPU_TIME: Meaning = Meaning {
     title: "CPU time",
     group: "CPU",
@@ -71,6 +73,7 @@ pub const CPU_TIME: Meaning = Meaning {
     dimension: Some(Dimension::Time),
     spellings: &[
         plain("process_cpu:cpu"),
+        further_part("gc:cpu", "garbage collector", "gc:", "process_cpu:"),
         variant("wall:cpu", "wall profile"),
         plain("[^:]*:(cpu([_-]?(time|clock))?|task[_-]?clock|itimer)|process[_-]?cpu:samples"),
     ],
@@ -84,7 +87,7 @@ pub const CPU_SAMPLES: Meaning = Meaning {
     group: "CPU",
     description: "How often the profiler found the code running",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("process_cpu:(samples|cpu)|itimer:itimer|[^:]*:samples:count:cpu")],
+    spellings: &[plain("process_cpu:(samples|cpu)|itimer:itimer|[^:]*:samples:count:cpu"), plain("[^:]*:cpu_samples")],
     except: Some(NOT_ON_CPU),
     ..RATE
 };
@@ -103,7 +106,7 @@ pub const WALL_SAMPLES: Meaning = Meaning {
     group: "CPU",
     description: "How often the profiler found the code running or waiting",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:samples?:count:wall(clock)?")],
+    spellings: &[plain("[^:]*:samples?:count:wall(clock)?"), plain("[^:]*:wall_samples")],
     ..RATE
 };
 
@@ -121,7 +124,11 @@ pub const BYTES_IN_USE: Meaning = Meaning {
     group: "Memory",
     description: "Memory allocated and not yet freed",
     dimension: Some(Dimension::Bytes),
-    spellings: &[plain("[^:]*:inuse_space"), variant("memory:space|[^:]*:space:bytes", "space")],
+    spellings: &[
+        plain("[^:]*:inuse_space"),
+        variant("memory:space|[^:]*:space:bytes", "space"),
+        plain("[^:]*:heap_(space|live_size)"),
+    ],
     ..GAUGE
 };
 
@@ -134,7 +141,7 @@ pub const ALLOCATED_BYTES: Meaning = Meaning {
     spellings: &[
         synonyms("[^:]*:(alloc_space|allocated_space|object_sampler:bytes)"),
         variant("[^:]*:alloc_in_new_tlab_bytes", "TLAB"),
-        further_part("[^:]*:alloc_outside_tlab_bytes", "outside TLAB"),
+        further_part("[^:]*:alloc_outside_tlab_bytes", "outside TLAB", "outside_tlab", "in_new_tlab"),
         variant("[^:]*:alloc_sample_bytes", "sampled"),
         plain("[^:]*:alloc_size"),
     ],
@@ -149,7 +156,7 @@ pub const ALLOCATED_OBJECTS: Meaning = Meaning {
     spellings: &[
         synonyms("[^:]*:(alloc_objects|allocated_objects|allocations)"),
         variant("[^:]*:alloc_in_new_tlab_objects", "TLAB"),
-        further_part("[^:]*:alloc_outside_tlab_objects", "outside TLAB"),
+        further_part("[^:]*:alloc_outside_tlab_objects", "outside TLAB", "outside_tlab", "in_new_tlab"),
     ],
     ..RATE
 };
@@ -177,7 +184,7 @@ pub const NATIVE_BYTES: Meaning = Meaning {
     group: "Memory",
     description: "Memory allocated with malloc",
     dimension: Some(Dimension::Bytes),
-    spellings: &[plain("[^:]*:malloc_bytes")],
+    spellings: &[plain("[^:]*:malloc_(bytes|tracer)")],
     ..RATE
 };
 
@@ -186,7 +193,7 @@ pub const NATIVE_OBJECTS: Meaning = Meaning {
     group: "Memory",
     description: "Calls of malloc",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:malloc_objects")],
+    spellings: &[plain("[^:]*:malloc_(objects|tracer)")],
     ..RATE
 };
 
@@ -204,7 +211,7 @@ pub const MUTEX_TIME: Meaning = Meaning {
     group: "Contention",
     description: "Time spent waiting for mutexes",
     dimension: Some(Dimension::Time),
-    spellings: &[plain("mutex:delay"), plain("[^:]*:lock_time")],
+    spellings: &[plain("mutex:delay"), plain("[^:]*:(lock_time|lock_acquire_wait|(native_)?lock_tracer)")],
     ..RATE
 };
 
@@ -213,7 +220,7 @@ pub const MUTEX_COUNT: Meaning = Meaning {
     group: "Contention",
     description: "How often a mutex was waited for",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("mutex:contentions"), plain("[^:]*:lock_count")],
+    spellings: &[plain("mutex:contentions"), plain("[^:]*:(lock_count|(native_)?lock_tracer)")],
     ..RATE
 };
 
@@ -245,6 +252,15 @@ pub const DELAY: Meaning = Meaning {
     ..RATE
 };
 
+pub const DELAY_COUNT: Meaning = Meaning {
+    title: "Mutex or block events",
+    group: "Contention",
+    description: "How often code waited. The sender has not said for what",
+    dimension: Some(Dimension::Count),
+    spellings: &[plain("[^:]*:contentions")],
+    ..RATE
+};
+
 pub const GOROUTINES: Meaning = Meaning {
     title: "Goroutines",
     group: "Concurrency",
@@ -268,14 +284,14 @@ pub const EXCEPTIONS: Meaning = Meaning {
     group: "Errors",
     description: "Exceptions thrown",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("exceptions:samples"), plain("[^:]*:exception")],
+    spellings: &[plain("exceptions:samples"), plain("[^:]*:exception(_samples)?")],
     ..RATE
 };
 
 const OTHER_GAUGE: Meaning = Meaning {
     spellings: &[
         plain("[^:]*:(live|space|objects|threads?|threadcreate)"),
-        plain("[^:]*:(inuse_|goroutine|live_|heap-live-)[^:]*"),
+        plain("[^:]*:(inuse_|goroutine|live_|heap_live_)[^:]*"),
     ],
     ..GAUGE
 };

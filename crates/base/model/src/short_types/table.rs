@@ -1,4 +1,4 @@
-//! The short types, and the meanings that they stand for.
+//! The short types, and the meanings that they stand for. Queries and pushes take the same words.
 
 use std::collections::BTreeSet;
 
@@ -7,8 +7,9 @@ use serde::Serialize;
 use crate::fault::Fault;
 use crate::labels::names;
 use crate::meaning::table::{
-    ALLOCATED_BYTES, ALLOCATED_OBJECTS, BLOCK_COUNT, BLOCK_TIME, BYTES_IN_USE, CPU_SAMPLES, CPU_TIME, EXCEPTIONS,
-    GOROUTINES, LIVE_OBJECTS, MEANINGS, MUTEX_COUNT, MUTEX_TIME, OBJECTS_IN_USE, OFF_CPU_TIME, WALL_TIME,
+    ALLOCATED_BYTES, ALLOCATED_OBJECTS, ALLOCATION_SAMPLES, BLOCK_COUNT, BLOCK_TIME, BYTES_IN_USE, CPU_SAMPLES,
+    CPU_TIME, DELAY, DELAY_COUNT, EXCEPTIONS, GOROUTINES, LEAKED_GOROUTINES, LIVE_OBJECTS, MEANINGS, MUTEX_COUNT,
+    MUTEX_TIME, NATIVE_BYTES, NATIVE_OBJECTS, OBJECTS_IN_USE, OFF_CPU_TIME, WALL_SAMPLES, WALL_TIME,
 };
 use crate::meaning::{Entry, Meaning, synonyms};
 use crate::profile_type::ProfileType;
@@ -18,7 +19,7 @@ pub(super) const CPU: &str = "cpu";
 
 pub(super) struct ShortType {
     pub(super) word: &'static str,
-    /// The type that the word means if nothing is stored.
+    /// The type that the word means if nothing is stored. Stacks that are pushed under the word get it, without its period.
     pub(super) usual: &'static str,
     /// Empty if the word is a sample type, and means only that.
     meanings: &'static [&'static Meaning],
@@ -37,26 +38,32 @@ const SHORT_TYPES: &[ShortType] = &[
     short("alloc_space", "memory:alloc_space:bytes:space:bytes", &[&ALLOCATED_BYTES]),
     short("memory", "memory:inuse_space:bytes:space:bytes", &[&BYTES_IN_USE, &ALLOCATED_BYTES]),
     short("goroutines", "goroutines:goroutine:count:goroutine:count", &[&GOROUTINES]),
-    short("mutex", "mutex:delay:nanoseconds:contentions:count", &[&MUTEX_TIME, &MUTEX_COUNT]),
-    short("block", "block:delay:nanoseconds:contentions:count", &[&BLOCK_TIME, &BLOCK_COUNT]),
+    short("mutex", "mutex:delay:nanoseconds:contentions:count", &[&MUTEX_TIME, &MUTEX_COUNT, &DELAY, &DELAY_COUNT]),
+    short("block", "block:delay:nanoseconds:contentions:count", &[&BLOCK_TIME, &BLOCK_COUNT, &DELAY, &DELAY_COUNT]),
     short("off_cpu", "off_cpu:off_cpu:nanoseconds::", &[&OFF_CPU_TIME]),
 ];
 
-/// The other type names of older servers.
-const OLDER_TYPES: &[ShortType] = &[
-    short("mutex_count", "mutex:contentions:count:contentions:count", &[&MUTEX_COUNT]),
-    short("mutex_duration", "mutex:delay:nanoseconds:contentions:count", &[&MUTEX_TIME]),
-    short("block_count", "block:contentions:count:contentions:count", &[&BLOCK_COUNT]),
-    short("block_duration", "block:delay:nanoseconds:contentions:count", &[&BLOCK_TIME]),
+/// The words for rarer types, and the other type names of older servers.
+const FURTHER_TYPES: &[ShortType] = &[
+    short("mutex_count", "mutex:contentions:count:contentions:count", &[&MUTEX_COUNT, &DELAY_COUNT]),
+    short("mutex_duration", "mutex:delay:nanoseconds:contentions:count", &[&MUTEX_TIME, &DELAY]),
+    short("block_count", "block:contentions:count:contentions:count", &[&BLOCK_COUNT, &DELAY_COUNT]),
+    short("block_duration", "block:delay:nanoseconds:contentions:count", &[&BLOCK_TIME, &DELAY]),
     // Text with these names is stored as `block`, and monitors of Java as `mutex`.
-    short("lock_count", "block:contentions:count::", &[&MUTEX_COUNT, &BLOCK_COUNT]),
-    short("lock_duration", "block:delay:nanoseconds::", &[&MUTEX_TIME, &BLOCK_TIME]),
+    short("lock_count", "block:contentions:count::", &[&MUTEX_COUNT, &BLOCK_COUNT, &DELAY_COUNT]),
+    short("lock_duration", "block:delay:nanoseconds::", &[&MUTEX_TIME, &BLOCK_TIME, &DELAY]),
     short("alloc_in_new_tlab_objects", "memory:alloc_in_new_tlab_objects:count:space:bytes", &[]),
     short("alloc_in_new_tlab_bytes", "memory:alloc_in_new_tlab_bytes:bytes:space:bytes", &[]),
     short("alloc_outside_tlab_objects", "memory:alloc_outside_tlab_objects:count:space:bytes", &[]),
     short("alloc_outside_tlab_bytes", "memory:alloc_outside_tlab_bytes:bytes:space:bytes", &[]),
     short("live", "memory:live:count:objects:count", &[&LIVE_OBJECTS]),
     short("exceptions", "exceptions:samples:count::", &[&EXCEPTIONS]),
+    short("cpu_samples", "process_cpu:samples:count:cpu:nanoseconds", &[&CPU_SAMPLES]),
+    short("wall_samples", "wall:wall_samples:count::", &[&WALL_SAMPLES]),
+    short("alloc_samples", "memory:alloc_samples:count:space:bytes", &[&ALLOCATION_SAMPLES]),
+    short("malloc_bytes", "memory:malloc_bytes:bytes:space:bytes", &[&NATIVE_BYTES]),
+    short("malloc_objects", "memory:malloc_objects:count:space:bytes", &[&NATIVE_OBJECTS]),
+    short("goroutine_leak", "goroutine_leak:goroutineleak:count:goroutineleak:count", &[&LEAKED_GOROUTINES]),
 ];
 
 /// Other words for short types: the names of Go's profiles, and Java's timer.
@@ -65,13 +72,19 @@ const ALIASES: [(&str, &str); 4] =
 
 pub(super) fn find(word: &str) -> Result<&'static ShortType, Fault> {
     let word = ALIASES.iter().find(|(alias, _)| *alias == word).map_or(word, |(_, word)| word);
-    SHORT_TYPES.iter().chain(OLDER_TYPES).find(|short| short.word == word).ok_or_else(|| {
+    SHORT_TYPES.iter().chain(FURTHER_TYPES).find(|short| short.word == word).ok_or_else(|| {
         let words: Vec<_> = SHORT_TYPES.iter().map(|short| short.word).collect();
         Fault::invalid(format!(
             "query must contain a profile-type selection: {word:?} is neither a full type id nor one of {}",
             words.join(", ")
         ))
     })
+}
+
+/// Returns the first word that finds a stored type.
+pub fn word_for(profile_type: &ProfileType) -> Option<&'static str> {
+    let meaning = Meaning::of(profile_type)?;
+    SHORT_TYPES.iter().chain(FURTHER_TYPES).find(|short| short.meanings.contains(&meaning)).map(|short| short.word)
 }
 
 /// Returns the content of `services/ui/web/query/types.json`.
@@ -100,7 +113,7 @@ struct Profiler {
     entry: Entry,
     is_unusual: bool,
     lacks_period: bool,
-    /// The id, without the sample type if the profiler stores several parts.
+    /// The id of its first part.
     id: ProfileType,
 }
 
@@ -109,8 +122,12 @@ impl ShortType {
     pub(super) fn by_profiler(&self, stored: &BTreeSet<ProfileType>) -> Vec<Vec<ProfileType>> {
         let mut meant: Vec<_> = stored.iter().filter_map(|one| Some((self.profiler_of(one)?, one))).collect();
         meant.sort();
-        let profilers = meant.chunk_by(|a, b| a.0 == b.0);
-        profilers.map(|parts| parts.iter().map(|(_, one)| (*one).clone()).collect()).collect()
+        let parts_of = |profiler: &[(Profiler, &ProfileType)]| {
+            let mut parts = Vec::from_iter(profiler.iter().map(|(_, one)| (*one).clone()));
+            parts.sort_by_cached_key(|one| one.first_part().is_some());
+            parts
+        };
+        meant.chunk_by(|a, b| a.0 == b.0).map(parts_of).collect()
     }
 
     fn profiler_of(&self, one: &ProfileType) -> Option<Profiler> {
@@ -129,13 +146,10 @@ impl ShortType {
             // The versions of a sender differ in these names, so all of them are one profiler.
             return Some(Profiler { entry, is_unusual: true, lacks_period: true, id: ProfileType::default() });
         }
-        let lacks_period = one.period_type.is_empty();
-        let mut profiler = Profiler { entry, is_unusual: id != self.usual, lacks_period, id: one.clone() };
-        if let Some(first) = entry.first_part() {
-            profiler.entry = first;
-            profiler.id.sample_type.clear();
-        }
-        Some(profiler)
+        let first = one.first_part().unwrap_or_else(|| one.clone());
+        let id = first.to_string();
+        let lacks_period = first.period_type.is_empty();
+        Some(Profiler { entry: Entry::of(&id)?, is_unusual: id != self.usual, lacks_period, id: first })
     }
 
     /// Returns conditions for the types that this word means, and for all types that have it as their name.
@@ -146,9 +160,59 @@ impl ShortType {
             meanings => Vec::from_iter(meanings.iter().flat_map(|meaning| meaning.patterns())).join("|"),
         };
         let mut matchers = vec![Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, format!("({word}|{patterns}):.*"))?];
-        for exception in BTreeSet::from_iter(self.meanings.iter().filter_map(|meaning| meaning.exception())) {
+        let mut exceptions = BTreeSet::from_iter(self.meanings.iter().filter_map(|meaning| meaning.exception()));
+        if [&DELAY, &DELAY_COUNT].iter().any(|unnamed| self.meanings.contains(unnamed)) {
+            // Their patterns also match the kind of waiting that is not meant.
+            let named = [&MUTEX_TIME, &MUTEX_COUNT, &BLOCK_TIME, &BLOCK_COUNT].into_iter();
+            let others = named.filter(|meaning| !self.meanings.contains(meaning));
+            exceptions.extend(others.filter_map(|meaning| meaning.patterns().next()));
+        }
+        for exception in exceptions {
             matchers.push(Matcher::new(names::PROFILE_TYPE, MatchOp::NotRegex, format!("({exception}):.*"))?);
         }
         Ok(matchers)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn types(ids: &[&str]) -> Vec<ProfileType> {
+        ids.iter().map(|id| ProfileType::parse(id).unwrap()).collect()
+    }
+
+    #[test]
+    fn each_meaning_has_a_word_whose_usual_type_it_finds() {
+        let all = || SHORT_TYPES.iter().chain(FURTHER_TYPES);
+        for meaning in MEANINGS.iter().filter(|meaning| !meaning.title.is_empty()) {
+            assert!(all().any(|short| short.meanings.contains(meaning)), "{}", meaning.title);
+        }
+        for short in all() {
+            let usual = types(&[short.usual]);
+            assert_eq!(short.by_profiler(&usual.iter().cloned().collect()), [usual], "{}", short.word);
+        }
+    }
+
+    #[test]
+    fn the_collector_of_dotnet_is_a_further_part_of_its_cpu_time() {
+        let parts = types(&["process_cpu:cpu:nanoseconds:cpu:nanoseconds", "gc:cpu:nanoseconds:cpu:nanoseconds"]);
+        assert_eq!(parts[0].further_part().as_ref(), Some(&parts[1]));
+        assert_eq!(find(CPU).unwrap().by_profiler(&parts.iter().cloned().collect()), [parts]);
+    }
+
+    #[test]
+    fn locks_of_opentelemetry_are_found_with_any_period_but_not_those_of_the_other_kind() {
+        let mutex = find("mutex").unwrap();
+        let is_found = |id: &str| {
+            let labels = crate::Labels::from_pairs([(names::PROFILE_TYPE, id)]);
+            let is_selected = mutex.matchers().unwrap().iter().all(|matcher| matcher.matches(&labels));
+            assert_eq!(mutex.by_profiler(&types(&[id]).into_iter().collect()).len(), usize::from(is_selected), "{id}");
+            is_selected
+        };
+        assert!(is_found("contentions:delay:nanoseconds:contentions:count"));
+        assert!(is_found("lock_tracer:lock_tracer:ns:lock_tracer:ns"));
+        assert!(is_found("events:contentions:count:events:count"));
+        assert!(!is_found("block:delay:nanoseconds:contentions:count"));
     }
 }

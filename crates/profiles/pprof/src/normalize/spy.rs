@@ -17,12 +17,12 @@ const MAX_JOINED_FACTOR: usize = 4;
 const MIN_JOINED_BYTES: usize = 1 << 20;
 
 pub(super) fn repair(profile: &mut Profile, options: &NormalizeOptions) {
+    underscore_types(profile);
     match options.spy {
-        Spy::Other => {}
+        Spy::Other | Spy::Dotnet => {}
         Spy::Pyspy | Spy::Rbspy | Spy::Scripting => {
             prefix_names(profile, options.spy == Spy::Pyspy, options.max_symbol_bytes);
         }
-        Spy::Dotnet => underscore_types(profile),
     }
 }
 

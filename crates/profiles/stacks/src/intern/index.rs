@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::hash::{BuildHasher, Hasher};
 
 use flamestore_model::Fault;
-use flamestore_pprof::fold_generated_name;
+use flamestore_model::frame::fold_generated_name;
 use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 

@@ -1,11 +1,11 @@
-//! Interns stored symbols again: to add the names of native code, and because blocks of version 0.1 have load addresses
-//! and generated names as they were sent.
+//! Interns stored symbols again: to add the names of native code, and because blocks of earlier versions can have load
+//! addresses and generated names as they were sent.
 
 use std::borrow::Cow;
 use std::ops::Range;
 
+use flamestore_model::frame::fold_generated_name;
 use flamestore_model::{Fault, SourceFrame};
-use flamestore_pprof::fold_generated_name;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
@@ -15,7 +15,7 @@ use crate::tables::{Function, Line, Mapping, NO_MAPPING, ROOT, Strings, Symbols,
 
 /// The version of the rules for addresses and generated names. Increase it if they change more frames, so that stored
 /// symbols are checked again.
-pub const FRAME_RULES: u32 = 1;
+pub const FRAME_RULES: u32 = 2;
 
 /// [`Mapping::flags`] of locations that are named by a symbol table.
 const HAS_FUNCTIONS: u8 = 0b0001;

@@ -5,9 +5,9 @@ use std::sync::LazyLock;
 
 use regex::{Captures, Regex};
 
-/// Generated classes of the JVM and of .NET. The group of a pattern is kept, and the rest is replaced by `_`.
+/// Generated classes and methods. The group of a pattern is kept, and the rest is replaced by `_`.
 /// `LambdaForm$MH.0x…` and `GeneratedConstructorAccessor7` stay, because Pyroscope's responses to Java agents have them.
-const CLASSES: [&str; 9] = [
+const CLASSES: [&str; 14] = [
     // A counter, an address and a hash code. Which of them a name has depends on the JDK and on the profiler.
     r"(\$\$Lambda)(?:\$[0-9]+|[/.+](?:0x[0-9a-f]+|[0-9]+|<hidden>))+",
     // Some JVMs put the name of the method before them.
@@ -19,6 +19,16 @@ const CLASSES: [&str; 9] = [
     r"(\$MockitoMock\$)[0-9A-Za-z]+",
     r"(_\$\$_(?:jvst|javassist))[0-9a-f_]+",
     r"(?-u:\b)(lambda_method)[0-9]+(?-u:\b)",
+    // Ruby names a class without a name, and an object with methods of its own, by its address.
+    r"(:0x)[0-9a-f]{12,16}(?-u:\b)",
+    // Rails ends the method of a template with a hash and the id of an object.
+    r"()__+[0-9]{12,}_[0-9]+(?-u:\b)",
+    // So does Tilt, which compiles the templates of Sinatra.
+    r"(__tilt_)[0-9]+(?-u:\b)",
+    // PHP numbers the classes without a name in the order of their compilation.
+    r"(\.php:[0-9]+\$)[0-9a-f]+(?-u:\b)",
+    // PyTorch's profiler names a built-in method with its object.
+    r"(object[ _]at[ _]0x)[0-9a-f]+",
 ];
 
 /// Libraries that the JVM extracts to a temporary file, with the folded name of each.
@@ -87,6 +97,12 @@ mod tests {
             ("a.B$MockitoMock$SPaT7nTG$auxiliary$YqMOTZ7g.call", "a.B$MockitoMock$_$auxiliary$_.call"),
             ("a.B_$$_jvst9f0_0.get", "a.B_$$_jvst_.get"),
             ("lambda_method1200", "lambda_method_"),
+            ("#<Class:0x00007f1e613ea7c0>#_row_html_erb__4467670543024670819_3840", "#<Class:0x_>#_row_html_erb_"),
+            ("block in _row_html_erb___1296333978179118234_3860 - a.erb:1", "block in _row_html_erb_ - a.erb:1"),
+            ("Tilt::CompiledTemplates#__tilt_4820", "Tilt::CompiledTemplates#__tilt__"),
+            ("class@anonymous_/srv/Orders.php:15$1f::of", "class@anonymous_/srv/Orders.php:15$_::of"),
+            ("#<Class:#<Shop::Cart:0x000055d0c1a2b3c8>>#total", "#<Class:#<Shop::Cart:0x_>>#total"),
+            ("<built-in_method_conv2d_of_type_object_at_0x7f3a5c>", "<built-in_method_conv2d_of_type_object_at_0x_>"),
             ("/tmp/libzstd-jni-1.5.1-16931311898282279136.so.ZSTD_compress", "libzstd-jni-_.so.ZSTD_compress"),
             ("libzstd-jni-1.5.1-169.so.solve", "libzstd-jni-_.so.solve"),
             ("libamazonCorrettoCryptoProvider109b39cf33c563eb.so (deleted)", "libamazonCorrettoCryptoProvider_.so"),
@@ -107,6 +123,7 @@ mod tests {
             "a/B$$Lambda.add",
             "a/B.lambda$main$0",
             "a/B$1.run",
+            "__pyx_pw_5numpy_6random__12_3",
             "a/B$Proxy2Handler.run",
             "app.my_lambda_method2",
             "net/bytebuddy/Agent$ByteBuddy$ModuleSupport.of",
