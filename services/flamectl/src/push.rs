@@ -8,6 +8,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use flamestore_formats::Format;
 use flamestore_formats::detect::is_gzip;
+use flamestore_formats::without_zstd;
 use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
 use flamestore_model::{FaultId, MillisRange};
 
@@ -61,8 +62,8 @@ pub(crate) struct Push {
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = request::parse_label)]
     labels: Vec<(String, String)>,
 
-    /// Profile type, if a file does not contain it: cpu, wall, alloc_space, inuse_objects, … Default: cpu. For pprof files of
-    /// lock contention: block or mutex, if the file name does not contain it.
+    /// Profile type, if a file does not contain it: cpu, wall, off_cpu, alloc_space or another short type. Default: wall for
+    /// known profilers of wall time, otherwise cpu. For pprof files of lock contention: block or mutex, if the file name does not contain it.
     #[arg(long = "type", value_name = "TYPE", conflicts_with = "name")]
     profile_type: Option<String>,
 
@@ -227,9 +228,9 @@ fn is_of_py_spy(format: Format, start: &[u8]) -> bool {
 
 fn open(name: &str) -> io::Result<Box<dyn Read>> {
     if name == "-" {
-        return Ok(Box::new(io::stdin().lock()));
+        return without_zstd(io::stdin().lock());
     }
-    Ok(Box::new(File::open(name)?))
+    without_zstd(io::BufReader::new(File::open(name)?))
 }
 
 /// Returns the size of a file for the progress bar, or 0 if it is unknown.

@@ -1,6 +1,6 @@
-//! The guesses that the server makes if neither a file nor its request has a sample rate or a duration.
+//! The guesses that the server makes if neither a file nor its request has a sample rate, a duration or a clock.
 
-use flamestore_model::senders::{ASSUMED_BOTH, ASSUMED_DURATION, ASSUMED_RATE};
+use flamestore_model::senders::{ASSUMED_CLOCK, ASSUMED_DURATION, ASSUMED_RATE};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Assumed {
@@ -8,39 +8,41 @@ pub struct Assumed {
     pub rate_hz: Option<i64>,
     /// The duration is the time of the busiest thread.
     pub duration: bool,
+    /// The samples are stored as CPU time, but may be wall time.
+    pub clock: bool,
 }
 
 impl Assumed {
     pub(crate) fn period(nanos: i64) -> Self {
-        Assumed { rate_hz: 1_000_000_000_i64.checked_div(nanos), duration: false }
+        Assumed { rate_hz: 1_000_000_000_i64.checked_div(nanos), ..Assumed::default() }
     }
 
     pub fn include(&mut self, other: Assumed) {
         self.rate_hz = self.rate_hz.or(other.rate_hz);
         self.duration |= other.duration;
+        self.clock |= other.clock;
     }
 
-    /// Returns the value of the label that marks a series.
-    pub(crate) fn label(self) -> Option<&'static str> {
-        match (self.duration, self.rate_hz) {
-            (true, Some(_)) => Some(ASSUMED_BOTH),
-            (true, None) => Some(ASSUMED_DURATION),
-            (false, Some(_)) => Some(ASSUMED_RATE),
-            (false, None) => None,
-        }
+    /// Returns the value of the label that marks a series. It is empty if nothing was assumed.
+    pub(crate) fn label(self) -> String {
+        self.words(ASSUMED_RATE)
     }
 
     /// Returns the value of a header, such as `duration,rate=100`. It is empty if nothing was assumed.
     pub fn to_header(self) -> String {
-        let duration = self.duration.then(|| "duration".to_owned());
-        let rate = self.rate_hz.map(|hz| format!("rate={hz}"));
-        Vec::from_iter(duration.into_iter().chain(rate)).join(",")
+        self.words(&format!("{ASSUMED_RATE}={}", self.rate_hz.unwrap_or_default()))
+    }
+
+    fn words(self, rate: &str) -> String {
+        let all = [(self.duration, ASSUMED_DURATION), (self.rate_hz.is_some(), rate), (self.clock, ASSUMED_CLOCK)];
+        Vec::from_iter(all.into_iter().filter_map(|(is_assumed, word)| is_assumed.then_some(word))).join(",")
     }
 
     pub fn from_header(text: &str) -> Self {
         Assumed {
             rate_hz: text.split(',').find_map(|part| part.strip_prefix("rate=")?.parse().ok()),
-            duration: text.split(',').any(|part| part == "duration"),
+            duration: text.split(',').any(|part| part == ASSUMED_DURATION),
+            clock: text.split(',').any(|part| part == ASSUMED_CLOCK),
         }
     }
 }
@@ -69,16 +71,21 @@ mod tests {
     #[test]
     fn guesses_are_reported_and_marked() {
         for (query, body, header, label) in [
-            ("name=a", "a;b 1", "rate=100", Some("duration,rate")),
-            ("name=a&sampleRate=100", "a;b 1", "", Some("duration")),
-            ("name=a&units=microseconds", "a;b 1", "", Some("duration")),
+            ("name=a.cpu", "a;b 1", "rate=100", Some("duration,rate")),
+            ("name=a.cpu&sampleRate=100", "a;b 1", "", Some("duration")),
+            ("name=a.cpu&units=microseconds", "a;b 1", "", Some("duration")),
             ("name=a.alloc_space", "a;b 1", "", Some("duration")),
-            ("name=a{profile_interval=10s}&sampleRate=100", "a;b 1", "", None),
-            ("name=a&from=now-10s&until=now", "a;b 1", "rate=100", None),
-            ("name=a&from=now-10s&until=now&markAssumed=true", "a;b 1", "rate=100", Some("rate")),
-            ("name=a&format=cpuprofile", V8_WITHOUT_TIMES, "rate=1000", Some("rate")),
-            ("name=a", SPEEDSCOPE, "duration", Some("duration")),
-            ("name=a&from=now-10s&until=now", SPEEDSCOPE, "", None),
+            ("name=a.cpu{profile_interval=10s}&sampleRate=100", "a;b 1", "", None),
+            ("name=a.cpu&from=now-10s&until=now", "a;b 1", "rate=100", None),
+            ("name=a.cpu&from=now-10s&until=now&markAssumed=true", "a;b 1", "rate=100", Some("rate")),
+            ("name=a.cpu&format=cpuprofile", V8_WITHOUT_TIMES, "rate=1000", Some("rate")),
+            ("name=a.cpu", SPEEDSCOPE, "duration", Some("duration")),
+            ("name=a.cpu&from=now-10s&until=now", SPEEDSCOPE, "", None),
+            ("name=a", "a;b 1", "rate=100,clock", Some("duration,rate,clock")),
+            ("name=a.b.cpu&untyped=true&sampleRate=100", "a;b 1", "clock", Some("duration,clock")),
+            ("name=a&from=now-10s&until=now&markAssumed=true", SPEEDSCOPE, "clock", Some("clock")),
+            ("name=a&from=now-10s&until=now", SPEEDSCOPE, "clock", None),
+            ("name=a&format=cpuprofile&sampleRate=100", V8_WITHOUT_TIMES, "clock", Some("clock")),
         ] {
             let ingested = upload(query, body);
             assert_eq!(ingested.assumed.to_header(), header, "{query}");

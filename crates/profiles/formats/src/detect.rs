@@ -101,6 +101,12 @@ impl Format {
         WORDS.iter().find(|(known, _)| known.eq_ignore_ascii_case(word)).map(|(_, format)| *format)
     }
 
+    /// Returns the format that the ending of a file's name tells.
+    pub fn of_name(name: &str) -> Option<Format> {
+        let bare = name.strip_suffix(".gz").unwrap_or(name).to_ascii_lowercase();
+        ENDINGS.iter().find(|(ending, _)| bare.ends_with(ending)).map(|(_, format)| *format)
+    }
+
     /// Returns whether files of this format contain the types of their values. Otherwise the type must be part of the
     /// application name.
     pub fn says_its_types(self) -> bool {
@@ -149,10 +155,11 @@ pub fn detect(name: &str, bytes: &[u8]) -> Result<Format, Fault> {
     if perf_script::is_start(text) {
         return Ok(Format::PerfScript);
     }
-    let bare = name.strip_suffix(".gz").unwrap_or(name).to_ascii_lowercase();
-    if let Some((_, format)) = ENDINGS.iter().find(|(ending, _)| bare.ends_with(ending)) {
+    match Format::of_name(name) {
         // Both kinds of protobuf can end in `.pb`.
-        return Ok(if bare.ends_with(".pb") { of_protobuf(&head).unwrap_or(*format) } else { *format });
+        Some(Format::Pprof) => return Ok(of_protobuf(&head).unwrap_or(Format::Pprof)),
+        Some(format) => return Ok(format),
+        None => {}
     }
     match folded::shape(&head, is_cut) {
         Some(Shape::Counted) => return Ok(Format::Folded),
@@ -192,7 +199,7 @@ fn head(bytes: &[u8]) -> Bytes {
 /// Some files are compressed twice.
 fn inflated(bytes: &[u8]) -> Box<dyn Read + '_> {
     match (is_gzip(bytes), inflate::is_gzip_twice(bytes)) {
-        (false, _) => Box::new(bytes),
+        (false, _) => inflate::without_zstd(bytes).unwrap_or_else(|_| Box::new(bytes)),
         (true, false) => Box::new(MultiGzDecoder::new(bytes)),
         (true, true) => Box::new(MultiGzDecoder::new(MultiGzDecoder::new(bytes))),
     }

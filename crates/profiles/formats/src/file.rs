@@ -76,6 +76,7 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
         unit: Unit::Count,
         period_nanos: DEFAULT_PERIOD_NANOS,
         spy_name: "",
+        is_untyped: true,
         default_type: "cpu",
         counts_only: true,
         marks_assumed: false,

@@ -80,7 +80,7 @@ pub(crate) fn read(
     }
     let profile = flamestore_pprof::decode(pprof, upload.caps.max_profile_bytes).map_err(|fault| fault.at("pprof"))?;
     let spy = spy(upload.spy_name, configs.as_ref());
-    let name = profile_name(&profile, configs.as_ref(), spy);
+    let name = profile_name(&profile, configs.as_ref());
     let mut labels = upload.labels(&name);
     // Unlike in other formats, the whole name is the service. It is discarded if the labels contain another service.
     labels.extend(upload.derived(crate::ingest::SERVICE_NAME, &upload.name.app));
@@ -107,13 +107,13 @@ fn spy(name: &str, configs: Option<&TypeConfigs>) -> Spy {
 }
 
 /// Returns `__name__`, which depends on the display names of the sample types.
-fn profile_name(profile: &Profile, configs: Option<&TypeConfigs>, spy: Spy) -> String {
+fn profile_name(profile: &Profile, configs: Option<&TypeConfigs>) -> String {
     let shown: Vec<String> = profile
         .sample_types
         .iter()
         .map(|t| {
             let stored = profile.str(t.kind);
-            let repaired = if spy == Spy::Dotnet { stored.replace('-', "_") } else { stored.to_owned() };
+            let repaired = stored.replace('-', "_");
             match configs {
                 Some(configs) => configs
                     .get(stored)
@@ -186,7 +186,7 @@ mod tests {
             (&["goroutine_leak"], "goroutine_leak"),
             (&[], ""),
         ] {
-            assert_eq!(profile_name(&of_types(types), None, Spy::Other), name, "{types:?}");
+            assert_eq!(profile_name(&of_types(types), None), name, "{types:?}");
         }
     }
 
@@ -197,16 +197,15 @@ mod tests {
                 "delay": {"display-name": "block_duration"}, "goroutine": {"display-name": null}}"#,
         )
         .unwrap();
-        assert_eq!(profile_name(&of_types(&["contentions", "delay"]), Some(&configs), Spy::Other), "block");
-        assert_eq!(profile_name(&of_types(&["goroutine"]), Some(&configs), Spy::Other), "goroutine");
+        assert_eq!(profile_name(&of_types(&["contentions", "delay"]), Some(&configs)), "block");
+        assert_eq!(profile_name(&of_types(&["goroutine"]), Some(&configs)), "goroutine");
     }
 
     #[test]
     fn dotnet_names_are_repaired_before_validation() {
         let configs: TypeConfigs = serde_json::from_str(r#"{"inuse-space": {}}"#).unwrap();
-        let dotnet = spy("unknown", Some(&configs));
-        assert_eq!(dotnet, Spy::Dotnet);
-        assert_eq!(profile_name(&of_types(&["inuse-space"]), Some(&configs), dotnet), "memory");
+        assert_eq!(spy("unknown", Some(&configs)), Spy::Dotnet);
+        assert_eq!(profile_name(&of_types(&["inuse-space"]), Some(&configs)), "memory");
         assert_eq!(spy("gospy", Some(&configs)), Spy::Other);
     }
 }

@@ -1,6 +1,6 @@
 //! Inflates gzip and zstd up to a size limit.
 
-use std::io::Read;
+use std::io::{self, BufRead, Read};
 
 use bytes::Bytes;
 pub(crate) use flamestore_codec::gzip::is_gzip;
@@ -17,6 +17,10 @@ pub(crate) fn inflated(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, F
     gzip::inflate(bytes, cap, InflateOptions::default()).map(Bytes::from).map_err(|e| fault(e, cap, what, "gzip"))
 }
 
+pub(crate) fn is_zstd(bytes: &[u8]) -> bool {
+    bytes.starts_with(b"\x28\xb5\x2f\xfd")
+}
+
 /// Maximum window size of a zstd frame as a power of two. Level 19 uses this size.
 const MAX_ZSTD_WINDOW_LOG: u32 = 23;
 
@@ -28,13 +32,21 @@ pub(crate) fn declared_zstd_bytes(bytes: &[u8]) -> usize {
     declared.map_or(bytes.len().saturating_mul(USUAL_RATIO), |size| usize::try_from(size).unwrap_or(usize::MAX))
 }
 
+/// Returns the content of a file that may be compressed with zstd.
+pub fn without_zstd<'a>(mut file: impl BufRead + 'a) -> io::Result<Box<dyn Read + 'a>> {
+    Ok(if is_zstd(file.fill_buf()?) { Box::new(zstd_reader(file)?) } else { Box::new(file) })
+}
+
+fn zstd_reader(file: impl BufRead) -> io::Result<impl Read> {
+    let mut reader = zstd::stream::read::Decoder::with_buffer(file)?;
+    reader.window_log_max(MAX_ZSTD_WINDOW_LOG)?;
+    Ok(reader)
+}
+
 /// Inflates zstd frames. The errors are those of [`inflated`].
 pub(crate) fn unzstd(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, Fault> {
-    let opened = zstd::stream::read::Decoder::with_buffer(&bytes[..]).and_then(|mut reader| {
-        reader.window_log_max(MAX_ZSTD_WINDOW_LOG)?;
-        Ok(reader)
-    });
-    let reader = opened.map_err(|e| Fault::internal("the zstd decoder cannot be made").caused_by(e))?;
+    let reader =
+        zstd_reader(&bytes[..]).map_err(|e| Fault::internal("the zstd decoder cannot be made").caused_by(e))?;
     read_bounded(reader, bytes.len(), 0, cap).map(Bytes::from).map_err(|e| fault(e, cap, what, "zstd"))
 }
 

@@ -2,7 +2,8 @@
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
-use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL};
+use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL, USUAL_DURATION_MS};
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, Kind, Unit, parameter, time_text};
 
 use crate::app_name::AppName;
@@ -21,7 +22,7 @@ use crate::multipart;
 use crate::perf_script;
 use crate::speedscope;
 use crate::stacks::{PprofHead, Stacks};
-use crate::suffix::{self, TreeType};
+use crate::suffix::{self, Clock, TreeType};
 use crate::text;
 use crate::tree;
 use crate::trie;
@@ -33,6 +34,8 @@ pub const DEFAULT_PERIOD_NANOS: i64 = 10_000_000;
 /// The default of Python's `profiling.sampling`.
 const PYTHON_PERIOD_NANOS: i64 = 1_000_000;
 const NANOS_PER_SECOND: f64 = 1e9;
+/// No machine has so many cores.
+const MAX_CORES: i64 = 2_000;
 /// The label that distinguishes the event types of one recording.
 pub(crate) const PERF_EVENT: &str = "perf_event";
 
@@ -48,8 +51,10 @@ pub struct IngestParams {
     pub period_nanos: Option<i64>,
     /// Whether `sampleRate` is not a number from 0 up, so that the default is used.
     pub has_invalid_rate: bool,
-    /// `markAssumed=true`: the client does not know the rate, although it knows the start and the end.
+    /// `markAssumed=true`: the client may not know the rate and the clock, although it knows the start and the end.
     pub marks_assumed: bool,
+    /// `untyped=true`: the last part of the name is no type. It only keeps a dot in the service from looking like one.
+    pub is_untyped: bool,
     pub spy_name: String,
     pub format: String,
     /// The quantity that is counted, for names without a profile type.
@@ -82,6 +87,7 @@ impl IngestParams {
         let (mut name, mut from, mut until, mut rate, mut spy, mut format) = (None, None, None, None, None, None);
         let (mut units, mut misnamed) = (None, None);
         let mut mark = None;
+        let mut untyped = None;
         for (key, value) in pairs {
             let key = key.as_ref();
             let slot = match parameter::spelling(key).as_str() {
@@ -93,6 +99,7 @@ impl IngestParams {
                 "format" => &mut format,
                 "units" => &mut units,
                 "markassumed" => &mut mark,
+                "untyped" => &mut untyped,
                 word => {
                     if let Some((_, right)) = MISNAMED.iter().find(|(wrong, _)| *wrong == word) {
                         misnamed.get_or_insert_with(|| (key.to_owned(), *right));
@@ -110,6 +117,7 @@ impl IngestParams {
             period_nanos: rate.flatten().filter(|rate| *rate > 0.0).map(period_of),
             has_invalid_rate: rate == Some(None),
             marks_assumed: mark.is_some_and(|text: String| text == "true"),
+            is_untyped: untyped.is_some_and(|text: String| text == "true"),
             spy_name: spy.filter(|s: &String| !s.is_empty()).unwrap_or_else(|| "unknown".to_owned()),
             format: format.unwrap_or_default(),
             units: units.unwrap_or_default(),
@@ -154,6 +162,8 @@ pub(crate) struct Upload<'a> {
     /// The unit of the numbers in formats that have none.
     pub(crate) unit: Unit,
     pub(crate) spy_name: &'a str,
+    /// All of the application name is the service, even if it has dots.
+    pub(crate) is_untyped: bool,
     /// The type of stacks with numbers if the application name has none.
     pub(crate) default_type: &'static str,
     /// If true, sample counts are not converted to time, regardless of the name and the rate.
@@ -205,7 +215,7 @@ fn detected_format(request: &IngestRequest<'_>, body: &Bytes) -> Result<Format, 
 
 /// Returns the declared inflated size of an upload. It may be wrong, because the upload is not inflated.
 pub fn declared_bytes(request: &IngestRequest<'_>) -> usize {
-    if request.content_encoding.trim().eq_ignore_ascii_case("zstd") {
+    if inflate::is_zstd(&request.body) {
         inflate::declared_zstd_bytes(&request.body)
     } else if multipart::is_multipart(request.content_type)
         && let Ok(parts) = multipart::parts(request.content_type, &request.body)
@@ -231,7 +241,10 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
     if let Some((wrong, right)) = &params.misnamed {
         return Err(Fault::invalid(format!("{wrong}: /ingest has no parameter of this name: use {right}")));
     }
-    let name = AppName::parse(&params.name)?;
+    let mut name = AppName::parse(&params.name)?;
+    if params.is_untyped {
+        name.app.truncate(name.app.rfind('.').unwrap_or(name.app.len()));
+    }
     let from_nanos = time("from", &params.from, until_nanos)?;
     let upload = Upload {
         name,
@@ -241,6 +254,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         period_nanos: params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS),
         unit: Unit::parse(&params.units),
         spy_name: &params.spy_name,
+        is_untyped: params.is_untyped,
         default_type: suffix::of_units(&params.units),
         counts_only: false,
         marks_assumed: params.marks_assumed || params.from.is_empty() || params.until.is_empty(),
@@ -291,8 +305,9 @@ fn with_found_format(mut fault: Fault, read_as: Format, body: &Bytes) -> Fault {
 /// stored unchanged.
 fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault> {
     match request.content_encoding.trim().to_ascii_lowercase().as_str() {
-        "" | "identity" | "gzip" | "x-gzip" => Ok(request.body.clone()),
-        "zstd" => inflate::unzstd(&request.body, request.caps.max_inflated_bytes, "the body"),
+        "" | "identity" | "gzip" | "x-gzip" if !inflate::is_zstd(&request.body) => Ok(request.body.clone()),
+        // Datadog's profilers write their files in zstd.
+        "" | "identity" | "zstd" => inflate::unzstd(&request.body, request.caps.max_inflated_bytes, "the body"),
         encoding => Err(Fault::unprocessable(format!(
             "the Content-Encoding {encoding:?} is not known here: send the body as gzip, zstd or plain"
         ))),
@@ -342,20 +357,7 @@ impl Upload<'_> {
             Format::Lines => self.push_stacks(out, |s, _| folded::lines(&body, s)),
             Format::Speedscope => speedscope::read(self, &body, out),
             Format::PerfScript => perf_script::read(self, &body, out),
-            Format::CpuProfile => {
-                let named = self.named_type().filter(|named| named.sample_unit == "nanoseconds");
-                let service = if named.is_some() { self.service() } else { &self.name.app };
-                let tree_type = named.unwrap_or(suffix::cpu(self.period_nanos));
-                let options = v8::CpuOptions {
-                    period_nanos: self.requested_period_nanos,
-                    keeps_idle: self.counts_only || tree_type.sample_type != "cpu",
-                };
-                let v8::CpuStacks { stacks, lasted, assumed } =
-                    v8::read_cpu(&body, options, &self.caps, &mut out.notes)?;
-                let mut labels = self.labels_with_service(tree_type.name, service);
-                self.assume(assumed, &mut labels, out);
-                self.push_tree(&stacks, tree_type, labels, lasted, out)
-            }
+            Format::CpuProfile => self.read_cpuprofile(&body, out),
             Format::HeapProfile => {
                 let in_use = suffix::plain("memory", "inuse_space", "bytes");
                 let labels = self.labels_with_service(in_use.name, &self.name.app);
@@ -373,23 +375,49 @@ impl Upload<'_> {
         }
     }
 
+    fn read_cpuprofile(&self, body: &[u8], out: &mut Ingested) -> Result<(), Fault> {
+        let named = self.named_type().filter(|named| named.sample_unit == "nanoseconds");
+        let service = if named.is_some() { self.service() } else { &self.name.app };
+        let options = v8::CpuOptions {
+            period_nanos: self.requested_period_nanos,
+            keeps_idle: self.counts_only || named.is_some_and(|named| !named.is_cpu_time()),
+        };
+        let v8::CpuStacks { stacks, lasted, assumed, clock } = v8::read_cpu(body, options, &self.caps, &mut out.notes)?;
+        let tree_type = named.unwrap_or(clock.tree_type(self.period_nanos));
+        let mut labels = self.labels_with_service(tree_type.name, service);
+        self.assume(Assumed { clock: named.is_none() && clock == Clock::Unknown, ..assumed }, &mut labels, out);
+        self.push_tree(&stacks, tree_type, labels, lasted, out)
+    }
+
     /// Returns the service and the profile type from the application name.
     pub(crate) fn service_and_type(&self) -> Result<(&str, TreeType), Fault> {
-        match self.counts_only {
-            true => Ok((self.name.app.as_str(), suffix::plain("samples", "samples", "count"))),
-            false => suffix::split(&self.name.app, self.default_type, self.period_nanos)
-                .map(|(service, tree_type)| (service, tree_type.in_unit(self.unit))),
+        let app = self.name.app.as_str();
+        if self.counts_only {
+            return Ok((app, suffix::plain("samples", "samples", "count")));
         }
+        let (service, suffix) = self.split_name().unwrap_or((app, self.default_type));
+        let tree_type = suffix::tree_type(suffix, self.period_nanos).ok_or_else(|| suffix::unknown(app, suffix))?;
+        Ok((service, tree_type.in_unit(self.unit)))
+    }
+
+    /// Returns the parts of the application name before and after its last dot.
+    fn split_name(&self) -> Option<(&str, &str)> {
+        self.name.app.rsplit_once('.').filter(|_| !self.is_untyped)
     }
 
     /// Returns the type in the application name, if it has one.
     pub(crate) fn named_type(&self) -> Option<TreeType> {
-        suffix::named(&self.name.app, self.period_nanos).map(|(_, tree_type)| tree_type)
+        suffix::tree_type(self.split_name()?.1, self.period_nanos)
     }
 
     /// Returns the application name without its type, if it has one.
     pub(crate) fn service(&self) -> &str {
-        suffix::named(&self.name.app, self.period_nanos).map_or(&self.name.app, |(service, _)| service)
+        self.named_type().and(self.split_name()).map_or(&self.name.app, |(service, _)| service)
+    }
+
+    /// Returns whether a type is CPU time only because the request names none.
+    pub(crate) fn assumes_clock(&self, tree_type: TreeType) -> bool {
+        tree_type.is_cpu_time() && self.named_type() != Some(suffix::cpu(self.period_nanos))
     }
 
     /// Returns the duration to store, or 0 if neither the file nor the request has one.
@@ -439,13 +467,33 @@ impl Upload<'_> {
         let (service, tree_type) = self.service_and_type()?;
         let mut stacks = Stacks::new(&self.caps, tree_type.factor());
         read(&mut stacks, &mut out.notes)?;
+        if tree_type.is_cpu_time() {
+            out.notes.add_idle(stacks.remove_idle_task());
+            self.check_cores(stacks.total())?;
+        }
         let mut labels = self.labels_with_service(tree_type.name, service);
-        let assumed = self.assumed_for_counts(tree_type);
+        let assumed = Assumed { clock: self.assumes_clock(tree_type), ..self.assumed_for_counts(tree_type) };
         out.assumed.include(assumed);
         // Queries guess a missing duration.
         let duration = self.duration_nanos == 0 && self.name.label(INTERVAL_LABEL).is_none();
         self.add_label(Assumed { duration, ..assumed }, &mut labels);
         self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
+    }
+
+    /// Refuses counts of samples that no machine can have taken in the time of the upload.
+    fn check_cores(&self, cpu_nanos: i64) -> Result<(), Fault> {
+        let duration_nanos =
+            if self.duration_nanos > 0 { self.duration_nanos } else { USUAL_DURATION_MS * MILLISECOND_NANOS };
+        let cores = cpu_nanos / duration_nanos;
+        if cores <= MAX_CORES || matches!(self.unit, Unit::Time(_)) {
+            return Ok(());
+        }
+        Err(Fault::unprocessable(format!(
+            "the numbers are too large for samples: they would need {cores} cores for {} s. If they are times, name their \
+             unit, as in units=nanoseconds (flamectl: --units nanoseconds). If they are cycles of perf, send what \
+             `perf script` prints. If they are samples, send the right sampleRate, from and until",
+            duration_nanos as f64 / NANOS_PER_SECOND
+        )))
     }
 
     /// Returns what is assumed if numbers without a unit are stored as this type.
@@ -464,10 +512,8 @@ impl Upload<'_> {
     }
 
     fn add_label(&self, assumed: Assumed, labels: &mut Vec<(String, String)>) {
-        if self.marks_assumed
-            && let Some(value) = assumed.label()
-        {
-            labels.push((ASSUMED_LABEL.to_owned(), value.to_owned()));
+        if self.marks_assumed && assumed != Assumed::default() {
+            labels.push((ASSUMED_LABEL.to_owned(), assumed.label()));
         }
     }
 
@@ -510,6 +556,13 @@ mod tests {
 
     fn labels(profile: &RawProfile) -> String {
         profile.labels.iter().map(|(k, v)| format!("{k}={v}")).collect::<Vec<_>>().join(",")
+    }
+
+    #[test]
+    fn counts_that_would_need_thousands_of_cores_are_refused() {
+        let fault = ingest_text("shop", "folded", "shop;main;price 400400400\n").unwrap_err();
+        assert!(fault.message.contains("--units nanoseconds"), "{fault}");
+        assert!(ingest_text("shop.alloc_space", "folded", "shop;main;price 400400400\n").is_ok());
     }
 
     #[test]

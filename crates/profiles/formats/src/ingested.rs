@@ -103,6 +103,10 @@ impl Notes {
         self.bytes_of_parts_ignored += body.len() as u64;
     }
 
+    pub(crate) fn add_idle(&mut self, nanos: i64) {
+        self.idle_millis = self.idle_millis.saturating_add(nanos.unsigned_abs().div_ceil(1_000_000));
+    }
+
     /// Returns the number of samples, events and lines that were lost. A chunk or a form part counts once.
     pub fn lost_items(&self) -> u64 {
         let samples = self.samples_dropped.saturating_add(self.samples_lost).saturating_add(self.samples_cut);

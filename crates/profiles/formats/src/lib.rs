@@ -43,6 +43,7 @@ pub use arrival::{Arrival, TimeRepair};
 pub use assumed::Assumed;
 pub use caps::DecodeLimits;
 pub use detect::Format;
+pub use inflate::without_zstd;
 pub use ingest::{IngestParams, IngestRequest};
 pub use ingested::{Identity, Ingested, Notes, RawProfile};
 pub use jfr::threads::{OTHER_POOLS, pool_of};

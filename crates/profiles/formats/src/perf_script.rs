@@ -71,12 +71,15 @@ pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Resu
         move |period| weight.map_or(1, |weight| weight.of_sample(period))
     })?;
     let is_alone = events.len() == 1 && !upload.counts_only;
-    for event in events {
+    for mut event in events {
         let tree_type: TreeType = match weight(&event.name).map(|weight| weight.quantity) {
             Some(Quantity::Events) => suffix::plain("perf", "events", "count"),
             Some(Quantity::OffCpuTime) => suffix::plain("off_cpu", "off_cpu", "nanoseconds"),
             Some(Quantity::CpuTime) | None => named,
         };
+        if tree_type.is_cpu_time() {
+            out.notes.add_idle(event.stacks.remove_idle_task());
+        }
         let mut labels = upload.labels_with_service(tree_type.name, service);
         if !is_alone || tree_type != named {
             labels.push((PERF_EVENT.to_owned(), sampling.name(&event.name).to_owned()));

@@ -17,10 +17,13 @@ use crate::ingest::{Lasted, Upload};
 use crate::ingested::{Ingested, Notes};
 use crate::speedscope::file::{EventKind, File, Frame, Profile};
 use crate::stacks::{NodeId, StackFrame, Stacks, is_over_limit};
-use crate::suffix::{self, TreeType};
+use crate::suffix::{self, Clock, TreeType};
 
 /// The required part of the URL in `$schema`. Some programs write different prefixes and suffixes.
 const SCHEMA: &str = "speedscope.app/file-format-schema.json";
+/// These sample the wall clock by default. A weight of rbspy is the time since the sample before, so it includes waiting even
+/// with `--on-cpu`.
+const WALL_EXPORTERS: [&str; 4] = ["Excimer", "Microsoft.Diagnostics.Tracing", "pyinstrument", "rbspy"];
 
 /// Reads a file. Its profiles are threads, so those of one type are stored as one profile, which counts as one instance.
 /// If that would exceed the limits of a profile, each thread is stored alone.
@@ -61,10 +64,7 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
     let mut out = Ingested::default();
     let mut merged: BTreeMap<Key<'_>, (&str, TreeType, Stacks)> = BTreeMap::new();
     let exporter = file.exporter.as_deref().unwrap_or_default();
-    // dotnet-trace samples all threads, also those that wait in native code. A weight of rbspy is the time since the sample
-    // before, so it includes waiting even with `--on-cpu`.
-    let is_wall = ["pyinstrument", "rbspy"].iter().any(|name| exporter.starts_with(name))
-        || file.shared.frames.iter().any(|f| f.name == "UNMANAGED_CODE_TIME");
+    let clock = clock_of(exporter, &file.shared.frames);
     // Beside bytes, as in the files of memray, counts are allocations.
     let has_bytes = file.profiles.iter().any(|profile| matches!(Unit::parse(&profile.unit), Ok(Unit::Bytes(_))));
     let mut unfolded = 0usize;
@@ -80,12 +80,12 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
         if unit == Unit::None && has_bytes {
             unit = Unit::Objects;
         }
-        let (service, mut tree_type) = service_and_type(upload, unit, is_wall)?;
+        let (service, mut tree_type) = service_and_type(upload, unit, clock)?;
         // The converter of Austin writes both clocks into one file.
         match profile.name.as_deref().and_then(|name| name.split_once(" time profile for ")) {
             Some(("Wall", _)) if matches!(unit, Unit::Time(_)) => tree_type = suffix::wall(upload.period_nanos),
             Some(("CPU", _)) if matches!(unit, Unit::Time(_)) => tree_type = suffix::cpu(upload.period_nanos),
-            _ => {}
+            _ => assumed.clock |= upload.assumes_clock(tree_type),
         }
         if let Unit::Time(nanos) = unit {
             longest_nanos = longest_nanos.max((length(profile) * nanos).round() as i64);
@@ -116,10 +116,17 @@ fn convert(upload: &Upload<'_>, file: &File<'_>, order: &[usize], threads: Threa
     }
     for (service, tree_type, stacks) in merged.into_values() {
         let mut labels = upload.labels_with_service(tree_type.name, service);
-        upload.assume(assumed, &mut labels, &mut out);
+        upload.assume(Assumed { clock: assumed.clock && tree_type.is_cpu_time(), ..assumed }, &mut labels, &mut out);
         upload.push_tree(&stacks, tree_type, labels, Lasted::AtLeast(longest_nanos), &mut out)?;
     }
     Ok(out)
+}
+
+/// dotnet-trace samples all threads, also those that wait in native code.
+fn clock_of(exporter: &str, frames: &[Frame<'_>]) -> Clock {
+    let is_wall = WALL_EXPORTERS.iter().any(|name| exporter.starts_with(name))
+        || frames.iter().any(|frame| frame.name == "UNMANAGED_CODE_TIME");
+    if is_wall { Clock::Wall } else { Clock::Unknown }
 }
 
 /// Returns the time that a profile covers, in its unit. `endValue` of sampled profiles is not reliable: rbspy writes the
@@ -188,11 +195,10 @@ impl Unit {
 }
 
 /// Returns the service and the profile type. The type is the suffix of the application name if it fits the unit.
-/// Otherwise it follows from the unit, and from `is_wall` for times. The service is the name without its type suffix.
-fn service_and_type<'u>(upload: &'u Upload<'_>, unit: Unit, is_wall: bool) -> Result<(&'u str, TreeType), Fault> {
+/// Otherwise it follows from the unit, and from the clock for times. The service is the name without its type suffix.
+fn service_and_type<'u>(upload: &'u Upload<'_>, unit: Unit, clock: Clock) -> Result<(&'u str, TreeType), Fault> {
     let own = match unit {
-        Unit::Time(_) if is_wall => suffix::wall(upload.period_nanos),
-        Unit::Time(_) => suffix::cpu(upload.period_nanos),
+        Unit::Time(_) => clock.tree_type(upload.period_nanos),
         Unit::Bytes(_) => suffix::plain("memory", "samples", "bytes"),
         Unit::Objects => suffix::plain("memory", "samples", "count"),
         Unit::None => return upload.service_and_type().map_err(|fault| fault.as_kind(Kind::Unprocessable)),

@@ -3,6 +3,7 @@
 //! This code is performance-critical: [`Stacks::child`] is called for each frame of a folded line. `benches/formats.rs`
 //! measures it.
 
+mod idle;
 mod pprof;
 
 use std::hash::BuildHasher;
@@ -12,6 +13,7 @@ use hashbrown::HashMap;
 use hashbrown::hash_table::{Entry, HashTable};
 
 use crate::caps::{DecodeLimits, or_unlimited};
+pub(crate) use crate::stacks::idle::is_idle_task;
 pub(crate) use crate::stacks::pprof::{PprofHead, is_over_limit};
 
 /// Approximate memory of a path without its text.
@@ -252,6 +254,10 @@ impl Stacks {
         if let Some(node) = self.nodes.get_mut(node.0 as usize) {
             node.value = node.value.saturating_add(value);
         }
+    }
+
+    pub(crate) fn total(&self) -> i64 {
+        self.valued().fold(0, |total, (_, value)| total.saturating_add(value))
     }
 
     fn node(&self, id: u32) -> Node {

@@ -1,6 +1,7 @@
 //! The type suffix of an application name. For example, `svc.alloc_space` means the allocated bytes of the service
 //! `svc`.
 
+use flamestore_model::short_types::usual_parts;
 use flamestore_model::{Fault, FaultId, Unit};
 
 /// The profile type of an upload that only contains stacks with numbers.
@@ -20,6 +21,10 @@ impl TreeType {
     /// Returns the factor for sample counts. Counts of samples with a fixed rate become time.
     pub(crate) fn factor(&self) -> i64 {
         self.period.max(1)
+    }
+
+    pub(crate) fn is_cpu_time(&self) -> bool {
+        self.sample_type == "cpu"
     }
 
     /// Returns the type for numbers in a unit. If they are times or sizes like its values, they are no sample counts.
@@ -44,28 +49,29 @@ pub(crate) fn of_units(units: &str) -> &'static str {
     }
 }
 
-/// Splits an application name into service and type. Without a dot, the whole name is the service, and its type is
-/// `default`. `period_nanos` is the time of a sample.
-///
-/// Errors: `Invalid` for an unknown suffix, because guessing could store values with a wrong unit.
-pub(crate) fn split<'a>(app: &'a str, default: &'a str, period_nanos: i64) -> Result<(&'a str, TreeType), Fault> {
-    let (service, suffix) = app.rsplit_once('.').unwrap_or((app, default));
-    match tree_type(suffix, period_nanos) {
-        Some(tree_type) => Ok((service, tree_type)),
-        None => Err(Fault::of(
-            FaultId::UploadNameIllegal,
-            format!(
-                "name: unknown profile type {suffix:?}: the part behind the last dot of {app:?} says what is counted; \
-             end it with .cpu, .wall, .alloc_space, .inuse_objects or another known type"
-            ),
-        )),
-    }
+/// Returns the error for an unknown suffix. A guess could store values with a wrong unit.
+pub(crate) fn unknown(app: &str, suffix: &str) -> Fault {
+    Fault::of(
+        FaultId::UploadNameIllegal,
+        format!(
+            "name: unknown profile type {suffix:?}: the part behind the last dot of {app:?} says what is counted; \
+             end it with .cpu, .wall, .alloc_space, .inuse_objects or another short type"
+        ),
+    )
 }
 
-/// Returns service and type, or `None` if the name has no type suffix.
-pub(crate) fn named(app: &str, period_nanos: i64) -> Option<(&str, TreeType)> {
-    let (service, suffix) = app.rsplit_once('.')?;
-    tree_type(suffix, period_nanos).map(|tree_type| (service, tree_type))
+/// The clock by which a profiler has sampled, as far as its file tells.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Clock {
+    Cpu,
+    Wall,
+    Unknown,
+}
+
+impl Clock {
+    pub(crate) fn tree_type(self, period_nanos: i64) -> TreeType {
+        if self == Clock::Wall { wall(period_nanos) } else { cpu(period_nanos) }
+    }
 }
 
 /// CPU time.
@@ -78,29 +84,20 @@ pub(crate) fn wall(period_nanos: i64) -> TreeType {
     timed("wall", "wall", period_nanos)
 }
 
-/// Returns the type for a suffix.
+/// Returns the type for a suffix, which is a short type or a unit.
 pub(crate) fn tree_type(suffix: &str, period_nanos: i64) -> Option<TreeType> {
-    Some(match suffix {
-        "cpu" | "itimer" => cpu(period_nanos),
-        "wall" | "seconds" | "milliseconds" | "microseconds" | "nanoseconds" => wall(period_nanos),
-        "inuse_objects" => plain("memory", "inuse_objects", "count"),
-        "alloc_objects" => plain("memory", "alloc_objects", "count"),
-        "inuse_space" => plain("memory", "inuse_space", "bytes"),
-        "alloc_space" => plain("memory", "alloc_space", "bytes"),
-        "alloc_in_new_tlab_objects" => plain("memory", "alloc_in_new_tlab_objects", "count"),
-        "alloc_in_new_tlab_bytes" => plain("memory", "alloc_in_new_tlab_bytes", "bytes"),
-        "alloc_outside_tlab_objects" => plain("memory", "alloc_outside_tlab_objects", "count"),
-        "alloc_outside_tlab_bytes" => plain("memory", "alloc_outside_tlab_bytes", "bytes"),
-        "live" => plain("memory", "live", "count"),
-        "bytes" => plain("memory", "samples", "bytes"),
-        "objects" => plain("memory", "samples", "count"),
-        "goroutines" => plain("goroutine", "goroutines", "count"),
-        "mutex_count" => plain("mutex", "contentions", "count"),
-        "mutex_duration" => plain("mutex", "delay", "nanoseconds"),
-        "block_count" | "lock_count" => plain("block", "contentions", "count"),
-        "block_duration" | "lock_duration" => plain("block", "delay", "nanoseconds"),
-        "exceptions" => plain("exceptions", "samples", "count"),
-        _ => return None,
+    let parts = match suffix {
+        "seconds" | "milliseconds" | "microseconds" | "nanoseconds" => usual_parts("wall")?,
+        "bytes" => ["memory", "samples", "bytes"],
+        "objects" => ["memory", "samples", "count"],
+        word => usual_parts(word)?,
+    };
+    Some(match parts {
+        [name, sample_type @ ("cpu" | "wall"), _] => timed(name, sample_type, period_nanos),
+        [name @ "off_cpu", sample_type, unit] => TreeType { period: period_nanos, ..plain(name, sample_type, unit) },
+        // Pyroscope swaps these two for text.
+        ["goroutines", "goroutine", unit] => plain("goroutine", "goroutines", unit),
+        [name, sample_type, unit] => plain(name, sample_type, unit),
     })
 }
 
@@ -121,9 +118,11 @@ pub(crate) fn plain(name: &'static str, sample_type: &'static str, sample_unit: 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::testing::ingest_text;
 
     fn id(app: &str, period: i64) -> (String, i64) {
-        let (service, t) = split(app, "cpu", period).unwrap();
+        let (service, suffix) = app.rsplit_once('.').unwrap_or((app, "cpu"));
+        let t = tree_type(suffix, period).unwrap();
         let (period_type, period_unit) = t.period_type;
         (format!("{service} {}:{}:{}:{period_type}:{period_unit}", t.name, t.sample_type, t.sample_unit), t.factor())
     }
@@ -138,6 +137,9 @@ mod tests {
             ("svc.alloc_space", 100, "svc memory:alloc_space:bytes::", 1),
             ("svc.goroutines", 100, "svc goroutine:goroutines:count::", 1),
             ("svc.lock_duration", 100, "svc block:delay:nanoseconds::", 1),
+            ("svc.off_cpu", 100, "svc off_cpu:off_cpu:nanoseconds::", 100),
+            ("svc.mutex", 100, "svc mutex:delay:nanoseconds::", 1),
+            ("svc.malloc_bytes", 100, "svc memory:malloc_bytes:bytes::", 1),
             ("svc.bytes", 100, "svc memory:samples:bytes::", 1),
             ("svc.cpu", 0, "svc process_cpu:cpu:nanoseconds:cpu:nanoseconds", 1),
         ] {
@@ -147,7 +149,7 @@ mod tests {
 
     #[test]
     fn without_a_suffix_the_units_are_the_type() {
-        let sample_type = |app, units| split(app, of_units(units), 1).map(|(_, t)| (t.name, t.sample_unit)).unwrap();
+        let sample_type = |units| tree_type(of_units(units), 1).map(|t| (t.name, t.sample_unit)).unwrap();
         for (units, expected) in [
             ("", ("process_cpu", "nanoseconds")),
             ("samples", ("process_cpu", "nanoseconds")),
@@ -155,14 +157,13 @@ mod tests {
             ("objects", ("memory", "count")),
             ("lock_nanoseconds", ("mutex", "nanoseconds")),
         ] {
-            assert_eq!(sample_type("svc", units), expected, "{units}");
+            assert_eq!(sample_type(units), expected, "{units}");
         }
-        assert_eq!(sample_type("svc.alloc_space", "objects"), ("memory", "bytes"));
     }
 
     #[test]
     fn the_error_for_an_unknown_suffix_names_it() {
-        let fault = split("my.app", "cpu", 1).unwrap_err();
+        let fault = ingest_text("my.app", "folded", "a 1").unwrap_err();
         assert_eq!(fault.kind, flamestore_model::Kind::Invalid);
         assert!(fault.message.contains("\"app\""), "{fault}");
     }

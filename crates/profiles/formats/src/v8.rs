@@ -19,6 +19,7 @@ use crate::ingest::Lasted;
 use crate::ingested::Notes;
 use crate::number::{Index, Number, Text, or_missing};
 use crate::stacks::{NodeId, StackFrame, Stacks};
+use crate::suffix::Clock;
 use crate::v8::nested::NestedNode;
 
 const NANOS_PER_MICRO: f64 = 1e3;
@@ -39,6 +40,10 @@ const ROOT: &str = "(root)";
 /// Maximum stack depth. V8 records at most 255 frames.
 const MAX_DEPTH: usize = 1024;
 const ANONYMOUS: &str = "(anonymous)";
+/// Parts of the addresses of scripts.
+const SCRIPTS: [&str; 5] = [".js", ".mjs", ".cjs", ".ts", "node:"];
+/// The file that Vernier, a profiler of wall time for Ruby, gives to methods in C.
+const VERNIER_NATIVE_FILE: &str = "<cfunc>";
 
 #[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -168,6 +173,19 @@ impl<'a> CpuProfile<'a> {
         samples
     }
 
+    /// Other profilers write this format too. The stacks of JavaScript end while it waits.
+    fn clock(&self) -> Clock {
+        let frames = || self.nodes.iter().map(|node| &node.call_frame);
+        let is_script = |url: &str| SCRIPTS.iter().any(|part| url.contains(part));
+        if frames().any(|frame| frame.url.0 == VERNIER_NATIVE_FILE || frame.url.0.ends_with(".rb")) {
+            Clock::Wall
+        } else if frames().any(|frame| [IDLE, PROGRAM].contains(&frame.name()) || is_script(&frame.url.0)) {
+            Clock::Cpu
+        } else {
+            Clock::Unknown
+        }
+    }
+
     /// Returns the usual microseconds between samples, if the profiler takes none outside of JavaScript, as in Bun.
     fn period_if_it_rests(&self, samples: &[(Index, f64)]) -> Option<f64> {
         let samples_always = self.nodes.iter().any(|node| [IDLE, PROGRAM].contains(&node.call_frame.name()));
@@ -274,6 +292,7 @@ pub(crate) struct CpuStacks {
     pub(crate) stacks: Stacks,
     pub(crate) lasted: Lasted,
     pub(crate) assumed: Assumed,
+    pub(crate) clock: Clock,
 }
 
 /// Reads a CPU profile. Values are in nanoseconds. A sample lasts until the next one, and the last one until the end of
@@ -295,6 +314,8 @@ pub(crate) fn read_cpu(
     }
     let at: ById = profile.nodes.iter().enumerate().map(|(at, node)| (node.id, at)).collect();
     let callers = nested_callers.unwrap_or_else(|| profile.callers(&at));
+    let clock = profile.clock();
+    let options = CpuOptions { keeps_idle: options.keeps_idle || clock == Clock::Wall, ..options };
     let (values, lasted, assumed) = profile.values(&at, options, notes);
     let mut stacks = Stacks::new(caps, 1);
     let mut frames = Vec::new();
@@ -315,7 +336,7 @@ pub(crate) fn read_cpu(
             frames.pop_if(|root| root.name == ROOT.as_bytes());
         }
         if matches!(frames[..], [only] if only.name == IDLE.as_bytes()) && !options.keeps_idle {
-            notes.idle_millis = notes.idle_millis.saturating_add((value as f64 / NANOS_PER_MILLI).ceil() as u64);
+            notes.add_idle(value);
             continue;
         }
         let node = if frames.is_empty() {
@@ -325,7 +346,7 @@ pub(crate) fn read_cpu(
         };
         stacks.add(node, value);
     }
-    Ok(CpuStacks { stacks, lasted, assumed })
+    Ok(CpuStacks { stacks, lasted, assumed, clock })
 }
 
 #[derive(Deserialize)]

@@ -1,7 +1,6 @@
 //! Reads what a private server must know of a file before it is pushed: its duration and its binaries.
 
 use std::collections::BTreeSet;
-use std::fs::File;
 use std::io::Read;
 use std::time::Duration;
 
@@ -15,14 +14,12 @@ use indicatif::ProgressBar;
 use super::convert::Converted;
 use super::detect::Choice;
 use super::send::Sender;
-use super::{MAX_FILE_BYTES, Push, START_BYTES, push_one, request};
+use super::{MAX_FILE_BYTES, Push, START_BYTES, open, push_one, request};
 use crate::client::Client;
 use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
 use crate::failure::Failure;
 use crate::times;
 
-/// Five million samples in one stack are rather a time, as `flamectl query -o collapsed` writes it.
-const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
 const HEADING: &str = "Options for files";
 
 /// The facts that a file may lack.
@@ -62,7 +59,7 @@ impl LocalFile {
         options: &FileOptions,
     ) -> Result<LocalFile, Failure> {
         let unreadable = |error| Failure::file(name, &error);
-        let mut input = File::open(&path).map_err(unreadable)?;
+        let mut input = open(&path).map_err(unreadable)?;
         let mut bytes = Vec::new();
         input.by_ref().take(START_BYTES).read_to_end(&mut bytes).map_err(unreadable)?;
         let format = options.format.format(name, &bytes).map_err(|failure| failure.at(name))?;
@@ -103,10 +100,6 @@ impl LocalFile {
         };
         let converted = converted.map_err(|failure| failure.at(name))?;
         for profile in converted.profiles.values() {
-            if converted.assumed.rate_hz.is_some() && profile.values.iter().any(|nanos| *nanos > MAX_STACK_NANOS) {
-                let advice = "name their unit, as in --units nanoseconds, or give --sample-rate";
-                return Err(Failure::usage(format!("{name}: its numbers are too large for samples: {advice}")));
-            }
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));

@@ -102,8 +102,11 @@ pub(crate) fn build(
             query.append_pair(key, value);
         }
     }
-    if rate.is_none() && from_nanos.is_some() && until_nanos.is_some() {
+    if from_nanos.is_some() && until_nanos.is_some() {
         query.append_pair("markAssumed", "true");
+    }
+    if needs_suffix(args, format) {
+        query.append_pair("untyped", "true");
     }
     let path = format!("/ingest?{}", query.finish());
     let changes = match format {
@@ -139,6 +142,12 @@ fn locks(args: &Push, file: &str) -> Option<&'static str> {
     ["block", "mutex"].into_iter().find(|kind| said.starts_with(kind) || said.contains(&format!(".{kind}")))
 }
 
+/// Returns whether the server would take the part after a dot of the service for the profile type.
+fn needs_suffix(args: &Push, format: Format) -> bool {
+    let has_dot = args.service.as_ref().is_some_and(|service| service.contains('.'));
+    has_dot && args.name.is_none() && args.profile_type.is_none() && !format.says_its_types()
+}
+
 /// Returns the name parameter, `service.type{label=value}`.
 fn name(args: &Push, format: Format) -> Result<String, Failure> {
     let is_named_by_type = !format.says_its_types();
@@ -157,8 +166,7 @@ fn name(args: &Push, format: Format) -> Result<String, Failure> {
                 return Err(Failure::usage(format!("a {} file contains its profile type: omit --type", format.word())));
             }
             (Some(profile_type), true) => format!("{service}.{profile_type}"),
-            // The part after a dot would be interpreted as the profile type.
-            (None, true) if service.contains('.') => format!("{service}.cpu"),
+            (None, _) if needs_suffix(args, format) => format!("{service}.cpu"),
             (None, _) => service.clone(),
         },
         (None, None) => return Err(Failure::usage("the service is missing: use --service")),

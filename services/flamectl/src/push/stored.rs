@@ -25,7 +25,7 @@ impl Stored {
             "format": self.format.word(),
             "bytes": self.file_bytes,
             "totals": self.totals(),
-            "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration},
+            "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration, "clock": self.kept.assumed.clock},
             "leftOut": self.kept.left_out,
         })
     }
@@ -53,6 +53,9 @@ impl fmt::Display for Stored {
         }
         if self.kept.assumed.duration {
             f.write_str(", in the assumed duration of its busiest thread (give --from and --until)")?;
+        }
+        if self.kept.assumed.clock {
+            f.write_str("; the file does not tell CPU time from wall time (give --type cpu or --type wall)")?;
         }
         if !self.kept.left_out.is_empty() {
             write!(f, "; left out: {}", self.kept.left_out)?;

@@ -14,13 +14,31 @@ const FIREFOX: &str = "a profile of samply or the Firefox Profiler; record with 
                        `perf script` prints";
 const SCALENE: &str = "a report of Scalene; record with `py-spy record -f speedscope`";
 const CPROFILE: &str = "a file of Python's cProfile, which has no stacks; estimate them with \
-                        `python -m flameprof --format=log`, and push its output with `--units microseconds`";
-const NETTRACE: &str = "a .nettrace file; record in the speedscope format instead, or with Pyroscope's SDK for .NET";
+                        `python -m flameprof --format=log`, and push its output with `--type wall --units microseconds`";
+const NETTRACE: &str = "a .nettrace file; convert it with `dotnet-trace convert --format speedscope`, or record the program \
+                        with `flamectl record`";
 const GPROF: &str = "a file of gprof, which has no stacks; convert its flat profile with `gprof -bp` and awk \
                      (docs/reference/formats.md#gprof-and-massif), or record with `perf record -g`";
 const MASSIF: &str = "a massif file; convert its peak with awk (docs/reference/formats.md#gprof-and-massif), or record \
                       a heap profile with jemalloc";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile with `node --cpu-prof`";
+const PYTORCH: &str = "a trace of torch.profiler; profile with `with_stack=True, experimental_config=torch.profiler.\
+                       _ExperimentalConfig(verbose=True)`, and push the file of `export_stacks` with \
+                       `--type wall --units microseconds`";
+const STACKPROF: &str = "a file of stackprof; record with `raw: true`, and push what `stackprof --stackcollapse` prints with \
+                         `--sample-rate 1000`, and with `--type wall` unless the mode is :cpu";
+const VERNIER: &str = "a profile of Vernier for the Firefox Profiler; record with `vernier run --format cpuprofile`";
+const XDEBUG: &str = "a file of Xdebug; record with Excimer in the speedscope format, or convert a trace of \
+                      `xdebug.trace_format=1` with stackcollapse-xdebug.php of FlameGraph, and push its output with \
+                      `--type wall --units microseconds`";
+const PYINSTRUMENT: &str = "a session of pyinstrument; save it with `-r speedscope`";
+const DTRACE: &str =
+    "the output of DTrace; convert it with stackcollapse.pl of FlameGraph, and give the rate of the probe";
+const BPFTRACE: &str = "the output of bpftrace; convert it with stackcollapse-bpftrace.pl of FlameGraph, and give the rate \
+                        of the probe";
+const SAMPLE: &str = "a report of macOS's `sample`; convert it with stackcollapse-sample.awk of FlameGraph, and push its \
+                      output with `--type wall --units milliseconds`";
+const INSTRUMENTS: &str = "a call tree of Instruments; convert it with awk (docs/reference/formats.md#instruments)";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
 const BEGINNINGS: &[(&[u8], &str)] = &[
@@ -34,8 +52,13 @@ const BEGINNINGS: &[(&[u8], &str)] = &[
     // The 64-bit numbers 0, 3 and 0.
     (
         b"\0\0\0\0\0\0\0\0\x03\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0",
-        "a CPU profile of gperftools; record with `perf record -g`, and send what `perf script` prints",
+        "a CPU profile of gperftools; convert it with `go tool pprof -proto PROGRAM FILE`",
     ),
+    (b"Analysis of sampling ", SAMPLE),
+    (b"Sampling process ", SAMPLE),
+    (b"Weight\tSelf Weight\t", INSTRUMENTS),
+    (b"Running Time\tSelf", INSTRUMENTS),
+    (b"dtrace: ", DTRACE),
     (b"# callgrind format", CALLGRIND),
     (b"goroutine profile: total", GO_TEXT),
     (b"threadcreate profile: total", GO_TEXT),
@@ -53,7 +76,6 @@ const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"Rar!", "a RAR archive; send the files in it"),
     (b"BZh", "a bzip2 file; send it unpacked or gzipped"),
     (b"\xfd7zXZ", "an xz file; send it unpacked or gzipped"),
-    (b"\x28\xb5\x2f\xfd", "a zstd file; send it unpacked or gzipped"),
     (b"\x89PNG", PICTURE),
     (b"\xff\xd8\xff", PICTURE),
     (b"GIF8", PICTURE),
@@ -66,14 +88,16 @@ const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"PAR1", "a Parquet file"),
     (b"SQLite format 3", "an SQLite database"),
     (b"-----BEGIN ", "a key or a certificate"),
-    (b"@[", "the output of bpftrace; record with `perf record -g`, and send what `perf script` prints"),
-    (b"Attaching ", "the output of bpftrace; record with `perf record -g`, and send what `perf script` prints"),
+    (b"@[", BPFTRACE),
+    (b"Attaching ", BPFTRACE),
 ];
 
 /// Descriptions of text files by words in the first [`WORDS_BYTES`].
 const WORDS: &[(&[u8], &str)] = &[
     (b"creator: callgrind", CALLGRIND),
-    (b"creator: xdebug", CALLGRIND),
+    (b"creator: xdebug", XDEBUG),
+    (b"\nTRACE START", XDEBUG),
+    (b"   FUNCTION:NAME", DTRACE),
     (b"Full thread dump", "a thread dump of a JVM, which says nothing about time"),
     (b"Showing nodes accounting for", "a report of pprof; send the file that it was made from"),
     (b"-----------+---", "a report of pprof; send the file that it was made from"),
@@ -83,8 +107,11 @@ const WORDS: &[(&[u8], &str)] = &[
     (b" [running]:\n", "a dump of goroutines, which says nothing about time"),
 ];
 
-/// Descriptions of JSON files by a name in them.
+/// Descriptions of JSON files by a name in them. The first that a file has applies.
 const NAMES: &[(&[u8], &str)] = &[
+    (b"\"deviceProperties\"", PYTORCH),
+    (b"\"Ruby/Vernier\"", VERNIER),
+    (b"\"missed_samples\"", STACKPROF),
     (b"\"traceEvents\"", TRACE),
     (b"\"ph\"", TRACE),
     (b"\"flamebearer\"", "a rendered flame graph; send the profile that it was made from"),
@@ -94,7 +121,8 @@ const NAMES: &[(&[u8], &str)] = &[
     (b"\"elapsed_time_sec\"", SCALENE),
     (b"\"n_cpu_percent_python\"", SCALENE),
     (b"\"node_fields\"", "a heap snapshot of V8; record a .heapprofile instead"),
-    (b"\"root_frame\"", "a session of pyinstrument; save it with `-r speedscope`"),
+    (b"\"root_frame\"", PYINSTRUMENT),
+    (b"\"frame_records\"", PYINSTRUMENT),
     (b"\"resourceSpans\"", "a request with traces of OpenTelemetry"),
     (b"\"resourceLogs\"", "a request with logs of OpenTelemetry"),
     (b"\"resourceMetrics\"", "a request with metrics of OpenTelemetry"),
@@ -118,6 +146,10 @@ pub(super) fn file(head: &[u8]) -> Option<&'static str> {
     // Files of Python's cProfile start with `{` like a JSON object.
     if let [b'{' | 0xfb, b'(' | b')' | 0xa8 | 0xa9, ..] = near {
         return Some(CPROFILE);
+    }
+    // A hash of Ruby's Marshal, whose first key is a symbol.
+    if let [4, 8, b'{', _, b':', ..] = near {
+        return Some(STACKPROF);
     }
     let is_text = !super::is_json(near) && memchr::memchr(0, near).is_none();
     let word = WORDS.iter().find(|(word, _)| is_text && memmem::find(near, word).is_some());
@@ -147,11 +179,15 @@ mod tests {
             (b"<!DOCTYPE svg PUBLIC>", "SVG"),
             (b"Nettrace", "speedscope"),
             (b"Flat profile:", "perf record"),
+            (b"\x04\x08{\x11:\x0cversion", "stackprof --stackcollapse"),
+            (b"version: 1\ncreator: xdebug 3.2.0", "Excimer"),
+            (b"CPU     ID                    FUNCTION:NAME\n", "stackcollapse.pl"),
+            (b"Analysis of sampling shop (pid 7)", "stackcollapse-sample.awk"),
+            (b"Weight\tSelf Weight\t\tSymbol Name", "Instruments"),
             (b"time_unit: i\nsnapshot=0", "jemalloc"),
             (b"<HTML>", "HTML"),
             (b"PK\x03\x04x", "ZIP"),
             (&tar[..], "tar"),
-            (b"\x28\xb5\x2f\xfd\x04", "zstd"),
             (b"\x89PNG\r\n", "picture"),
             (b"{(\xda\x04a.py", "cProfile"),
             (b"goroutine profile: total 7\n", "debug=1"),
@@ -169,6 +205,9 @@ mod tests {
         }
         for (text, what) in [
             (&br#"{"traceEvents":[]}"#[..], "Chrome trace"),
+            (br#"{"schemaVersion":1,"deviceProperties":[],"traceEvents":[]}"#, "export_stacks"),
+            (br#"{"meta":{"product":"Ruby/Vernier","stackwalk":1}}"#, "--format cpuprofile"),
+            (br#"{"version":1.2,"mode":"wall","missed_samples":0}"#, "stackprof --stackcollapse"),
             (br#"[{"name":"a","ph":"X"}]"#, "Chrome trace"),
             (br#"{"snapshot":{"meta":{"node_fields":[]}}}"#, "heap snapshot"),
             (br#"{"meta":{"version":24},"threads":[{"stackTable":{}}]}"#, "Firefox"),

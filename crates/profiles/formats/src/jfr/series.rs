@@ -460,7 +460,7 @@ impl<'c> Recording<'c> {
     /// Returns the index of a frame name.
     fn name(&mut self, class: &str, method: &str) -> Result<u32, Broken> {
         // Stubs and other code without a class also have the dot.
-        self.intern(format!("{}.{method}", flamestore_pprof::fold_generated_name(class)))
+        self.intern(format!("{}.{method}", flamestore_model::frame::fold_generated_name(class)))
     }
 
     fn intern(&mut self, name: String) -> Result<u32, Broken> {

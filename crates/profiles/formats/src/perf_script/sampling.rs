@@ -1,11 +1,13 @@
 //! The meaning of the samples of each event.
 //!
 //! A sample of cycles has no time of its own. In order of trust, its time follows from the header of
-//! `perf script --header`, from the request, and from the distance between samples.
+//! `perf script --header`, from the request, and from the distance between samples. These give the total, which is divided
+//! by the periods: perf starts a process with tiny ones, and adjusts them to reach its frequency.
 
 use super::{MAX_EVENTS, NAMELESS, header, may_be_header, record};
 use crate::gaps::Gaps;
 use crate::ingest::DEFAULT_PERIOD_NANOS;
+use crate::stacks::is_idle_task;
 
 const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
@@ -18,11 +20,11 @@ pub(super) enum Quantity {
 }
 
 /// The value of the samples of an event.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Weight {
     pub(super) quantity: Quantity,
-    /// Whether the period on the line of a sample is its value.
-    is_period: bool,
+    /// The value of 1 in the period on the line of a sample.
+    scale: f64,
     otherwise: i64,
     /// Nothing tells the time of a sample, so it is the default.
     pub(super) is_assumed: bool,
@@ -30,7 +32,7 @@ pub(super) struct Weight {
 
 impl Weight {
     pub(super) fn of_sample(&self, period: Option<i64>) -> i64 {
-        period.filter(|_| self.is_period).unwrap_or(self.otherwise)
+        period.map_or(self.otherwise, |period| (period as f64 * self.scale).round() as i64)
     }
 }
 
@@ -69,14 +71,24 @@ enum Rate {
     Every(i64),
 }
 
+/// The samples of one event.
+#[derive(Default)]
+struct Sampled<'a> {
+    event: &'a str,
+    /// The distances between samples of one thread.
+    gaps: Gaps<&'a str>,
+    /// The number of the samples that have a period, and the sum of those. The idle task has none of them.
+    with_period: f64,
+    periods: f64,
+}
+
 /// The header and the times of a recording.
 #[derive(Default)]
 pub(super) struct Sampling<'a> {
     /// The events in the header.
     declared: Vec<(&'a str, Option<Rate>)>,
     of_command_line: Option<Rate>,
-    /// The events that have samples, with distances between samples of one thread.
-    gaps: Vec<(&'a str, Gaps<&'a str>)>,
+    sampled: Vec<Sampled<'a>>,
     /// The times of the earliest and the latest sample.
     span: Option<(i64, i64)>,
     has_periods: bool,
@@ -94,17 +106,21 @@ impl<'a> Sampling<'a> {
                 continue;
             }
             let Some(header) = header(line) else { continue };
-            let at = sampling.gaps.iter().position(|(event, _)| *event == header.event).unwrap_or(sampling.gaps.len());
-            if at == sampling.gaps.len() && at < MAX_EVENTS {
-                sampling.gaps.push((header.event, Gaps::default()));
+            let all = &mut sampling.sampled;
+            let at = all.iter().position(|known| known.event == header.event).unwrap_or(all.len());
+            if at == all.len() && at < MAX_EVENTS {
+                all.push(Sampled { event: header.event, ..Sampled::default() });
             }
+            let Some(sampled) = all.get_mut(at) else { continue };
             sampling.has_periods |= header.period.is_some();
+            if let Some(period) = header.period.filter(|_| !is_idle_task(header.command.as_bytes())) {
+                sampled.with_period += 1.0;
+                sampled.periods += period as f64;
+            }
             let Some(nanos) = header.nanos else { continue };
             let (first, latest) = sampling.span.unwrap_or((nanos, nanos));
             sampling.span = Some((first.min(nanos), latest.max(nanos)));
-            if let Some((_, gaps)) = sampling.gaps.get_mut(at) {
-                gaps.add_sample(header.thread, nanos);
-            }
+            sampled.gaps.add_sample(header.thread, nanos);
         }
         sampling
     }
@@ -162,22 +178,25 @@ impl<'a> Sampling<'a> {
     /// Only one counter gives CPU time, because cycles and instructions that were sampled together cover the same time.
     pub(super) fn weight(&self, event: &str, requested_nanos: Option<i64>) -> Weight {
         let (rate, source) = (self.rate(event), source(self.name(event)));
-        let of_time = self.gaps.iter().filter_map(|(event, _)| Some((self.source_of_time(event)?, *event)));
+        let of_time = self.sampled.iter().filter_map(|it| Some((self.source_of_time(it.event)?, it.event)));
         let best = of_time.min_by_key(|(source, _)| *source).map_or(event, |(_, best)| best);
         if self.source_of_time(event).is_none() || counter(event) != counter(best) {
             let quantity = if source == Source::OffCpu { Quantity::OffCpuTime } else { Quantity::Events };
             let otherwise = if let Some(Rate::Every(events)) = rate { events } else { 1 };
-            return Weight { quantity, is_period: true, otherwise, is_assumed: false };
+            return Weight { quantity, scale: 1.0, otherwise, is_assumed: false };
         }
-        let observed = || self.gaps.iter().find(|(known, _)| *known == event)?.1.period_nanos(requested_nanos);
+        let sampled = self.sampled.iter().find(|known| known.event == event);
+        let observed = || sampled?.gaps.period_nanos(requested_nanos);
         let otherwise = match rate {
             Some(Rate::Hertz(hertz)) => (NANOS_PER_SECOND / hertz).max(1),
             Some(Rate::Every(nanos)) => nanos,
             None => observed().or(requested_nanos).unwrap_or(DEFAULT_PERIOD_NANOS),
         };
-        let is_period = source == Source::Clock;
-        let is_stated = rate.is_some() || requested_nanos.is_some() || (is_period && self.has_periods);
-        Weight { quantity: Quantity::CpuTime, is_period, otherwise, is_assumed: !is_stated && observed().is_none() }
+        let is_clock = source == Source::Clock;
+        let mean_period = sampled.filter(|it| it.periods > 0.0).map(|it| it.periods / it.with_period);
+        let scale = if is_clock { 1.0 } else { mean_period.map_or(0.0, |mean| otherwise as f64 / mean) };
+        let is_stated = rate.is_some() || requested_nanos.is_some() || (is_clock && self.has_periods);
+        Weight { quantity: Quantity::CpuTime, scale, otherwise, is_assumed: !is_stated && observed().is_none() }
     }
 }
 
@@ -186,7 +205,7 @@ mod tests {
     use super::*;
 
     fn samples(event: &str, micros: &[i64]) -> String {
-        micros.iter().map(|micros| format!("server 12 7.{micros:06}: {event}:\n\t1 main (x)\n\n")).collect()
+        micros.iter().map(|micros| format!("server 12 7.{micros:06}: 7 {event}:\n\t1 main (x)\n\n")).collect()
     }
 
     /// Returns the quantity and the value of a sample whose line has the period 7.
@@ -247,8 +266,16 @@ mod tests {
         assert_eq!(weight(&text, "cycles", Some(10_000_000)), (Quantity::CpuTime, 250_000));
         assert_eq!(Sampling::read(&text).span_nanos(), 900_000_000);
         // Two threads take turns.
-        let thread = |at: i64| format!("server {} 7.{:06}: cycles:\n", 12 + at % 2, at * 500);
+        let thread = |at: i64| format!("server {} 7.{:06}: 7 cycles:\n", 12 + at % 2, at * 500);
         assert_eq!(weight(&(0..9).map(thread).collect::<String>(), "cycles", None).1, 1_000_000);
+    }
+
+    #[test]
+    fn the_periods_of_cycles_divide_the_total() {
+        let lines = [("cc", 1), ("cc", 999), ("cc", 2_000), ("swapper", 40)];
+        let text = lines.map(|(command, period)| format!("{command} 1 7.0: {period} cycles:\n")).concat();
+        let weight = Sampling::read(&text).weight("cycles", Some(1_000_000));
+        assert_eq!([1, 999, 2_000].map(|period| weight.of_sample(Some(period))), [1_000, 999_000, 2_000_000]);
     }
 
     #[test]
