@@ -41,7 +41,7 @@ const HELPERS_END: Duration = Duration::from_millis(500);
 
 /// Profile a program without changing it.
 ///
-/// Uses perf for native code and Node.js, py-spy for Python, and the flight recorder for a JVM. Pushes a profile in each
+/// Uses perf for native code, Node.js and .NET, py-spy for Python, and the flight recorder for a JVM. Pushes a profile in each
 /// interval, and prints the link to the flame graph. A command keeps its input, output, signals and exit code, and its
 /// descendants are profiled with it. Other targets are recorded until Ctrl-C. What cannot be delivered is saved in the
 /// current folder.

@@ -33,7 +33,7 @@ mod watch;
 pub use backlog::{PushPauses, Recorded, Refusal, Sink};
 pub use config::read_targets;
 pub use jvm::dumped_threads;
-pub use perf::{add_with_node_options, remove_node_files, sampled_nanos};
+pub use perf::{add_with_map_options, remove_node_files, sampled_nanos};
 pub use problem::{Problem, Reason};
 pub use process::{Stat, script_of};
 pub use recorder::{RecorderParts, TargetRecorder};

@@ -3,7 +3,7 @@
 mod advice;
 mod binaries;
 mod image;
-mod node;
+mod map;
 mod samples;
 mod stream;
 mod unwind;
@@ -17,11 +17,11 @@ use std::time::Duration;
 
 use flamestore_symtab::Quality;
 
-use crate::perf::node::Owner;
+use crate::perf::map::Owner;
 use crate::perf::stream::Record;
 use crate::perf::unwind::COPIED_BYTES;
 use crate::problem::{Problem, Reason};
-use crate::process::{Process, Runtime, Stat};
+use crate::process::{Process, Stat};
 use crate::recorder::{Recording, spawn};
 use crate::session::{Profiler, Taken};
 use crate::stacks::{Location, Stacks, frames};
@@ -30,8 +30,8 @@ use crate::tool::{PATIENCE, Tool, summary, wait_for};
 use crate::tree::{CpuTime, ProcessTree, Reach};
 
 pub(crate) use binaries::Binaries;
-pub(crate) use node::map_entry;
-pub use node::{add_with_node_options, remove_node_files};
+pub(crate) use map::map_entry;
+pub use map::{add_with_map_options, remove_node_files};
 pub(crate) use samples::Samples;
 pub use samples::sampled_nanos;
 pub(crate) use window::{Leaf, Sampled, Window, stacks_of};
@@ -144,9 +144,9 @@ impl Perf {
     /// A process that ends after this interval needs its map for the next one.
     fn remove_maps(&self, window: &Window, is_last: bool) {
         let images =
-            window.images.iter().filter(|image| image.runtime == Runtime::Node && (is_last || image.has_ended));
+            window.images.iter().filter(|image| image.runtime.writes_perf_map() && (is_last || image.has_ended));
         for owner in images.filter_map(|image| image.owner) {
-            node::remove_map(owner, self.recording.parts.clock.now_nanos());
+            map::remove_map(owner, self.recording.parts.clock.now_nanos());
         }
     }
 }

@@ -81,19 +81,25 @@ pub(crate) enum Runtime {
     #[default]
     Native,
     Node,
+    Dotnet,
     Python,
     Jvm,
 }
 
 impl Runtime {
     pub(crate) fn uses_perf(self) -> bool {
-        matches!(self, Runtime::Native | Runtime::Node)
+        self == Runtime::Native || self.writes_perf_map()
+    }
+
+    pub(crate) fn writes_perf_map(self) -> bool {
+        matches!(self, Runtime::Node | Runtime::Dotnet)
     }
 
     pub(crate) fn of_program(name: &str) -> Runtime {
         match name {
             "java" => Runtime::Jvm,
             "node" | "nodejs" => Runtime::Node,
+            "dotnet" => Runtime::Dotnet,
             _ if is_versioned(name, "python") => Runtime::Python,
             _ => Runtime::Native,
         }
@@ -102,7 +108,12 @@ impl Runtime {
     /// Returns the runtime that a program or a library is.
     pub(crate) fn of_file(path: &str) -> Runtime {
         let name = file_name(path.trim_end_matches(" (deleted)"));
-        let libraries = [("libjvm.so", Runtime::Jvm), ("libpython", Runtime::Python), ("libnode.so", Runtime::Node)];
+        let libraries = [
+            ("libjvm.so", Runtime::Jvm),
+            ("libpython", Runtime::Python),
+            ("libnode.so", Runtime::Node),
+            ("libcoreclr.so", Runtime::Dotnet),
+        ];
         let library = libraries.into_iter().find(|(start, _)| name.starts_with(start));
         library.map_or_else(|| Runtime::of_program(name), |(_, runtime)| runtime)
     }
@@ -244,8 +255,10 @@ pub(crate) fn file_name(path: &str) -> &str {
 /// Returns the name of the script, the module or the archive that the command of an interpreter runs.
 pub fn script_of(arguments: &[String]) -> Option<&str> {
     let (program, rest) = arguments.split_first()?;
-    if Runtime::of_program(file_name(program)) == Runtime::Native {
-        return None;
+    match Runtime::of_program(file_name(program)) {
+        Runtime::Native => return None,
+        Runtime::Dotnet => return rest.first().map(|word| file_name(word)).filter(|name| name.ends_with(".dll")),
+        Runtime::Node | Runtime::Python | Runtime::Jvm => {}
     }
     let mut rest = rest.iter();
     while let Some(word) = rest.next().filter(|word| !matches!(word.as_str(), "-c" | "-e")) {

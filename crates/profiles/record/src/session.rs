@@ -118,7 +118,9 @@ impl Session {
         // A claim that no profiler keeps still tells the session of the tree that this one reports the types.
         let claim = || tree.claim(*process, *is_new);
         match self.runtime {
-            Runtime::Native | Runtime::Node => profilers.push(Box::new(Perf::start(recording, tree, *is_new)?)),
+            Runtime::Native | Runtime::Node | Runtime::Dotnet => {
+                profilers.push(Box::new(Perf::start(recording, tree, *is_new)?))
+            }
             Runtime::Python => {
                 let claim = claim();
                 if wants(ProfileKind::Cpu) {
@@ -230,7 +232,7 @@ impl Session {
 
     fn spy(&self) -> &'static str {
         match self.runtime {
-            Runtime::Native | Runtime::Node => "perf",
+            Runtime::Native | Runtime::Node | Runtime::Dotnet => "perf",
             Runtime::Python => "pyspy",
             Runtime::Jvm => "javaspy",
         }

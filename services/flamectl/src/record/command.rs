@@ -12,7 +12,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args;
-use flamestore_record::{Stat, add_with_node_options};
+use flamestore_record::{Stat, add_with_map_options};
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
@@ -78,7 +78,7 @@ impl Launched {
         // The processes of a daemon then stay descendants of flamectl.
         adopt_orphans();
         let mut copy = Command::new(OWN_PROGRAM);
-        add_with_node_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
+        add_with_map_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
         // The copy inherits the mask, so it cannot miss the signal.
         let start = SigSet::from_iter([START]);
         let _ = start.thread_block();

@@ -88,14 +88,7 @@ impl<'a> OutputFile<'a> {
 /// Folded text has no unit, and its readers take the numbers for samples at 100 Hz. So times are written as those.
 fn write_folded(out: &mut dyn Write, stacks: &answer::Stacks) -> io::Result<()> {
     let sample = if stacks.selection.profile_type.sample_unit == "nanoseconds" { 10 * MILLISECOND_NANOS } else { 1 };
-    for line in Lines::of(&stacks.tree) {
-        let Some((stack, value)) = line.trim_end().rsplit_once(' ') else { continue };
-        let count = (value.parse().unwrap_or(0) + sample / 2) / sample;
-        if count > 0 {
-            writeln!(out, "{stack} {count}")?;
-        }
-    }
-    Ok(())
+    Lines::of(&stacks.tree).in_unit(sample).try_for_each(|line| out.write_all(line.as_bytes()))
 }
 
 /// Writes a profile to a new file in the current folder, or else in the one for temporary files.

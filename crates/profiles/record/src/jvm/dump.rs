@@ -93,7 +93,7 @@ fn location(frame: &str) -> Option<Arc<Location>> {
     }
     let (class, method) = function.rsplit('/').next()?.rsplit_once('.')?;
     let class = class.replace('.', "/");
-    let name = format!("{}.{method}", flamestore_pprof::fold_generated_name(&class));
+    let name = format!("{}.{method}", flamestore_model::frame::fold_generated_name(&class));
     let line = place.rsplit_once(':').and_then(|(_, line)| line.parse().ok());
     Some(Location::new(&name, "", line.unwrap_or(0)))
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::perf::node::NODE_OPTIONS;
+use crate::perf::map::{DOTNET_VARIABLES, NODE_OPTIONS};
 use crate::perf::unwind::COPIED_BYTES;
 use crate::perf::window::Sampled;
 use crate::problem::{Problem, Reason};
@@ -39,6 +39,7 @@ pub(super) fn of_stacks(samples: &[Sampled<'_>], stacks: &[Vec<Arc<Location>>]) 
 enum Lack<'a> {
     Language { name: &'a str, profiler: &'a str },
     JavaScriptNames,
+    DotnetNames,
     Callers,
     NamesOfFile(&'a str),
 }
@@ -53,6 +54,9 @@ fn lacks<'a>(sample: &Sampled<'_>, stack: &'a [Arc<Location>]) -> Vec<Lack<'a>> 
         // Their own profilers tell why they have failed.
         Runtime::Python | Runtime::Jvm => Vec::new(),
         Runtime::Node if image.map.is_none() => vec![Lack::JavaScriptNames],
+        Runtime::Dotnet if image.map.is_none() => vec![Lack::DotnetNames],
+        // Its runtime and its precompiled libraries are shipped without names.
+        Runtime::Dotnet => Vec::new(),
         _ if stack[0].is(frames::KERNEL) => Vec::new(),
         _ => {
             let mut found = Vec::from_iter(stack[stack.len() - 1].is(frames::TRUNCATED).then_some(Lack::Callers));
@@ -74,6 +78,10 @@ impl Lack<'_> {
             Lack::JavaScriptNames => format!(
                 "JavaScript has no names: start Node.js in a writable directory with NODE_OPTIONS=\"{NODE_OPTIONS}\""
             ),
+            Lack::DotnetNames => {
+                let variables = DOTNET_VARIABLES.map(|(name, value)| format!("{name}={value}")).join(" ");
+                format!("the methods of .NET have no names: start the program with {variables}")
+            }
             Lack::Callers => format!(
                 "most stacks lack their roots: they have more than {COPIED_BYTES} bytes, a signal handler, or code \
                  without unwind tables, which needs -fasynchronous-unwind-tables"

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use crate::perf::binaries::Binary;
-use crate::perf::node::{self, Owner};
+use crate::perf::map::{self, Owner};
 use crate::perf::unwind::UnwindTable;
 use crate::process::{Runtime, file_name};
 
@@ -116,7 +116,7 @@ impl Image {
 
     pub(super) fn open_map(&mut self, now_nanos: i64) {
         if self.has_generated_code && self.map.is_none() {
-            self.map = self.owner.and_then(|owner| node::open(owner, now_nanos)).map(Arc::new);
+            self.map = self.owner.and_then(|owner| map::open(owner, now_nanos)).map(Arc::new);
         }
     }
 }

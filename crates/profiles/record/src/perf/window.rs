@@ -8,7 +8,7 @@ use flamestore_symtab::Quality;
 
 use crate::perf::binaries::Binaries;
 use crate::perf::image::{Image, KERNEL, Trace};
-use crate::perf::node;
+use crate::perf::map;
 use crate::process::Runtime;
 use crate::stacks::{Location, frames};
 
@@ -89,7 +89,7 @@ fn locations(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Quality) -> H
     let mut addresses: Vec<u64> = samples.iter().flat_map(|sample| &sample.trace.addresses).copied().collect();
     addresses.sort_unstable();
     addresses.dedup();
-    let mut found = image.map.as_ref().map(|map| node::names(map, &addresses)).unwrap_or_default();
+    let mut found = image.map.as_ref().map(|map| map::names(map, &addresses)).unwrap_or_default();
     found.insert(KERNEL, Location::named(frames::KERNEL));
     let mut chunk = None;
     for address in addresses {

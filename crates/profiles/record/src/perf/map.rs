@@ -1,4 +1,4 @@
-//! Names of generated code, from the perf map that Node.js writes on request.
+//! Names of generated code, from the perf maps that Node.js and .NET write on request.
 
 use std::collections::HashMap;
 use std::env;
@@ -19,14 +19,18 @@ use crate::stacks::Location;
 /// The options with which Node.js writes the map, with an entry for each interpreted function, too. In Node.js 24, but
 /// not in 20, they also start V8's log, in the working directory, or on the standard output if that is not writable.
 pub(super) const NODE_OPTIONS: &str = "--perf-basic-prof-only-functions --interpreted-frames-native-stack";
+/// The variables with which .NET writes the map. Without the second, perf takes compiled code for a part of a file.
+pub(super) const DOTNET_VARIABLES: [(&str, &str); 2] =
+    [("DOTNET_PerfMapEnabled", "3"), ("DOTNET_EnableWriteXorExecute", "0")];
 /// Of a longer map, only the newest entries are read.
 const MAX_MAP_BYTES: u64 = 64 << 20;
 /// The times of files and processes are coarser than the clock.
 const SLACK_NANOS: i128 = 50_000_000;
 
-/// Appends a command to the arguments of `launcher`, so that Node.js writes its map but nothing to its output.
-pub fn add_with_node_options(launcher: &mut Command, program: &OsString, arguments: &[OsString]) {
+/// Appends a command to the arguments of `launcher`, so that Node.js and .NET write their maps but nothing to their output.
+pub fn add_with_map_options(launcher: &mut Command, program: &OsString, arguments: &[OsString]) {
     launcher.arg(program);
+    launcher.envs(DOTNET_VARIABLES.into_iter().filter(|(name, _)| env::var_os(name).is_none()));
     if tempfile::tempfile_in(".").is_ok() {
         // Any command may lead to Node.js.
         let mut options = OsString::from(NODE_OPTIONS);
@@ -70,7 +74,7 @@ fn has_changed_since(file: &Metadata, nanos: i128) -> bool {
     file.modified().is_ok_and(|time| i128::from(SystemClock::nanos_at(time)) + SLACK_NANOS >= nanos)
 }
 
-/// Removes the map that [`NODE_OPTIONS`] has caused, if the process has ended.
+/// Removes the map that [`add_with_map_options`] has caused, if the process has ended.
 pub(super) fn remove_map(owner: Owner, now_nanos: i64) {
     let pid = owner.process.pid;
     if Process::find(pid).is_none() && open(owner, now_nanos).is_some() {
