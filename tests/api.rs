@@ -9,6 +9,7 @@ mod bombs;
 mod clock;
 mod debuginfo;
 mod derived_labels;
+mod dotnet;
 mod endpoints;
 mod export;
 mod federation;

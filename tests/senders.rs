@@ -37,6 +37,7 @@ fn check_folder(pages: &Pages, folder: &Folder) -> Vec<String> {
         let mut checks = vec![
             totals::check_function(pages, service),
             totals::check_endpoints(pages, service),
+            totals::check_words(pages, service),
             kinds::check(pages, folder, service, "self"),
             kinds::check(pages, folder, service, "total"),
             advice::check(pages, service),

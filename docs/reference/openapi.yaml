@@ -68,7 +68,8 @@ paths:
         - { $ref: "#/components/parameters/until" }
         - { name: sampleRate, in: query, schema: { type: number, default: 100 }, description: "Samples per second." }
         - { name: units, in: query, schema: { type: string }, description: "What is counted, if the name has no type." }
-        - { name: markAssumed, in: query, schema: { type: boolean, default: false }, description: "Marks a guessed rate or duration also if the upload has both from and until." }
+        - { name: markAssumed, in: query, schema: { type: boolean, default: false }, description: "Marks a guessed rate, duration or clock also if the upload has both from and until." }
+        - { name: untyped, in: query, schema: { type: boolean, default: false }, description: "Ignores the last part of the name, so that a service with dots needs no type, as in `shop.example.cpu`." }
         - { name: spyName, in: query, schema: { type: string }, description: "Name of the profiler." }
         - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:
@@ -399,7 +400,7 @@ paths:
       operationId: mcp
       tags: [query]
       summary: Call the tools for coding agents, in the Model Context Protocol
-      description: "[agents.md](../using/agents.md) lists the tools."
+      description: "[analyses.md](analyses.md#tools-for-agents) lists the tools."
       requestBody:
         required: true
         content:
@@ -1715,7 +1716,7 @@ components:
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
         X-Flamestore-Totals: { description: "From `/ingest`: the stored sum of each profile type, as `type=value,type=value`.", schema: { type: string } }
-        X-Flamestore-Assumed: { description: "From `/ingest`: `duration`, a rate such as `rate=100`, or both, if the server has guessed them.", schema: { type: string } }
+        X-Flamestore-Assumed: { description: "From `/ingest`: those of `duration`, a rate such as `rate=100`, and `clock` that the server has guessed.", schema: { type: string } }
         X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
     Error:
       description: >-
@@ -2293,7 +2294,7 @@ components:
         unnamedSelf: { type: integer, format: int64, description: "The value of the stacks that end in a frame without a name." }
         unnamedTotal: { type: integer, format: int64, description: "The value of the stacks that have a frame without a name." }
         uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
-    OtherType:
+    UnexaminedType:
       type: object
       required: [service, profileType]
       properties:
@@ -2373,7 +2374,7 @@ components:
         lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
         noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices." }
         notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
-        otherTypes: { type: array, items: { $ref: "#/components/schemas/OtherType" }, description: "The measures that services send, and for which there is no search." }
+        unexaminedTypes: { type: array, items: { $ref: "#/components/schemas/UnexaminedType" }, description: "The measures that services send, and for which there is no search." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
         regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
         services: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "One entry for each service and profile type that was to be examined." }

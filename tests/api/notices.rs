@@ -47,6 +47,31 @@ fn handlers_that_hang_are_listed_and_a_new_loop_that_sleeps_is_not() {
 }
 
 #[test]
+fn the_handlers_that_wait_in_a_shared_helper_are_named_unless_all_do() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    for (service, factors) in [("some", [12, 10, 1]), ("all", [10, 10, 10])] {
+        past.push(&client, service, "", 120..END, USUAL);
+        past.push_each(&client, &format!("{service}.wall"), "", 120..END, |minute| {
+            let line = |((handler, usual), factor): ((&str, i64), i64)| {
+                let samples = if minute < END - 40 { usual } else { usual * factor };
+                format!("{HANDLER};{handler};main.retry;main.call;net/http.Get {samples}\n")
+            };
+            [("main.quota", 2100), ("main.share", 2100), ("main.list", 14_000)]
+                .into_iter()
+                .zip(factors)
+                .map(line)
+                .collect()
+        });
+    }
+    let named =
+        |service| fields(&past.get(&client, "regressions", 120..END, service)["notices"], &["function", "call"]);
+    assert_eq!(named("some"), json!([["main.quota", "main.call"], ["main.share", "main.call"]]));
+    assert_eq!(named("all"), json!([["main.call", "net/http.Get"]]));
+}
+
+#[test]
 fn connections_that_pile_up_do_not_hide_the_call_that_waits() {
     let server = start(&[]);
     let past = Past::start();

@@ -5,6 +5,8 @@ use flamestore_tests::Server;
 use flamestore_tests::history::{CALLER, CAUSE, END, FLAGS, Past, SLOWER, USUAL, Work};
 use serde_json::{Value, json};
 
+use crate::flamectl::run;
+
 const CPU: &str = "process_cpu:cpu:nanoseconds:cpu:nanoseconds";
 
 pub(super) fn start(more: &[&str]) -> Server {
@@ -268,6 +270,44 @@ fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
 }
 
 #[test]
+fn a_gate_that_passes_says_if_the_load_of_the_new_version_may_hide_a_regression() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    let from = past.time_ms(120).to_string();
+    for (service, load, words) in
+        [("doubled", 2.0, "needs 100 % more since 2"), ("canary", 0.3, "needs 70 % less since 2")]
+    {
+        let stacks = |load: f64| format!("main.serve;main.parse {0}\nmain.serve;main.render {0}\n", 9000.0 * load);
+        past.push_each(&client, &format!("{service}.cpu"), "version=1", 90..150, |_| stacks(1.0));
+        past.push_each(&client, &format!("{service}.cpu"), "version=2", 150..END, |_| stacks(load));
+        let gate = run(&server, &["regressions", service, "--from", &from, "--fail"]);
+        assert!(gate.text().contains(words), "{}", gate.text());
+    }
+}
+
+#[test]
+fn a_comparison_and_growth_tell_the_closures_of_a_file_apart_by_their_lines() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    let stacks = |kept: i64, grown: i64| {
+        format!("./lib.js:work:1 {kept}\n./server.js:(anonymous):7 {kept}\n./server.js:(anonymous):26 {grown}\n")
+    };
+    past.push_each(&client, "shop.cpu", "version=1", 90..150, |_| stacks(9000, 1000));
+    past.push_each(&client, "shop.cpu", "version=2", 150..END, |_| stacks(9000, 4000));
+    past.push_each(&client, "shop.inuse_space", "", 90..END, |minute| stacks(300 << 20, minute << 20));
+    let expected = json!(["./server.js:(anonymous)", {"file": "./server.js", "line": 26}]);
+
+    let growth = past.get(&client, "growth", 90..END, "inuse_space{service_name=\"shop\"}");
+    assert_eq!(fields(&growth["rows"], &["name", "source"])[0], expected, "{growth:#}");
+
+    let from = past.time_ms(90).to_string();
+    let diff = run(&server, &["diff", "shop{version=\"1\"}", "shop{version=\"2\"}", "--from", &from]);
+    assert!(diff.text().contains("at server.js:26"), "{}", diff.text());
+}
+
+#[test]
 fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods_have() {
     let server = start(&[]);
     let past = Past::start();
@@ -301,6 +341,6 @@ fn a_measure_without_a_search_is_named() {
     let path = format!("/ingest?name=app&format=pprof&from={from}&until={}", from + 60);
     assert_eq!(client.post(&path, "", &[], &writer.finish()).expect("an answer").0, 200);
     let report = past.get(&client, "regressions", 200..END, "");
-    let [other] = &report["otherTypes"].as_array().unwrap()[..] else { panic!("{report:#}") };
+    let [other] = &report["unexaminedTypes"].as_array().unwrap()[..] else { panic!("{report:#}") };
     assert!(other["profileType"].as_str().unwrap().contains(":exception:count:"), "{other}");
 }

@@ -81,10 +81,10 @@ func (r verdictRow) names(name string) bool {
 			return true
 		}
 	}
-	// A finding has the line of a closure in its source, and not in its name.
+	// A row has the line of a closure in its source, and not in its name.
 	if source, _ := r["source"].(map[string]any); source != nil {
-		closure := strings.Replace(fmt.Sprint(r["function"]), "(anonymous)", fmt.Sprintf("(anonymous:%v)", source["line"]), 1)
-		if strings.Contains(closure, name) {
+		functions := fmt.Sprintln(r["function"], r["name"], r["caller"])
+		if strings.Contains(strings.ReplaceAll(functions, "(anonymous)", fmt.Sprintf("(anonymous:%v)", source["line"])), name) {
 			return true
 		}
 	}

@@ -57,6 +57,11 @@ impl Pages<'_> {
         Ok(self.services(&Selection::new(word, &[service]))?["groups"][0]["summary"].clone())
     }
 
+    pub(super) fn stored_types(&self, service: &str) -> Result<Value, String> {
+        let selection = Selection::new("cpu", &[service]);
+        self.call("LabelValues", &selection, json!({"name": "__profile_type__", "matchers": [selection.selector]}))
+    }
+
     pub(super) fn flame_graph_total(&self, selection: &Selection) -> Result<f64, String> {
         let answer = self.call("SelectMergeStacktraces", selection, json!({"maxNodes": 16}))?;
         Ok(number(&answer["flamegraph"]["total"]))

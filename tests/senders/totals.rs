@@ -2,6 +2,9 @@
 
 use std::collections::BTreeMap;
 
+use flamestore_model::ProfileType;
+use flamestore_model::short_types::word_for;
+
 use super::Checked;
 use super::folder::Service;
 use super::pages::{Pages, Selection, list, number, text};
@@ -48,6 +51,18 @@ pub(super) fn check(pages: &Pages, service: &Service, word: &str, sent: f64) -> 
     let is_wrongly_estimated = word == "cpu" && !service.pauses && (shown.is_estimate || !is_near(shown.costs, sent));
     if !shown.agrees_with(sent) || is_wrongly_estimated {
         return Err(format!("{word}: sent {sent}, but {shown:?}"));
+    }
+    Ok(())
+}
+
+/// Each stored type has a short type that finds it.
+pub(super) fn check_words(pages: &Pages, service: &Service) -> Checked {
+    for stored in list(&pages.stored_types(&service.name)?["names"]).iter().map(text) {
+        let word = ProfileType::parse(stored).ok().as_ref().and_then(word_for);
+        let word = word.ok_or_else(|| format!("no short type finds {stored}"))?;
+        if pages.flame_graph_total(&Selection::new(word, &[&service.name]))? == 0.0 {
+            return Err(format!("{word} does not find {stored}"));
+        }
     }
     Ok(())
 }

@@ -5,6 +5,8 @@ mod server;
 
 use std::path::Path;
 
+use flamestore_formats::Format;
+
 use crate::cli::Connection;
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
@@ -14,9 +16,8 @@ use crate::times::RangeArgs;
 pub(crate) use files::{Loaded, load};
 pub(crate) use server::{PrivateServer, find_program};
 
-/// An argument with one of these endings is a file if it exists.
-const ENDINGS: &str = "binpb collapsed cpuprofile csv data folded gz heap heapprofile jfr json jsonl lines otlp out pb \
-                       perf pgo pprof prof script speedscope tree trie txt";
+/// An argument with one of these endings, or with that of a format, is a file if it exists.
+const OTHER_ENDINGS: &str = "binpb csv data gz heap json jsonl out pgo prof script txt zst";
 
 /// The arguments of a command that takes files in place of selectors.
 pub(crate) trait TakesFiles {
@@ -79,7 +80,8 @@ fn is_file(argument: &str) -> bool {
 }
 
 fn has_ending(argument: &str) -> bool {
-    argument.rsplit_once('.').is_some_and(|(_, ending)| ENDINGS.split(' ').any(|it| it.eq_ignore_ascii_case(ending)))
+    let is_other = |ending: &str| OTHER_ENDINGS.split(' ').any(|it| it.eq_ignore_ascii_case(ending));
+    Format::of_name(argument).is_some() || argument.rsplit_once('.').is_some_and(|(_, ending)| is_other(ending))
 }
 
 /// Returns what to tell if an argument may have been meant as a file, and the server has nothing for it.

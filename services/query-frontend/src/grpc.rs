@@ -394,7 +394,7 @@ fn stack_selector(selector: Option<&types::StackTraceSelector>) -> Result<(Stack
         })?,
     };
     let call_site = selector.call_site.iter().map(|l| l.name.clone()).collect();
-    Ok((StackFilter { call_site, frames }, go_pgo))
+    Ok((StackFilter { frames, ..StackFilter::at(call_site) }, go_pgo))
 }
 
 pub(crate) fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<MergeRequest, Fault> {

@@ -31,7 +31,7 @@ pub async fn regressions(
     request: &RegressionRequest,
 ) -> Result<RegressionReport, Fault> {
     let deadline = deadline(context);
-    let (subjects, other_types) = caller.subjects(request).await?;
+    let (subjects, unexamined_types) = caller.subjects(request).await?;
     // Locks and further measures come last. Beside other types, only their own entries say that they are incomplete.
     let has_only_locks = subjects.iter().all(|it| it.is_further_measure || is_lock_time(&it.profile_type));
     let mut ordered: Vec<_> = subjects.iter().enumerate().collect();
@@ -47,8 +47,12 @@ pub async fn regressions(
         });
     }
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
-    let mut report =
-        RegressionReport { from_ms: request.from_ms, until_ms: request.until_ms, other_types, ..Default::default() };
+    let mut report = RegressionReport {
+        from_ms: request.from_ms,
+        until_ms: request.until_ms,
+        unexamined_types,
+        ..Default::default()
+    };
     while let Some((subject, examined)) = results.next().await {
         let is_required = !subject.is_further_measure && (has_only_locks || !is_lock_time(&subject.profile_type));
         let skipped = |reason: String| RegressionReport {

@@ -185,6 +185,7 @@ fn name(row: &Row, scope: &Scope, arguments: &Arguments) -> String {
     let growth = row.growth_per_hour.map(|growth| format!(" (+{} an hour)", scope.gauge().show(growth)));
     let mut text = Vec::from_iter(row.path().into_iter().map(|name| arguments.shown(name))).join(" → ");
     text.extend(related.into_iter().chain(growth));
+    text.extend(row.source.as_ref().map(|source| format!("  (at {})", names::quoted(&source.to_string()))));
     if !row.places().is_empty() {
         text += &format!("  (only in {})", Vec::from_iter(row.places().into_iter().map(names::quoted)).join(", "));
     }

@@ -8,13 +8,15 @@ use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_flamegraph::LibraryTotals;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::Fault;
+use flamestore_model::frame::is_anonymous;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::confined::{Confined, Grown};
+use crate::confined::{Confined, Grown, containing};
+use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
@@ -103,7 +105,7 @@ impl Session {
         Ok(report)
     }
 
-    /// Adds the endpoint and the instances. That is a further read, so further causes get none.
+    /// Adds the endpoint, the instances and the line of an anonymous function. These are further reads, so further causes get none.
     async fn confine_first_cause(
         &self,
         report: &mut Report,
@@ -112,11 +114,18 @@ impl Session {
     ) -> Result<(), Fault> {
         let first = report.rows.first_mut().filter(|row| row.kind == RowKind::Slower);
         let (Some(row), Some(before), Some(after)) = (first, left.range, right.range) else { return Ok(()) };
+        let old_part = row.total.left.share / (row.total.left.share + row.change);
+        let place = row.caller.as_ref().unwrap_or(&row.name);
+        if is_anonymous(place) {
+            let stacks = |side: &MergeRequest, range| containing(side.wanted.over(without_end(range)), &row.name);
+            let stacks = [stacks(&request.left, before)?, stacks(&request.right, after)?];
+            row.source = self.changed_line(stacks, place, old_part).await?;
+        }
         let grown = Grown {
             function: &row.name,
             wanted: Sides { before: &request.left.wanted, after: &request.right.wanted },
             ranges: Sides { before, after },
-            old_part: row.total.left.share / (row.total.left.share + row.change),
+            old_part,
             has_endpoints: right.labels.has_endpoints,
             other_labels: &[],
             instance_label: right.labels.instance.as_deref(),

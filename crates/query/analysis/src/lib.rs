@@ -6,6 +6,7 @@
 pub mod advice;
 pub mod arrow;
 mod caller;
+mod changed_line;
 pub mod commits;
 pub mod compare;
 mod confined;

@@ -15,7 +15,7 @@ mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, MAX_DEPLOYS, RateMethod, Sufficiency};
+use flamestore_detect::{BASELINE_MS, LoadChange, MAX_DEPLOYS, RateMethod, Sufficiency};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
@@ -59,12 +59,13 @@ pub struct DeploysRequest {
 }
 
 /// Returns the limits of a search that had enough data, if it has any.
-fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool, has_more_episodes: bool) -> Option<String> {
-    let mut limits = Vec::new();
-    if assumes_restart {
+fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<String> {
+    let load_change = described.load_change.as_ref().filter(|_| !history.subject.is_further_measure).map(load_words);
+    let mut limits = Vec::from_iter(load_change.as_deref());
+    if described.found.iter().any(|(detected, _)| detected.assumes_restart) {
         limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
     }
-    if has_more_episodes {
+    if described.has_more_episodes {
         limits.push("not all short episodes could be examined: use a shorter range");
     }
     if history.mixes_workloads {
@@ -78,6 +79,17 @@ fn limits_of(history: &StoredHistory<'_>, assumes_restart: bool, has_more_episod
             .push("a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM");
     }
     (!limits.is_empty()).then(|| limits.join("; "))
+}
+
+fn load_words(LoadChange { version, change }: &LoadChange) -> String {
+    let percent = (100.0 * change.abs()).round();
+    if *change > 0.0 {
+        format!("an instance needs {percent} % more since {version}: that is more load, or all functions are slower")
+    } else {
+        format!(
+            "an instance needs {percent} % less since {version}, which can hide a slower function: compare the versions"
+        )
+    }
 }
 
 impl Session {
@@ -103,10 +115,10 @@ impl Session {
         };
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
         let selected = rebuilds.as_ref().filter(|images| is_selected(&history.version_label, &images.digests.tag));
-        let Described { mut found, sufficiency, has_more_episodes } =
-            history.regressions(selected, from_ms, until_ms).await?;
-        found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
-        let limits = limits_of(&history, found.iter().any(|(detected, _)| detected.assumes_restart), has_more_episodes);
+        let mut described = history.regressions(selected, from_ms, until_ms).await?;
+        described.found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
+        let limits = limits_of(&history, &described);
+        let Described { found, sufficiency, .. } = described;
         let (notices, regressions): (Vec<Regression>, Vec<Regression>) =
             found.into_iter().map(|(_, regression)| regression).partition(|one| one.is_notice);
         let deploys =

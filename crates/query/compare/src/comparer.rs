@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, is_allocated_class};
 use foldhash::HashMap;
 
 use crate::comparison::Comparison;
@@ -150,6 +150,10 @@ impl Comparer {
         for node in 1..nodes.len() {
             let (parent, is_cut) = nodes[tree.parents()[node] as usize];
             let function = &mut functions[tree.name_ids()[node] as usize];
+            if function.is_none() && parent != ROOT && is_allocated_class(tree.name_of(node as u32)) {
+                nodes[node] = (parent, is_cut);
+                continue;
+            }
             // Trees have their nodes in a similar order, so the next one is the most likely.
             let is_next =
                 self.stacks.parent.get(next) == Some(&parent) && *function == Some(self.stacks.function[next]);

@@ -263,6 +263,7 @@ impl Comparison {
                 call: row.call.map(|function| self.name(function)),
                 endpoint: None,
                 instance_names: Vec::new(),
+                source: None,
                 change: row.change,
                 noise: row.noise,
                 costs: Some(self.costs(row.explained.unwrap_or(self.total(row.function)))),

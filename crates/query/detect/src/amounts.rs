@@ -2,7 +2,9 @@
 //!
 //! Each stack has one [place](crate::places). Threads that stay idle keep their amounts, so they drop out.
 //! [`locks`], [`episodes`] and [`creep`] find the times of the rises, and [`findings`] compares the places before and after each.
+//! [`callers`] divides the waiting of a helper.
 
+mod callers;
 pub(crate) mod creep;
 pub(crate) mod episodes;
 mod idle;
@@ -13,11 +15,12 @@ use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::Waiting;
 
+use self::callers::Callers;
 use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
-use crate::places::AmountsByPlace;
+use crate::places::{AmountsByPlace, Neighbour};
 use crate::reader::{Reader, by_function};
 use crate::statistics::CERTAIN_SCORE;
 
@@ -108,7 +111,11 @@ pub(crate) async fn still_waits<H: History>(
     let scope = run.scope(run.from_ms, run.until_ms);
     let amount = fleet.load(run, scope.from_ms, scope.until_ms).per_instance();
     let mut held = 0.0;
-    let note = |tree: Tree| held = places(&by_function(tree), method, amount).amount(&known.function);
+    let note = |tree: Tree| {
+        let tree = by_function(tree);
+        let in_helper = known.call.as_ref().map(|helper| Callers::of(&tree, helper, amount).amount(&known.function));
+        held = places(&tree, method, amount).amount(&known.function) + in_helper.unwrap_or(0.0);
+    };
     history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
     Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
 }
@@ -132,19 +139,31 @@ async fn causes<H: History>(
     let instances = |run: &Run| fleet.load(run, until_ms - LASTING_MS, until_ms).instances().round().max(1.0);
     let affected = instances(rise.run);
     let version = rise.replaced.and(rise.run.name());
-    let mut found = Vec::new();
+    let is_deploy = rise.replaced.is_some();
+    let mut risen = Vec::new();
     for function in new.functions() {
-        let before = old.amount(function);
-        let after = new.amount(function);
+        let amounts = Sides { before: old.amount(function), after: new.amount(function) };
+        let Sides { before, after } = amounts;
+        if after - before < rise.demand.added {
+            continue;
+        }
+        if method == RateMethod::Waits {
+            let trees = Sides { before: &old_tree, after: &new_tree };
+            let sides = Sides::from_fn(|side| Callers::of(trees[side], function, totals[side]));
+            let callers = callers::risen(&sides, rise.demand);
+            let helper = Neighbour { call: Some(function.to_owned()), caller: None };
+            if !callers.is_empty() {
+                risen.extend(callers.into_iter().map(|(caller, amounts)| (caller, helper.clone(), amounts)));
+                continue;
+            }
+        }
         // One call can multiply in a place that has much other work.
         let neighbour = new.neighbour(function, &old);
         let of_call = Sides { before: old.part(function, &neighbour), after: new.part(function, &neighbour) };
-        let is_of_call =
-            method != RateMethod::Locks && after - before >= rise.demand.added && rise.demand.is_met(of_call);
-        if !rise.demand.is_met(Sides { before, after }) && !is_of_call {
+        let is_of_call = method != RateMethod::Locks && rise.demand.is_met(of_call);
+        if !rise.demand.is_met(amounts) && !is_of_call {
             continue;
         }
-        let is_deploy = rise.replaced.is_some();
         let is_harmless = || is_background(&new, function) || is_renamed(&old, &new, function, is_deploy);
         if method != RateMethod::Locks && is_harmless() {
             continue;
@@ -153,9 +172,12 @@ async fn causes<H: History>(
         if method == RateMethod::Waits && is_whole_threads(after, reader.measure) && is_new_loop() {
             continue;
         }
+        risen.push((function, neighbour, amounts));
+    }
+    let mut found = Vec::new();
+    for (function, neighbour, amounts @ Sides { before, after }) in risen {
         let old_share = old_cell.share(&[Key::total(function)]);
         let new_share = new_cell.share(&[Key::total(function)]);
-        let amounts = Sides { before, after };
         let increase = match method {
             RateMethod::Shares if old_share.score(new_share, 0.0) < CERTAIN_SCORE => None,
             RateMethod::Shares => Increase::of_share(amounts, totals),

@@ -37,7 +37,7 @@ pub(crate) const MIN_DEVIATION: f64 = 0.012;
 const SMALL_CHANGE: f64 = 0.02;
 const MIN_DEVIATION_IF_SMALL: f64 = 0.03;
 /// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
-const LOWER_LOAD: f64 = 0.85;
+pub(crate) const LOWER_LOAD: f64 = 0.85;
 /// An earlier load counts as equally low up to this factor.
 const SAME_LOAD: f64 = 1.05;
 /// A side with fewer samples is not compared.

@@ -3,9 +3,9 @@
 use flamestore_compare::Sides;
 use flamestore_model::time::MINUTE_MS;
 
-use crate::canary::slower_everywhere;
+use crate::canary::{self, slower_everywhere};
 use crate::cell::Key;
-use crate::contrast::{Contrast, Suspect};
+use crate::contrast::{Contrast, LOWER_LOAD, Suspect};
 use crate::course::{MIN_DURATION_MS, locate, recovery};
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
@@ -47,6 +47,25 @@ impl Deploy {
         let spread = || part(scope.until_ms - MIN_AGE_MS) - part(scope.from_ms - MIN_AGE_MS);
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
         is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
+    }
+}
+
+/// A deploy without a finding, at which the cost of an instance has changed a lot. Load can then hide a regression.
+#[derive(Debug, Clone, PartialEq)]
+pub struct LoadChange {
+    pub version: String,
+    /// Relative to an instance of the version before.
+    pub change: f64,
+}
+
+impl Deploy {
+    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Detected]) -> Option<LoadChange> {
+        let version = fleet.runs[self.new].name()?;
+        let costs = self.contrast.windows.as_ref().map(|window| window.load.per_instance());
+        let ratio = costs.after / costs.before;
+        let is_large = ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(&ratio);
+        let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
+        (is_large && self.contrast.has_samples() && !has_finding).then_some(LoadChange { version, change: ratio - 1.0 })
     }
 }
 

@@ -7,10 +7,11 @@ use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_report::regressions::{RuntimeEffect, ShareEstimate, Waiting};
 use serde::{Deserialize, Serialize};
 
-use crate::amounts::episodes::Episodes;
+use crate::amounts::episodes::{Episodes, Rises};
 use crate::amounts::{self, creep, locks};
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
 use crate::course::MIN_DURATION_MS;
+use crate::deploys::LoadChange;
 use crate::fleet::Fleet;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
@@ -40,6 +41,8 @@ pub struct Detection {
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
     pub has_more_episodes: bool,
+    /// That of the latest deploy.
+    pub load_change: Option<LoadChange>,
     /// The end of the newest data.
     pub last_data_ms: Option<i64>,
 }
@@ -106,8 +109,8 @@ pub struct Detected {
     /// Set for waiting.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub waiting: Option<Waiting>,
-    /// The function of a library that the own code calls.
-    #[serde(skip)]
+    /// The function of a library that the own code calls, or the own helper in which it waits.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<String>,
     /// Empty unless it is confined to a few instances.
     #[serde(skip)]
@@ -199,11 +202,14 @@ pub async fn detect<H: History>(
         return Ok(Detection { last_data_ms, ..Detection::default() });
     };
     let mut reader = Reader::new(history, measure, max_bytes);
-    let Detection { regressions, notices, sufficiency, .. } = match (measure.quantity, measure.method) {
-        (QuantityKind::Level, _) => growth::regressions(&mut reader, &fleet).await?,
-        (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, from_ms).await?,
-        (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => of_waiting(&mut reader, &fleet, from_ms).await?,
-    };
+    let Detection { regressions, notices, sufficiency, has_more_episodes, load_change, .. } =
+        match (measure.quantity, measure.method) {
+            (QuantityKind::Level, _) => growth::regressions(&mut reader, &fleet).await?,
+            (QuantityKind::Rate, RateMethod::Shares) => of_shares(&mut reader, &fleet, from_ms).await?,
+            (QuantityKind::Rate, RateMethod::Locks | RateMethod::Waits) => {
+                of_waiting(&mut reader, &fleet, from_ms).await?
+            }
+        };
     let [regressions, notices] = [distinct(regressions), notices].map(|mut all| {
         all.retain(|one| measure.min_change == 0.0 || one.change >= measure.min_change);
         all.retain(|one| one.ended_ms.is_none_or(|ended_ms| ended_ms > from_ms));
@@ -212,7 +218,7 @@ pub async fn detect<H: History>(
     });
     let regressions = with_effects(regressions);
     let sufficiency = if regressions.is_empty() { sufficiency } else { Sufficiency::Enough };
-    Ok(Detection { regressions, notices, sufficiency, has_more_episodes: reader.has_more_episodes, last_data_ms })
+    Ok(Detection { regressions, notices, sufficiency, has_more_episodes, load_change, last_data_ms })
 }
 
 async fn of_waiting<H: History>(
@@ -221,14 +227,15 @@ async fn of_waiting<H: History>(
     from_ms: i64,
 ) -> Result<Detection, H::Error> {
     let grid;
-    let rises = if reader.measure.method == RateMethod::Locks {
-        locks::rises(fleet, reader.measure)
+    let Rises { examined, has_more } = if reader.measure.method == RateMethod::Locks {
+        Rises { examined: locks::rises(fleet, reader.measure), has_more: false }
     } else {
         grid = Grid::read(reader, fleet).await?;
         Episodes::new(fleet, &grid, reader.measure).rises(reader, from_ms, |_| false).await?
     };
-    let regressions = amounts::findings(reader, fleet, rises).await?;
-    Ok(Detection { regressions, sufficiency: amounts::sufficiency(fleet), ..Detection::default() })
+    let regressions = amounts::findings(reader, fleet, examined).await?;
+    let sufficiency = amounts::sufficiency(fleet);
+    Ok(Detection { regressions, sufficiency, has_more_episodes: has_more, ..Detection::default() })
 }
 
 /// Returns the young and the short episodes, and a slow creep, unless they are among some regressions.
@@ -238,12 +245,12 @@ async fn notices_of_shares<H: History>(
     grid: &Grid,
     from_ms: i64,
     regressions: &[Detected],
-) -> Result<Vec<Detected>, H::Error> {
+) -> Result<Detection, H::Error> {
     let starts_near = |cell: &HistoryScope| {
         regressions.iter().any(|one| (cell.from_ms - HOUR_MS / 2..cell.until_ms + HOUR_MS / 2).contains(&one.since_ms))
     };
     let rises = Episodes::new(fleet, grid, reader.measure).rises(reader, from_ms, starts_near).await?;
-    let mut found = amounts::findings(reader, fleet, rises).await?;
+    let mut found = amounts::findings(reader, fleet, rises.examined).await?;
     found.retain(|one| one.ended_ms.unwrap_or(fleet.whole.until_ms) - one.since_ms < MIN_DURATION_MS);
 
     let mut gradual = amounts::findings(reader, fleet, Vec::from_iter(creep::rise(fleet, grid))).await?;
@@ -253,7 +260,7 @@ async fn notices_of_shares<H: History>(
         of_place.map(|other| other.cost).sum::<f64>() < one.cost / 2.0
     });
     found.extend(gradual.into_iter().map(|one| Detected { is_gradual: true, ..one }));
-    Ok(found)
+    Ok(Detection { notices: found, has_more_episodes: rises.has_more, ..Detection::default() })
 }
 
 async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_ms: i64) -> Result<Detection, H::Error> {
@@ -267,9 +274,9 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
     let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
     // Alerts and gates depend on the regressions, so a failed search for notices must not discard them.
-    let notices = notices_of_shares(reader, fleet, &grid, from_ms, &found).await;
-    reader.has_more_episodes |= notices.is_err();
-    let mut notices = notices.unwrap_or_default();
+    let unexamined = Detection { has_more_episodes: true, ..Detection::default() };
+    let Detection { mut notices, has_more_episodes, .. } =
+        notices_of_shares(reader, fleet, &grid, from_ms, &found).await.unwrap_or(unexamined);
     notices.extend(found.extract_if(.., |one| is_step_of_scheduler(one)));
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;
@@ -283,7 +290,9 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
     } else {
         Sufficiency::Enough
     };
-    Ok(Detection { regressions: found, notices, sufficiency, ..Detection::default() })
+    let latest = deploys.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
+    let load_change = latest.and_then(|deploy| deploy.load_change(fleet, &found));
+    Ok(Detection { regressions: found, notices, sufficiency, has_more_episodes, load_change, ..Detection::default() })
 }
 
 /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
 use flamestore_report::growth::{GrowthReport, GrowthRow};
 
@@ -28,32 +29,39 @@ struct Course {
     call: Option<String>,
 }
 
-/// Returns all rows, and no profile type.
+#[derive(Default)]
+pub struct Growth {
+    /// It has all rows, and no profile type.
+    pub report: GrowthReport,
+    /// The latest leak of each of the first rows that are steady.
+    pub leaks: Vec<LeakSides>,
+}
+
+/// The start and the end of a leak in one process.
+pub struct LeakSides {
+    pub place: String,
+    pub scopes: Sides<HistoryScope>,
+    /// The level at the start, as a part of that at the end.
+    pub old_part: f64,
+}
+
 pub async fn growth_report<H: History>(
     history: &H,
     measure: ValueMeaning,
     from_ms: i64,
     until_ms: i64,
-) -> Result<GrowthReport, H::Error> {
+) -> Result<Growth, H::Error> {
     let whole = report_of(history, measure, HistoryScope::all(from_ms, until_ms)).await?;
-    if has_growth(&whole) || until_ms - from_ms < 2 * RECENT_MS {
+    if !whole.leaks.is_empty() || until_ms - from_ms < 2 * RECENT_MS {
         return Ok(whole);
     }
     // The steps of a long timeline hide frequent restarts.
     let recent = report_of(history, measure, HistoryScope::all(until_ms - RECENT_MS, until_ms)).await?;
-    Ok(if has_growth(&recent) { recent } else { whole })
+    Ok(if recent.leaks.is_empty() { whole } else { recent })
 }
 
-fn has_growth(report: &GrowthReport) -> bool {
-    report.rows.iter().any(|row| row.is_steady)
-}
-
-async fn report_of<H: History>(
-    history: &H,
-    measure: ValueMeaning,
-    scope: HistoryScope,
-) -> Result<GrowthReport, H::Error> {
-    let Some(fleet) = Fleet::read(history, &scope).await? else { return Ok(GrowthReport::default()) };
+async fn report_of<H: History>(history: &H, measure: ValueMeaning, scope: HistoryScope) -> Result<Growth, H::Error> {
+    let Some(fleet) = Fleet::read(history, &scope).await? else { return Ok(Growth::default()) };
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
     let ranked = ranker.rank().await?;
     let mut lives = ranker.choose(&ranked).await?;
@@ -67,17 +75,23 @@ async fn report_of<H: History>(
         }
     }
     if processes.is_empty() {
-        return Ok(GrowthReport::default());
+        return Ok(Growth::default());
     }
     let mut rows: Vec<GrowthRow> = courses.into_iter().map(|(name, course)| row(name, course, &processes)).collect();
     rows.sort_by(|a, b| b.is_steady.cmp(&a.is_steady).then(b.per_hour.total_cmp(&a.per_hour)));
+    let mut leaks = Vec::new();
     for row in rows.iter_mut().take(MAX_LOCATED) {
         let latest = leaking(&processes, row.caller.as_deref().unwrap_or(&row.name)).pop();
         if let Some((process, leak)) = latest {
             row.instance_names = extent(history, &ranked, process, leak).await?.names;
+            leaks.push(LeakSides {
+                place: leak.function.clone(),
+                scopes: Sides { before: leak.before.scope.clone(), after: leak.after.scope.clone() },
+                old_part: leak.before.held / leak.after.held,
+            });
         }
     }
-    Ok(summarise(&ranked, &processes, rows))
+    Ok(Growth { report: summarise(&ranked, &processes, rows), leaks })
 }
 
 fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &GaugeReadings) {
@@ -96,6 +110,7 @@ fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
     let mut row = GrowthRow {
         name: function,
         caller: None,
+        source: None,
         per_hour: course.trend.slope() * HOUR_MS as f64,
         processes: course.processes,
         level: course.latest_level,

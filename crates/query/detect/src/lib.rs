@@ -45,12 +45,12 @@ mod steps;
 mod window;
 
 pub use allocations::{Allocator, allocator};
-pub use deploys::MAX_DEPLOYS;
+pub use deploys::{LoadChange, MAX_DEPLOYS};
 pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, MAX_WARM_UP_MS, Sufficiency, detect};
 pub use flamestore_model::QuantityKind;
 pub use flamestore_report::regressions::ShareEstimate;
 pub use fleet::{Rollout, rollouts};
-pub use growth_report::growth_report;
+pub use growth_report::{Growth, LeakSides, growth_report};
 pub use history::{
     History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, RateMethod, ValueMeaning, VersionSeries,
 };

@@ -16,15 +16,13 @@ pub(crate) struct Reader<'a, H> {
     pub(crate) measure: ValueMeaning,
     /// The memory for one comparison.
     pub(crate) max_bytes: usize,
-    /// The search has left out episodes, because there are too many or a read has failed.
-    pub(crate) has_more_episodes: bool,
     cells: HashMap<HistoryScope, Arc<Cell>>,
     bytes: usize,
 }
 
 impl<'a, H: History> Reader<'a, H> {
     pub(crate) fn new(history: &'a H, measure: ValueMeaning, max_bytes: usize) -> Self {
-        Reader { history, measure, max_bytes, has_more_episodes: false, cells: HashMap::default(), bytes: 0 }
+        Reader { history, measure, max_bytes, cells: HashMap::default(), bytes: 0 }
     }
 
     /// Returns the trees of two sides, with origins, and their cells.

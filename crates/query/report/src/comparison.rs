@@ -8,6 +8,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model_schemas::{Mark, variants};
+use crate::regressions::SourcePosition;
 
 /// Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running
 /// instance, so the number of pods, the length of the ranges and missing data do not change it.
@@ -188,6 +189,9 @@ pub struct Row {
     /// The function of a library that the own function of a cause calls.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub call: Option<String>,
+    /// The line that has most of the growth of the first row, if its own function has no name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<SourcePosition>,
     /// The span name to which the growth of the first row is confined.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub endpoint: Option<String>,

@@ -4,6 +4,8 @@ use flamestore_model::measure::Measure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::regressions::SourcePosition;
+
 /// Values are those of one instance, in the unit of the profile.
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -42,6 +44,9 @@ pub struct GrowthRow {
     /// The nearest own code in these stacks, unless the function is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// The line that has most of a steady growth, if the own function has no name. Only the first five rows have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub source: Option<SourcePosition>,
     /// The growth in one process.
     pub per_hour: f64,
     /// The number of processes that the growth is of: those that have the function, or those in which it grows
@@ -62,6 +67,9 @@ impl GrowthRow {
         let mut place = self.name.clone();
         if let Some(caller) = &self.caller {
             place += &format!(", called by {caller}");
+        }
+        if let Some(source) = &self.source {
+            place += &format!(", at {source}");
         }
         if !self.instance_names.is_empty() {
             place += &format!(" (only in {})", self.instance_names.join(", "));

@@ -3,6 +3,7 @@
 mod words;
 
 use std::cmp::Ordering;
+use std::fmt;
 
 use flamestore_model::ProfileType;
 use flamestore_model::frame::RuntimeWork;
@@ -35,7 +36,7 @@ pub struct RegressionReport {
     pub notice_services: Vec<ServiceCheck>,
     /// The measures that services send, and for which there is no search.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub other_types: Vec<OtherType>,
+    pub unexamined_types: Vec<UnexaminedType>,
     /// The versions, with the first and last time of their data. A rollback is a deploy too.
     pub deploys: Vec<DeployMark>,
     /// Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
@@ -276,9 +277,16 @@ pub struct SourcePosition {
     pub line: i64,
 }
 
+/// Writes the name of the file without its folders, and the line.
+impl fmt::Display for SourcePosition {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}:{}", self.file.rsplit(['/', '\\']).next().unwrap_or_default(), self.line)
+    }
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
-pub struct OtherType {
+pub struct UnexaminedType {
     pub service: String,
     pub profile_type: String,
 }

@@ -81,7 +81,7 @@ impl RegressionReport {
 
     /// Names the measures for which there is no search.
     pub fn other_measures(&self) -> Option<String> {
-        let measures = BTreeSet::from_iter(self.other_types.iter().map(|other| measure_name(&other.profile_type)));
+        let measures = BTreeSet::from_iter(self.unexamined_types.iter().map(|other| measure_name(&other.profile_type)));
         (!measures.is_empty()).then(|| format!("Not examined: {}.", Vec::from_iter(measures).join(", ")))
     }
 }

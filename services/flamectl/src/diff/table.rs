@@ -121,6 +121,7 @@ fn entries(report: &Report, limit: usize, gauge: Gauge) -> (Vec<Entry>, usize) {
     let mut entries = Vec::new();
     let mut add_function = |entries: &mut Vec<Entry>, row: &Row| {
         entries.push(Entry::of(report, row, "", gauge));
+        entries.extend(row.source.as_ref().map(|source| Entry::note(None, format!("  at {source}"))));
         if !row.places().is_empty() {
             entries.push(Entry::note(None, format!("  only in {}", row.places().join(", "))));
         }

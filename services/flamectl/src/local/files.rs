@@ -4,16 +4,15 @@ use std::fs::File;
 use std::io;
 use std::path::Path;
 
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::MillisRange;
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
-use flamestore_model::{Matcher, MillisRange, Selector};
 use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
 
 use super::PrivateServer;
 use crate::columns::plain;
 use crate::failure::Failure;
 use crate::push::{FileOptions, LocalFile};
-use crate::{debuginfo, profile_type, times};
+use crate::{debuginfo, links, profile_type, times};
 
 const SIDES: [&str; 2] = ["before", "after"];
 const GAP_MS: i64 = 1000;
@@ -57,9 +56,8 @@ pub(crate) fn load(
             let others = version.map_or(String::new(), |_| format!("version!={:?}", SIDES[1 - at]));
             (format!("{{{others}}}"), own_range(file)?)
         } else {
-            let of_service = Selector::default().and(Matcher::equal(SERVICE_NAME, &*service));
-            let selector = version.into_iter().fold(of_service, |it, side| it.and(Matcher::equal("version", side)));
-            (selector.to_string(), range)
+            let labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
+            (links::selector(&service, &labels).to_string(), range)
         };
         let profile_type = match asked_type {
             Some(word) => Some(word.to_owned()),

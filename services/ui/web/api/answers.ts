@@ -566,7 +566,7 @@ export interface MissingNames {
   uploadsEnabled: boolean;
 }
 
-export interface OtherType {
+export interface UnexaminedType {
   profileType: string;
   service: string;
 }
@@ -692,7 +692,7 @@ export interface RegressionReport {
   /** The findings that are only listed: those about further measures, and young, short or gradual changes. */
   notices?: Regression[];
   /** The measures that services send, and for which there is no search. */
-  otherTypes?: OtherType[];
+  unexaminedTypes?: UnexaminedType[];
   /**
    * Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
    * `noticeServices` does not count.

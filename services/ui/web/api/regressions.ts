@@ -32,7 +32,7 @@ export interface Report {
   /** The checks of the measures that only have notices, and of locks if other types were examined too. */
   otherChecks: answers.ServiceCheck[];
   /** The measures that the search does not examine. */
-  otherTypes: answers.OtherType[];
+  unexaminedTypes: answers.UnexaminedType[];
 }
 
 /** The services of which at least one measure was examined, and the others. */
@@ -67,7 +67,7 @@ export function readReport(answer: answers.RegressionReport): Report {
     regressions: [...regressions, ...lockRegressions, ...notices].map(readRegression),
     checks: answer.services,
     otherChecks: [...lockServices, ...noticeServices],
-    otherTypes: answer.otherTypes ?? [],
+    unexaminedTypes: answer.unexaminedTypes ?? [],
   };
 }
 

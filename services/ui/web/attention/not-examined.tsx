@@ -15,14 +15,14 @@ function gapsOfStored({ notJudged, notJudgedNames }: WatchedServices): string[] 
   return [`Too new, or too little data to find a change: ${listServices(notJudgedNames, notJudged)}.`];
 }
 
-function gapsOfReport({ checks, otherChecks, otherTypes }: Report): string[] {
+function gapsOfReport({ checks, otherChecks, unexaminedTypes }: Report): string[] {
   const ofChecks = [...checks, ...otherChecks]
     .filter(({ reason }) => reason)
     .map(
       ({ service, profileType: id, reason }) => `${service || 'without a name'}, ${profileType(id).title}: ${reason}`,
     );
   const servicesByTitle = new Map<string, Set<string>>();
-  for (const { service, profileType: id } of otherTypes) {
+  for (const { service, profileType: id } of unexaminedTypes) {
     const { title } = profileType(id);
     servicesByTitle.set(title, (servicesByTitle.get(title) ?? new Set<string>()).add(service));
   }

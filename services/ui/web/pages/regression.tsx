@@ -18,6 +18,8 @@ import { Evidence } from '../finding/evidence';
 import { RegressionFacts } from '../finding/facts';
 import { FindingGraph } from '../finding/graph';
 import { AcceptButton, FindingHead } from '../finding/head';
+import { sumOf } from '../query/profile-type';
+import { isFullType } from '../query/selector';
 import { formatPeriod, grid, HOUR, type Period, type Range } from '../query/time';
 import { useLoad } from '../state/load';
 import { href, location } from '../state/location';
@@ -49,7 +51,10 @@ interface Props {
 
 function Details({ regression, wanted, onAccepted }: Props) {
   const { params } = location.value;
-  const { service, type, versionLabel = '' } = regression;
+  const { service, versionLabel = '' } = regression;
+  // The query has a short type if the server has added several types.
+  const asked = readQuery(regression.comparison.query).type;
+  const type = isFullType(asked) ? regression.type : sumOf(asked, regression.type.id);
   const baseline = withPeriod(regression.baseline);
   const comparison = withPeriod(regression.comparison);
   const side = ({ query, start, end }: Period & { query: string }) =>

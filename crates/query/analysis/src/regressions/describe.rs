@@ -20,7 +20,7 @@ impl StoredHistory<'_> {
         let service = &self.subject.service;
         let profile_type = &self.subject.profile_type;
         let window = |scope: &HistoryScope| QueryWindow {
-            query: format!("{profile_type}{}", self.selector_of(scope)),
+            query: self.query_of(scope),
             from_ms: scope.from_ms,
             until_ms: scope.until_ms,
         };
@@ -78,7 +78,8 @@ impl StoredHistory<'_> {
             remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
         if found.work.is_none() && found.function != ALL_FUNCTIONS {
-            regression.source = unless_refused("source line", self.source(found).await)?;
+            let scopes = [&found.baseline, &found.regressed];
+            regression.source = self.source(scopes, &found.function, found.place(), found.old_part()).await?;
         }
         regression.remedy = remedy.as_ref().map(|remedy| remedy.text.to_owned());
         regression.id = id(&regression);

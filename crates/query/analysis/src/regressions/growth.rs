@@ -1,5 +1,7 @@
 //! Handles `/api/v1/growth`: the growth of a level within processes, by function.
 
+use flamestore_detect::{LeakSides, growth_report};
+use flamestore_model::frame::is_anonymous;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::marks::Mark;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, QuantityKind, value_of};
@@ -43,7 +45,13 @@ impl Session {
             let history = self.history_of_series(&subject, selection.wanted.selector.clone(), &series);
             let from_ms = range.from_nanos / 1_000_000;
             let until_ms = range.to_nanos / 1_000_000;
-            report = flamestore_detect::growth_report(&history, history.measure(), from_ms, until_ms).await?;
+            let growth = growth_report(&history, history.measure(), from_ms, until_ms).await?;
+            report = growth.report;
+            for (row, LeakSides { place, scopes, old_part }) in report.rows.iter_mut().zip(growth.leaks) {
+                if is_anonymous(&place) {
+                    row.source = history.source([&scopes.before, &scopes.after], &place, &place, old_part).await?;
+                }
+            }
             if history.misses_leaks {
                 report.not_judged = Some(Mark::NEW_LIVE_OBJECTS.text.to_owned());
             }

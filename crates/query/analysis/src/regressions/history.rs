@@ -15,11 +15,11 @@ use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::MarkFinder;
-use flamestore_model::short_types::StoredTypes;
+use flamestore_model::senders::{MarkFinder, sends_collector_apart};
+use flamestore_model::short_types::{StoredTypes, TypePart, word_for};
 use flamestore_model::{
-    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, Select, Selector, SeriesPoints, TimeRange, TreeQuery,
-    TypeWanted, value_of,
+    Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
+    TreeQuery, TypeWanted, value_of,
 };
 use flamestore_report::regressions::is_lock_time;
 use flamestore_tasks::blocking;
@@ -73,6 +73,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) mixes_workloads: bool,
     /// The labels that may confine a finding. The screen leaves this empty.
     pub(super) other_labels: Vec<String>,
+    /// A type that adds to that of the subject.
+    further_part: Option<ProfileType>,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -123,7 +125,7 @@ impl Session {
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
         let series = history.select_workload(series);
         history.choose_labels(&series, known_label);
-        history.loaded = Some(points);
+        history.loaded = history.further_part.is_none().then_some(points);
         history
     }
 
@@ -158,6 +160,7 @@ impl Session {
             misses_leaks: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
+            further_part: None,
             oldest_ms: 0,
             library_totals: LibraryTotals::default(),
             loaded: None,
@@ -193,6 +196,9 @@ impl StoredHistory<'_> {
         }
         self.instance_label = instance_label(series, &candidates);
         self.has_endpoints = has_endpoints(series);
+        if series.iter().any(|set| sends_collector_apart(&labels_of(set))) {
+            self.further_part = self.subject.profile_type.further_part();
+        }
     }
 
     /// Narrows the history to a version with several images, whose digests become the versions.
@@ -229,8 +235,8 @@ impl StoredHistory<'_> {
         if !stored.contains(&profile_type) {
             return Ok(None);
         }
-        let allocations =
-            StoredHistory { subject: Subject { profile_type, ..self.subject.clone() }, loaded: None, ..self.clone() };
+        let subject = Subject { profile_type, ..self.subject.clone() };
+        let allocations = StoredHistory { subject, further_part: None, loaded: None, ..self.clone() };
         flamestore_detect::allocator(&allocations, allocations.measure(), collections, self.session.max_bytes).await
     }
 
@@ -270,7 +276,19 @@ impl StoredHistory<'_> {
     }
 
     pub(super) fn wanted(&self, scope: &HistoryScope) -> CheckedSelect {
-        CheckedSelect::new(self.subject.profile_type.clone(), self.selector_of(scope))
+        let mut wanted = CheckedSelect::new(self.subject.profile_type.clone(), self.selector_of(scope));
+        if let Some(further) = self.further_part.clone() {
+            let further = TypePart { shares_instances: true, ..TypePart::whole(further) };
+            wanted.type_parts = vec![TypePart::whole(wanted.profile_type.clone()), further];
+        }
+        wanted
+    }
+
+    /// Returns the text of a query for a scope. Only a short type can name several parts.
+    pub(super) fn query_of(&self, scope: &HistoryScope) -> String {
+        let word = self.further_part.as_ref().and_then(word_for);
+        let profile_type = word.map_or_else(|| self.subject.profile_type.to_string(), str::to_owned);
+        format!("{profile_type}{}", self.selector_of(scope))
     }
 
     pub(super) fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
@@ -397,8 +415,11 @@ pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
 }
 
 fn misses_leaks(series: &LabelSet) -> bool {
-    let labels = Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)));
-    MarkFinder::default().marks_of(&labels).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
+    MarkFinder::default().marks_of(&labels_of(series)).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
+}
+
+fn labels_of(series: &LabelSet) -> Labels {
+    Labels::from_pairs(series.iter().map(|label| (&*label.name, &*label.value)))
 }
 
 /// Returns the value of the one label of a group. It is empty if the series lack the label.

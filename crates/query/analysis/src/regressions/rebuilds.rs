@@ -1,6 +1,6 @@
 //! Compares the images of the current version with each other, while another label than the digest names the versions.
 
-use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope, Sufficiency};
+use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope, LoadChange, Sufficiency};
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
 use flamestore_report::regressions::Regression;
@@ -17,6 +17,7 @@ pub(super) struct Described {
     /// `Enough` only if both had enough data.
     pub(super) sufficiency: Sufficiency,
     pub(super) has_more_episodes: bool,
+    pub(super) load_change: Option<LoadChange>,
 }
 
 impl StoredHistory<'_> {
@@ -72,6 +73,7 @@ impl StoredHistory<'_> {
             found: described,
             sufficiency: detection.sufficiency,
             has_more_episodes: detection.has_more_episodes,
+            load_change: detection.load_change,
         })
     }
 }

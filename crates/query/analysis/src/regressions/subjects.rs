@@ -13,7 +13,7 @@ use flamestore_model::{
     Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, ProfileType, QuantityKind, Select, Selector, SeriesPoints,
     TypeWanted, value_of,
 };
-use flamestore_report::regressions::{CheckStatus, OtherType, ServiceCheck, is_lock_time};
+use flamestore_report::regressions::{CheckStatus, ServiceCheck, UnexaminedType, is_lock_time};
 use serde::{Deserialize, Serialize};
 
 use super::{RegressionRequest, deploys, workloads};
@@ -94,7 +94,7 @@ impl Subject {
 impl Caller {
     /// Returns the subjects that have profiles in the range, by program. The CPU type of each is first. Also returns the
     /// measures that are no subjects.
-    pub async fn subjects(&self, request: &RegressionRequest) -> Result<(Vec<Subject>, Vec<OtherType>), Fault> {
+    pub async fn subjects(&self, request: &RegressionRequest) -> Result<(Vec<Subject>, Vec<UnexaminedType>), Fault> {
         let series = self.service_series(request, USUAL_DURATION_MS, &[]).await?;
         let names_type = request.selector.matchers.iter().any(is_about_type);
         let mut subjects = Vec::new();
@@ -105,7 +105,7 @@ impl Caller {
             let mut further = further_types(stored);
             further.retain(|one| !chosen.contains(one));
             for one in stored.iter().filter(|one| !chosen.iter().chain(&further).any(|it| is_same_measure(it, one))) {
-                others.push(OtherType { service: service.to_owned(), profile_type: one.to_string() });
+                others.push(UnexaminedType { service: service.to_owned(), profile_type: one.to_string() });
             }
             subjects.extend(chosen.into_iter().map(|one| Subject::new(service, one)));
             let as_further = |one| Subject { is_further_measure: true, ..Subject::new(service, one) };

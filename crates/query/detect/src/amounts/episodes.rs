@@ -14,7 +14,6 @@ use crate::grid::{Grid, daily_reach_ms, divide};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::reader::Reader;
 use crate::steps::MAX_COMPARED;
-use crate::window::SHORTEST_SIDE_MS;
 
 /// Longer waiting adds at least this many threads to an instance.
 const MIN_THREADS: f64 = 0.1;
@@ -30,6 +29,8 @@ const MAX_PARTS: i64 = 30;
 const EARLIER_MS: i64 = 10 * MINUTE_MS;
 /// A rise within this time after the start of a version belongs to it.
 const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
+/// The first part of an episode that is compared with the time before it.
+const COMPARED_MS: i64 = 30 * MINUTE_MS;
 
 type TimedCell = (HistoryScope, Arc<Cell>);
 
@@ -50,6 +51,12 @@ impl Suspect {
 
 pub(crate) fn min_waiting(measure: ValueMeaning) -> f64 {
     MIN_THREADS / measure.unit_seconds.unwrap_or(1.0)
+}
+
+pub(crate) struct Rises<'a> {
+    pub(crate) examined: Vec<Rise<'a>>,
+    /// There were too many to examine all.
+    pub(crate) has_more: bool,
 }
 
 pub(crate) struct Episodes<'a> {
@@ -77,12 +84,13 @@ impl<'a> Episodes<'a> {
         reader: &mut Reader<'_, H>,
         from_ms: i64,
         is_known: impl Fn(&HistoryScope) -> bool,
-    ) -> Result<Vec<Rise<'a>>, H::Error> {
+    ) -> Result<Rises<'a>, H::Error> {
         let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
         let mut suspects: Vec<Suspect> = unknown.flat_map(|at| self.suspects(at)).collect();
         suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
+        let mut has_more = false;
         for examined in 1..=MAX_COMPARED {
             if suspects.is_empty() {
                 break;
@@ -91,11 +99,11 @@ impl<'a> Episodes<'a> {
             // The suspects after one without an episode are even weaker.
             let Some(rise) = self.rise(reader, &suspect).await? else { continue };
             suspects.retain(|other| other.cell != suspect.cell);
-            reader.has_more_episodes = examined == MAX_COMPARED && !suspects.is_empty();
+            has_more = examined == MAX_COMPARED && !suspects.is_empty();
             rises.push(rise);
         }
         rises.retain(|rise| !self.is_of_shares || rise.replaced.is_none());
-        Ok(rises)
+        Ok(Rises { examined: rises, has_more })
     }
 
     fn value(&self, (scope, cell): &TimedCell, key: Key) -> f64 {
@@ -156,7 +164,9 @@ impl<'a> Episodes<'a> {
         until_ms: i64,
     ) -> Result<Vec<(HistoryScope, f64)>, H::Error> {
         let scope = HistoryScope::all(from_ms.max(self.fleet.whole.from_ms), until_ms.min(self.fleet.whole.until_ms));
-        let step_ms = usual_length(scope.length(), MAX_PARTS).max(2 * MINUTE_MS).max(self.fleet.step_ms);
+        // A profile counts whole in the part in which it starts, so shorter parts would only seem more exact.
+        let shortest_ms = usual_length(self.fleet.profile_ms * 9 / 10, 1).max(2 * MINUTE_MS).max(self.fleet.step_ms);
+        let step_ms = usual_length(scope.length(), MAX_PARTS).max(shortest_ms);
         let cells = reader.cells(divide(&scope, step_ms)).await?;
         Ok(cells.iter().map(|cell| (cell.0.clone(), self.value(cell, key))).collect())
     }
@@ -175,7 +185,7 @@ impl<'a> Episodes<'a> {
         let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
         let since_ms = parts[at].0.from_ms;
         let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;
-        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SHORTEST_SIDE_MS);
+        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + COMPARED_MS);
         let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
         let baseline_ms = parts[at - 1].0.from_ms;

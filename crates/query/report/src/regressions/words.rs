@@ -34,9 +34,7 @@ impl Regression {
     /// Returns the cause, followed by the name of its file and the line.
     pub fn cause_and_line(&self) -> Option<String> {
         let cause = self.cause.as_ref()?;
-        let Some(source) = &self.source else { return Some(cause.clone()) };
-        let file = source.file.rsplit(['/', '\\']).next().unwrap_or_default();
-        Some(format!("{cause}, at {file}:{}", source.line))
+        Some(self.source.as_ref().map_or_else(|| cause.clone(), |source| format!("{cause}, at {source}")))
     }
 
     fn has_type(&self, is_wanted: impl Fn(&ProfileType) -> bool) -> bool {
@@ -121,7 +119,7 @@ impl Regression {
             Topic::Leak if self.cost_unit != BYTES => format!("they stay in {place}"),
             Topic::Leak | Topic::Allocations => format!("{place} allocates it{callee}"),
             // Go's profile of mutexes has the stack that has made others wait.
-            Topic::Lock if callee.contains("Unlock") => format!("{place} holds the lock, and releases it"),
+            Topic::Lock if callee.contains("Unlock") => format!("{place} holds the lock while others wait"),
             Topic::Lock | Topic::Waiting => format!("{place} waits{callee}"),
         }
     }
