@@ -69,7 +69,7 @@ paths:
         - { name: sampleRate, in: query, schema: { type: number, default: 100 }, description: "Samples per second." }
         - { name: units, in: query, schema: { type: string }, description: "What is counted, if the name has no type." }
         - { name: markAssumed, in: query, schema: { type: boolean, default: false }, description: "Marks a guessed rate, duration or clock also if the upload has both from and until." }
-        - { name: untyped, in: query, schema: { type: boolean, default: false }, description: "Ignores the last part of the name, so that a service with dots needs no type, as in `shop.example.cpu`." }
+        - { name: ignoreSuffix, in: query, schema: { type: boolean, default: false }, description: "Ignores the last part of the name, so that a service with dots needs no type, as in `shop.example.cpu`." }
         - { name: spyName, in: query, schema: { type: string }, description: "Name of the profiler." }
         - { $ref: "#/components/parameters/idempotencyKey" }
       requestBody:

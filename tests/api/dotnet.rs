@@ -58,6 +58,7 @@ fn a_deploy_that_only_costs_the_threads_of_the_collector_fails_both_gates() {
     let report = past.get(&client, "regressions", 120..END, "orders");
     let found = &report["regressions"];
     assert_eq!(fields(found, &["version", "runtimeWork"]), json!([["2", "garbage-collection"]]), "{report:#}");
+    assert_eq!(report.get("unexaminedTypes"), None);
     assert!((found[0]["cost"].as_f64().unwrap() - 0.8).abs() < 0.01, "{report:#}");
     assert!(found[0]["comparison"]["query"].as_str().unwrap().starts_with("cpu{"), "{report:#}");
 

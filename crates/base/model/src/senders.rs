@@ -290,8 +290,9 @@ pub fn may_be_ebpf(labels: &impl LabelLookup) -> bool {
     [OTEL_LABELS, ALLOY_EBPF_LABELS].contains(&sender_of(labels).labels)
 }
 
-/// Returns whether the CPU time of a series has a [further part](crate::ProfileType::further_part).
-pub fn sends_collector_apart(labels: &impl LabelLookup) -> bool {
+/// Returns whether the sender of a series has the CPU time of its garbage collector in a
+/// [further part](crate::ProfileType::further_part).
+pub fn has_gc_profile(labels: &impl LabelLookup) -> bool {
     sender_of(labels).labels == DOTNET_LABELS
 }
 

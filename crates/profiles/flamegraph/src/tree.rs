@@ -141,7 +141,7 @@ impl Tree {
             let parent = nodes[self.parent[node] as usize];
             let name = names[self.name[node] as usize];
             let continues_run = tree.name[parent as usize] == name && is_interpreter_frame(tree.names.get(name));
-            let is_removed = name == 0 && self.name[node] != 0 && parent != ROOT;
+            let is_removed = name == 0 && self.name[node] != 0;
             let known = if continues_run || is_removed {
                 Some(parent)
             } else {

@@ -82,7 +82,7 @@ mod tests {
             ("name=a.cpu", SPEEDSCOPE, "duration", Some("duration")),
             ("name=a.cpu&from=now-10s&until=now", SPEEDSCOPE, "", None),
             ("name=a", "a;b 1", "rate=100,clock", Some("duration,rate,clock")),
-            ("name=a.b.cpu&untyped=true&sampleRate=100", "a;b 1", "clock", Some("duration,clock")),
+            ("name=a.b.cpu&ignoreSuffix=true&sampleRate=100", "a;b 1", "clock", Some("duration,clock")),
             ("name=a&from=now-10s&until=now&markAssumed=true", SPEEDSCOPE, "clock", Some("clock")),
             ("name=a&from=now-10s&until=now", SPEEDSCOPE, "clock", None),
             ("name=a&format=cpuprofile&sampleRate=100", V8_WITHOUT_TIMES, "clock", Some("clock")),

@@ -103,7 +103,7 @@ impl Format {
 
     /// Returns the format that the ending of a file's name tells.
     pub fn of_name(name: &str) -> Option<Format> {
-        let bare = name.strip_suffix(".gz").unwrap_or(name).to_ascii_lowercase();
+        let bare = name.trim_end_matches(".gz").trim_end_matches(".zst").to_ascii_lowercase();
         ENDINGS.iter().find(|(ending, _)| bare.ends_with(ending)).map(|(_, format)| *format)
     }
 

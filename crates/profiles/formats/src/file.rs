@@ -143,6 +143,7 @@ mod tests {
         for (file, expected) in [
             (&b"a;b 3\na 4\n"[..], vec![value("", "count", 7)]),
             (&gzip(b"a;b 3\n"), vec![value("", "count", 3)]),
+            (&zstd::encode_all(&b"a;b 3\n"[..], 1).unwrap(), vec![value("", "count", 3)]),
             (b"P1;T2;a 3\n", vec![value("wall", "nanoseconds", 3000)]),
             (speedscope, vec![value("cpu", "nanoseconds", 3_000_000_000)]),
             (

@@ -7,10 +7,13 @@ pub(crate) use flamestore_codec::gzip::is_gzip;
 use flamestore_codec::gzip::{self, InflateError, InflateOptions, read_bounded};
 use flamestore_model::{Fault, FaultId};
 
-/// Returns the bytes, inflated if they are gzip. Error messages contain `what`.
+/// Returns the bytes, inflated if they are gzip or zstd. Error messages contain `what`.
 ///
 /// Errors: `Unprocessable` if the gzip file is damaged or truncated, `TooLarge` if the result exceeds `cap` bytes.
 pub(crate) fn inflated(bytes: &Bytes, cap: usize, what: &str) -> Result<Bytes, Fault> {
+    if is_zstd(bytes) {
+        return unzstd(bytes, cap, what);
+    }
     if !is_gzip(bytes) {
         return Ok(bytes.clone());
     }

@@ -36,6 +36,8 @@ const PYTHON_PERIOD_NANOS: i64 = 1_000_000;
 const NANOS_PER_SECOND: f64 = 1e9;
 /// No machine has so many cores.
 const MAX_CORES: i64 = 2_000;
+/// A program can have more, but then its upload must state the rate.
+const MAX_WAITING_THREADS: i64 = 20_000;
 /// The label that distinguishes the event types of one recording.
 pub(crate) const PERF_EVENT: &str = "perf_event";
 
@@ -53,8 +55,8 @@ pub struct IngestParams {
     pub has_invalid_rate: bool,
     /// `markAssumed=true`: the client may not know the rate and the clock, although it knows the start and the end.
     pub marks_assumed: bool,
-    /// `untyped=true`: the last part of the name is no type. It only keeps a dot in the service from looking like one.
-    pub is_untyped: bool,
+    /// `ignoreSuffix=true`: the last part of the name is dropped. It only keeps a dot in the service from looking like a type.
+    pub ignores_suffix: bool,
     pub spy_name: String,
     pub format: String,
     /// The quantity that is counted, for names without a profile type.
@@ -87,7 +89,7 @@ impl IngestParams {
         let (mut name, mut from, mut until, mut rate, mut spy, mut format) = (None, None, None, None, None, None);
         let (mut units, mut misnamed) = (None, None);
         let mut mark = None;
-        let mut untyped = None;
+        let mut ignore = None;
         for (key, value) in pairs {
             let key = key.as_ref();
             let slot = match parameter::spelling(key).as_str() {
@@ -99,7 +101,7 @@ impl IngestParams {
                 "format" => &mut format,
                 "units" => &mut units,
                 "markassumed" => &mut mark,
-                "untyped" => &mut untyped,
+                "ignoresuffix" => &mut ignore,
                 word => {
                     if let Some((_, right)) = MISNAMED.iter().find(|(wrong, _)| *wrong == word) {
                         misnamed.get_or_insert_with(|| (key.to_owned(), *right));
@@ -117,7 +119,7 @@ impl IngestParams {
             period_nanos: rate.flatten().filter(|rate| *rate > 0.0).map(period_of),
             has_invalid_rate: rate == Some(None),
             marks_assumed: mark.is_some_and(|text: String| text == "true"),
-            is_untyped: untyped.is_some_and(|text: String| text == "true"),
+            ignores_suffix: ignore.is_some_and(|text: String| text == "true"),
             spy_name: spy.filter(|s: &String| !s.is_empty()).unwrap_or_else(|| "unknown".to_owned()),
             format: format.unwrap_or_default(),
             units: units.unwrap_or_default(),
@@ -215,14 +217,16 @@ fn detected_format(request: &IngestRequest<'_>, body: &Bytes) -> Result<Format, 
 
 /// Returns the declared inflated size of an upload. It may be wrong, because the upload is not inflated.
 pub fn declared_bytes(request: &IngestRequest<'_>) -> usize {
-    if inflate::is_zstd(&request.body) {
-        inflate::declared_zstd_bytes(&request.body)
-    } else if multipart::is_multipart(request.content_type)
+    let of_file = |file: &[u8]| match inflate::is_zstd(file) {
+        true => inflate::declared_zstd_bytes(file),
+        false => flamestore_pprof::declared_bytes(file),
+    };
+    if multipart::is_multipart(request.content_type)
         && let Ok(parts) = multipart::parts(request.content_type, &request.body)
     {
-        parts.iter().map(|part| flamestore_pprof::declared_bytes(&part.body)).sum()
+        parts.iter().map(|part| of_file(&part.body)).sum()
     } else {
-        flamestore_pprof::declared_bytes(&request.body)
+        of_file(&request.body)
     }
 }
 
@@ -242,7 +246,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         return Err(Fault::invalid(format!("{wrong}: /ingest has no parameter of this name: use {right}")));
     }
     let mut name = AppName::parse(&params.name)?;
-    if params.is_untyped {
+    if params.ignores_suffix {
         name.app.truncate(name.app.rfind('.').unwrap_or(name.app.len()));
     }
     let from_nanos = time("from", &params.from, until_nanos)?;
@@ -254,7 +258,7 @@ pub fn read(request: &IngestRequest<'_>) -> Result<Ingested, Fault> {
         period_nanos: params.period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS),
         unit: Unit::parse(&params.units),
         spy_name: &params.spy_name,
-        is_untyped: params.is_untyped,
+        is_untyped: params.ignores_suffix,
         default_type: suffix::of_units(&params.units),
         counts_only: false,
         marks_assumed: params.marks_assumed || params.from.is_empty() || params.until.is_empty(),
@@ -305,9 +309,8 @@ fn with_found_format(mut fault: Fault, read_as: Format, body: &Bytes) -> Fault {
 /// stored unchanged.
 fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault> {
     match request.content_encoding.trim().to_ascii_lowercase().as_str() {
-        "" | "identity" | "gzip" | "x-gzip" if !inflate::is_zstd(&request.body) => Ok(request.body.clone()),
-        // Datadog's profilers write their files in zstd.
-        "" | "identity" | "zstd" => inflate::unzstd(&request.body, request.caps.max_inflated_bytes, "the body"),
+        "" | "identity" | "gzip" | "x-gzip" => Ok(request.body.clone()),
+        "zstd" => inflate::unzstd(&request.body, request.caps.max_inflated_bytes, "the body"),
         encoding => Err(Fault::unprocessable(format!(
             "the Content-Encoding {encoding:?} is not known here: send the body as gzip, zstd or plain"
         ))),
@@ -315,7 +318,7 @@ fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault>
 }
 
 impl Upload<'_> {
-    /// Decodes a body, which may be compressed with gzip.
+    /// Decodes a body, which may be compressed.
     pub(crate) fn read(
         &self,
         format: Format,
@@ -325,7 +328,7 @@ impl Upload<'_> {
     ) -> Result<(), Fault> {
         let max_bytes = self.caps.max_inflated_bytes;
         if format == Format::Pprof {
-            return match inflate::is_gzip_twice(body) {
+            return match inflate::is_gzip_twice(body) || inflate::is_zstd(body) {
                 true => form::read(
                     self,
                     &inflate::inflated(body, max_bytes, "the body")?,
@@ -469,8 +472,8 @@ impl Upload<'_> {
         read(&mut stacks, &mut out.notes)?;
         if tree_type.is_cpu_time() {
             out.notes.add_idle(stacks.remove_idle_task());
-            self.check_cores(stacks.total())?;
         }
+        self.check_counts(tree_type, stacks.total())?;
         let mut labels = self.labels_with_service(tree_type.name, service);
         let assumed = Assumed { clock: self.assumes_clock(tree_type), ..self.assumed_for_counts(tree_type) };
         out.assumed.include(assumed);
@@ -481,15 +484,19 @@ impl Upload<'_> {
     }
 
     /// Refuses counts of samples that no machine can have taken in the time of the upload.
-    fn check_cores(&self, cpu_nanos: i64) -> Result<(), Fault> {
+    fn check_counts(&self, tree_type: TreeType, total_nanos: i64) -> Result<(), Fault> {
         let duration_nanos =
             if self.duration_nanos > 0 { self.duration_nanos } else { USUAL_DURATION_MS * MILLISECOND_NANOS };
-        let cores = cpu_nanos / duration_nanos;
-        if cores <= MAX_CORES || matches!(self.unit, Unit::Time(_)) {
+        let threads = total_nanos / duration_nanos;
+        let is_possible = match tree_type.is_cpu_time() {
+            true => threads <= MAX_CORES || matches!(self.unit, Unit::Time(_)),
+            false => threads <= MAX_WAITING_THREADS || self.assumed_for_counts(tree_type).rate_hz.is_none(),
+        };
+        if is_possible {
             return Ok(());
         }
         Err(Fault::unprocessable(format!(
-            "the numbers are too large for samples: they would need {cores} cores for {} s. If they are times, name their \
+            "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times, name their \
              unit, as in units=nanoseconds (flamectl: --units nanoseconds). If they are cycles of perf, send what \
              `perf script` prints. If they are samples, send the right sampleRate, from and until",
             duration_nanos as f64 / NANOS_PER_SECOND

@@ -23,7 +23,7 @@ use crate::suffix::{self, Clock, TreeType};
 const SCHEMA: &str = "speedscope.app/file-format-schema.json";
 /// These sample the wall clock by default. A weight of rbspy is the time since the sample before, so it includes waiting even
 /// with `--on-cpu`.
-const WALL_EXPORTERS: [&str; 4] = ["Excimer", "Microsoft.Diagnostics.Tracing", "pyinstrument", "rbspy"];
+const WALL_EXPORTERS: [&str; 3] = ["Excimer", "pyinstrument", "rbspy"];
 
 /// Reads a file. Its profiles are threads, so those of one type are stored as one profile, which counts as one instance.
 /// If that would exceed the limits of a profile, each thread is stored alone.

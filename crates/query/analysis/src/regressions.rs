@@ -84,10 +84,12 @@ fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<Strin
 fn load_words(LoadChange { version, change }: &LoadChange) -> String {
     let percent = (100.0 * change.abs()).round();
     if *change > 0.0 {
-        format!("an instance needs {percent} % more since {version}: that is more load, or all functions are slower")
+        format!(
+            "an instance of version {version} costs {percent} % more: that is more load, or all functions are slower"
+        )
     } else {
         format!(
-            "an instance needs {percent} % less since {version}, which can hide a slower function: compare the versions"
+            "an instance of version {version} costs {percent} % less, which can hide a slower function: compare the versions"
         )
     }
 }

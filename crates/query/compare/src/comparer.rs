@@ -150,7 +150,8 @@ impl Comparer {
         for node in 1..nodes.len() {
             let (parent, is_cut) = nodes[tree.parents()[node] as usize];
             let function = &mut functions[tree.name_ids()[node] as usize];
-            if function.is_none() && parent != ROOT && is_allocated_class(tree.name_of(node as u32)) {
+            // A class never gets a function, so known names need no test.
+            if function.is_none() && is_allocated_class(tree.name_of(node as u32)) {
                 nodes[node] = (parent, is_cut);
                 continue;
             }

@@ -113,8 +113,11 @@ pub(crate) async fn still_waits<H: History>(
     let mut held = 0.0;
     let note = |tree: Tree| {
         let tree = by_function(tree);
-        let in_helper = known.call.as_ref().map(|helper| Callers::of(&tree, helper, amount).amount(&known.function));
-        held = places(&tree, method, amount).amount(&known.function) + in_helper.unwrap_or(0.0);
+        let places = places(&tree, method, amount);
+        held = match known.call.as_ref().filter(|call| places.is_own_code(call)) {
+            Some(helper) => Callers::of(&tree, helper, amount).amount(&known.function),
+            None => places.amount(&known.function),
+        };
     };
     history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
     Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))

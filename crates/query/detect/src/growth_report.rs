@@ -39,6 +39,8 @@ pub struct Growth {
 
 /// The start and the end of a leak in one process.
 pub struct LeakSides {
+    /// The index of its row.
+    pub row: usize,
     pub place: String,
     pub scopes: Sides<HistoryScope>,
     /// The level at the start, as a part of that at the end.
@@ -80,11 +82,12 @@ async fn report_of<H: History>(history: &H, measure: ValueMeaning, scope: Histor
     let mut rows: Vec<GrowthRow> = courses.into_iter().map(|(name, course)| row(name, course, &processes)).collect();
     rows.sort_by(|a, b| b.is_steady.cmp(&a.is_steady).then(b.per_hour.total_cmp(&a.per_hour)));
     let mut leaks = Vec::new();
-    for row in rows.iter_mut().take(MAX_LOCATED) {
+    for (at, row) in rows.iter_mut().take(MAX_LOCATED).enumerate() {
         let latest = leaking(&processes, row.caller.as_deref().unwrap_or(&row.name)).pop();
         if let Some((process, leak)) = latest {
             row.instance_names = extent(history, &ranked, process, leak).await?.names;
             leaks.push(LeakSides {
+                row: at,
                 place: leak.function.clone(),
                 scopes: Sides { before: leak.before.scope.clone(), after: leak.after.scope.clone() },
                 old_part: leak.before.held / leak.after.held,

@@ -323,6 +323,7 @@ impl Regression {
             && (has_same_deploy || self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS)
             && self.place() == other.place()
             && is_growth(self) == is_growth(other)
+            && self.is_gradual == other.is_gradual
             && (!other.is_about_lock() || self.call.as_ref().is_some_and(|call| call.contains("Lock")))
     }
 
@@ -460,4 +461,17 @@ pub struct DeployMark {
     pub time_ms: i64,
     /// The end of the version's data that follows, within the range.
     pub last_ms: i64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_creep_is_no_echo_of_one_of_its_steps() {
+        let step = Regression { function: "main.route".into(), ..Regression::default() };
+        let notice = Regression { is_notice: true, ..step.clone() };
+        assert!(notice.is_echo_of(&step));
+        assert!(!Regression { is_gradual: true, ..notice }.is_echo_of(&step));
+    }
 }

@@ -106,7 +106,7 @@ pub(crate) fn build(
         query.append_pair("markAssumed", "true");
     }
     if needs_suffix(args, format) {
-        query.append_pair("untyped", "true");
+        query.append_pair("ignoreSuffix", "true");
     }
     let path = format!("/ingest?{}", query.finish());
     let changes = match format {

@@ -175,7 +175,7 @@ pub const ALLOCATION_SAMPLES: Meaning = Meaning {
     group: "Memory",
     description: "Counts the samples of the profiler, not the objects allocated",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:(alloc_sample_objects|alloc_samples|object_sampler)")],
+    spellings: &[plain("[^:]*:(alloc_sample_objects|alloc_samples|object_sampler:count)")],
     ..RATE
 };
 
@@ -184,7 +184,7 @@ pub const NATIVE_BYTES: Meaning = Meaning {
     group: "Memory",
     description: "Memory allocated with malloc",
     dimension: Some(Dimension::Bytes),
-    spellings: &[plain("[^:]*:malloc_(bytes|tracer)")],
+    spellings: &[plain("[^:]*:(malloc_bytes|malloc_tracer:bytes)")],
     ..RATE
 };
 
@@ -193,7 +193,7 @@ pub const NATIVE_OBJECTS: Meaning = Meaning {
     group: "Memory",
     description: "Calls of malloc",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("[^:]*:malloc_(objects|tracer)")],
+    spellings: &[plain("[^:]*:(malloc_objects|malloc_tracer:count)")],
     ..RATE
 };
 
@@ -211,7 +211,10 @@ pub const MUTEX_TIME: Meaning = Meaning {
     group: "Contention",
     description: "Time spent waiting for mutexes",
     dimension: Some(Dimension::Time),
-    spellings: &[plain("mutex:delay"), plain("[^:]*:(lock_time|lock_acquire_wait|(native_)?lock_tracer)")],
+    spellings: &[
+        plain("mutex:delay"),
+        plain("[^:]*:(lock_time|lock_acquire_wait|(native_)?lock_tracer:n(anosecond)?s)"),
+    ],
     ..RATE
 };
 
@@ -220,7 +223,7 @@ pub const MUTEX_COUNT: Meaning = Meaning {
     group: "Contention",
     description: "How often a mutex was waited for",
     dimension: Some(Dimension::Count),
-    spellings: &[plain("mutex:contentions"), plain("[^:]*:(lock_count|(native_)?lock_tracer)")],
+    spellings: &[plain("mutex:contentions"), plain("[^:]*:(lock_count|(native_)?lock_tracer:count)")],
     ..RATE
 };
 

@@ -58,7 +58,7 @@ const FURTHER_TYPES: &[ShortType] = &[
     short("alloc_outside_tlab_bytes", "memory:alloc_outside_tlab_bytes:bytes:space:bytes", &[]),
     short("live", "memory:live:count:objects:count", &[&LIVE_OBJECTS]),
     short("exceptions", "exceptions:samples:count::", &[&EXCEPTIONS]),
-    short("cpu_samples", "process_cpu:samples:count:cpu:nanoseconds", &[&CPU_SAMPLES]),
+    short("cpu_samples", "process_cpu:cpu_samples:count:cpu:nanoseconds", &[]),
     short("wall_samples", "wall:wall_samples:count::", &[&WALL_SAMPLES]),
     short("alloc_samples", "memory:alloc_samples:count:space:bytes", &[&ALLOCATION_SAMPLES]),
     short("malloc_bytes", "memory:malloc_bytes:bytes:space:bytes", &[&NATIVE_BYTES]),
@@ -152,22 +152,17 @@ impl ShortType {
         Some(Profiler { entry: Entry::of(&id)?, is_unusual: id != self.usual, lacks_period, id: first })
     }
 
-    /// Returns conditions for the types that this word means, and for all types that have it as their name.
+    /// Returns conditions for the types that this word means, and for all types that have it as their name. Waits of an unknown
+    /// kind are left out, because a deletion of one kind must not take the other.
     pub(super) fn matchers(&self) -> Result<Vec<Matcher>, Fault> {
         let word = self.word;
+        let certain = self.meanings.iter().filter(|meaning| ![&DELAY, &DELAY_COUNT].contains(meaning));
         let patterns = match self.meanings {
-            [] => format!("memory:{word}"),
-            meanings => Vec::from_iter(meanings.iter().flat_map(|meaning| meaning.patterns())).join("|"),
+            [] => format!("[^:]*:{word}"),
+            _ => Vec::from_iter(certain.flat_map(|meaning| meaning.patterns())).join("|"),
         };
         let mut matchers = vec![Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, format!("({word}|{patterns}):.*"))?];
-        let mut exceptions = BTreeSet::from_iter(self.meanings.iter().filter_map(|meaning| meaning.exception()));
-        if [&DELAY, &DELAY_COUNT].iter().any(|unnamed| self.meanings.contains(unnamed)) {
-            // Their patterns also match the kind of waiting that is not meant.
-            let named = [&MUTEX_TIME, &MUTEX_COUNT, &BLOCK_TIME, &BLOCK_COUNT].into_iter();
-            let others = named.filter(|meaning| !self.meanings.contains(meaning));
-            exceptions.extend(others.filter_map(|meaning| meaning.patterns().next()));
-        }
-        for exception in exceptions {
+        for exception in BTreeSet::from_iter(self.meanings.iter().filter_map(|meaning| meaning.exception())) {
             matchers.push(Matcher::new(names::PROFILE_TYPE, MatchOp::NotRegex, format!("({exception}):.*"))?);
         }
         Ok(matchers)
@@ -202,17 +197,25 @@ mod tests {
     }
 
     #[test]
-    fn locks_of_opentelemetry_are_found_with_any_period_but_not_those_of_the_other_kind() {
-        let mutex = find("mutex").unwrap();
-        let is_found = |id: &str| {
-            let labels = crate::Labels::from_pairs([(names::PROFILE_TYPE, id)]);
-            let is_selected = mutex.matchers().unwrap().iter().all(|matcher| matcher.matches(&labels));
-            assert_eq!(mutex.by_profiler(&types(&[id]).into_iter().collect()).len(), usize::from(is_selected), "{id}");
-            is_selected
-        };
+    fn locks_of_opentelemetry_are_found_with_any_period() {
+        let is_found = |id| !find("mutex").unwrap().by_profiler(&types(&[id]).into_iter().collect()).is_empty();
         assert!(is_found("contentions:delay:nanoseconds:contentions:count"));
         assert!(is_found("lock_tracer:lock_tracer:ns:lock_tracer:ns"));
         assert!(is_found("events:contentions:count:events:count"));
         assert!(!is_found("block:delay:nanoseconds:contentions:count"));
+    }
+
+    #[test]
+    fn a_deletion_takes_no_type_of_another_meaning() {
+        for (word, id) in [
+            ("cpu_samples", "process_cpu:cpu:nanoseconds:cpu:nanoseconds"),
+            ("alloc_samples", "object_sampler:object_sampler:bytes:object_sampler:bytes"),
+            ("malloc_objects", "malloc_tracer:malloc_tracer:bytes:malloc_tracer:bytes"),
+            ("mutex_count", "lock_tracer:lock_tracer:ns:lock_tracer:ns"),
+            ("block", "contentions:delay:nanoseconds:contentions:count"),
+            ("block", "mutex:delay:nanoseconds:contentions:count"),
+        ] {
+            assert!(!find(word).unwrap().matchers().unwrap()[0].matches_value(id), "{word}: {id}");
+        }
     }
 }

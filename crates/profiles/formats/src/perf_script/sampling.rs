@@ -23,8 +23,8 @@ pub(super) enum Quantity {
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(super) struct Weight {
     pub(super) quantity: Quantity,
-    /// The value of 1 in the period on the line of a sample.
-    scale: f64,
+    /// The value of 1 in the period on the line of a sample. `None` if the periods tell nothing.
+    scale: Option<f64>,
     otherwise: i64,
     /// Nothing tells the time of a sample, so it is the default.
     pub(super) is_assumed: bool,
@@ -32,7 +32,7 @@ pub(super) struct Weight {
 
 impl Weight {
     pub(super) fn of_sample(&self, period: Option<i64>) -> i64 {
-        period.map_or(self.otherwise, |period| (period as f64 * self.scale).round() as i64)
+        period.zip(self.scale).map_or(self.otherwise, |(period, scale)| (period as f64 * scale).round() as i64)
     }
 }
 
@@ -183,7 +183,7 @@ impl<'a> Sampling<'a> {
         if self.source_of_time(event).is_none() || counter(event) != counter(best) {
             let quantity = if source == Source::OffCpu { Quantity::OffCpuTime } else { Quantity::Events };
             let otherwise = if let Some(Rate::Every(events)) = rate { events } else { 1 };
-            return Weight { quantity, scale: 1.0, otherwise, is_assumed: false };
+            return Weight { quantity, scale: Some(1.0), otherwise, is_assumed: false };
         }
         let sampled = self.sampled.iter().find(|known| known.event == event);
         let observed = || sampled?.gaps.period_nanos(requested_nanos);
@@ -194,7 +194,7 @@ impl<'a> Sampling<'a> {
         };
         let is_clock = source == Source::Clock;
         let mean_period = sampled.filter(|it| it.periods > 0.0).map(|it| it.periods / it.with_period);
-        let scale = if is_clock { 1.0 } else { mean_period.map_or(0.0, |mean| otherwise as f64 / mean) };
+        let scale = if is_clock { Some(1.0) } else { mean_period.map(|mean| otherwise as f64 / mean) };
         let is_stated = rate.is_some() || requested_nanos.is_some() || (is_clock && self.has_periods);
         Weight { quantity: Quantity::CpuTime, scale, otherwise, is_assumed: !is_stated && observed().is_none() }
     }

@@ -47,9 +47,10 @@ impl Session {
             let until_ms = range.to_nanos / 1_000_000;
             let growth = growth_report(&history, history.measure(), from_ms, until_ms).await?;
             report = growth.report;
-            for (row, LeakSides { place, scopes, old_part }) in report.rows.iter_mut().zip(growth.leaks) {
+            for LeakSides { row, place, scopes, old_part } in growth.leaks {
                 if is_anonymous(&place) {
-                    row.source = history.source([&scopes.before, &scopes.after], &place, &place, old_part).await?;
+                    report.rows[row].source =
+                        history.source([&scopes.before, &scopes.after], &place, &place, old_part).await?;
                 }
             }
             if history.misses_leaks {

@@ -15,7 +15,7 @@ use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::{MarkFinder, sends_collector_apart};
+use flamestore_model::senders::{MarkFinder, has_gc_profile};
 use flamestore_model::short_types::{StoredTypes, TypePart, word_for};
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
@@ -125,7 +125,7 @@ impl Session {
             points.series.iter().map(|series| series.labels.iter().cloned().collect()).collect();
         let series = history.select_workload(series);
         history.choose_labels(&series, known_label);
-        history.loaded = history.further_part.is_none().then_some(points);
+        history.loaded = Some(points);
         history
     }
 
@@ -196,7 +196,7 @@ impl StoredHistory<'_> {
         }
         self.instance_label = instance_label(series, &candidates);
         self.has_endpoints = has_endpoints(series);
-        if series.iter().any(|set| sends_collector_apart(&labels_of(set))) {
+        if series.iter().any(|set| has_gc_profile(&labels_of(set))) {
             self.further_part = self.subject.profile_type.further_part();
         }
     }
@@ -304,7 +304,9 @@ impl StoredHistory<'_> {
         let query = self.quantity_query(scope, options);
         let is_whole_service = scope.version.is_none() && scope.instance.is_none() && self.readable(scope).is_some();
         let covers = |points: &&LoadedPoints| points.from_ms <= scope.from_ms && scope.until_ms <= points.until_ms;
-        let Some(points) = self.loaded.as_ref().filter(|_| is_whole_service).filter(covers) else {
+        let Some(points) =
+            self.loaded.as_ref().filter(|_| is_whole_service && self.further_part.is_none()).filter(covers)
+        else {
             return finished(self.session.read(Query::Quantities(query)).await?).await;
         };
         let series = points.series.clone();

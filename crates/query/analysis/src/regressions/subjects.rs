@@ -254,9 +254,11 @@ fn further_types(stored: &BTreeSet<ProfileType>) -> Vec<ProfileType> {
     of_meanings.chain(threads).cloned().collect()
 }
 
-/// The types of one profile that are both rates or both gauges differ only in their unit, as bytes and objects do.
+/// The types of one profile that are both rates or both gauges differ only in their unit, as bytes and objects do. A further
+/// part is examined with its first one.
 fn is_same_measure(a: &ProfileType, b: &ProfileType) -> bool {
-    a.name == b.name && QuantityKind::of(a) == QuantityKind::of(b)
+    let is_of_profile = a.name == b.name || a.further_part().is_some_and(|further| further.name == b.name);
+    is_of_profile && QuantityKind::of(a) == QuantityKind::of(b)
 }
 
 #[cfg(test)]

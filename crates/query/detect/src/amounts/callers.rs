@@ -43,6 +43,7 @@ impl<'a> Callers<'a> {
 }
 
 /// Returns the callers whose waiting has risen, if that of another one has not. Otherwise the place itself is the cause.
+/// A new caller may only have a new name.
 pub(super) fn risen<'a>(sides: &Sides<Callers<'a>>, demand: Demand) -> Vec<(&'a str, Sides<f64>)> {
     let mut levels = (0..MAX_LEVELS).map(|level| &sides.before.at_level(level) | &sides.after.at_level(level));
     let callers = levels.find(|callers| callers.len() > 1).unwrap_or_default();
@@ -52,6 +53,6 @@ pub(super) fn risen<'a>(sides: &Sides<Callers<'a>>, demand: Demand) -> Vec<(&'a 
         before > MIN_PART * former && after > 0.0 && after < MIN_RISE_FACTOR * before
     };
     let has_unchanged = amounts.iter().any(|(_, amounts)| is_unchanged(*amounts));
-    amounts.retain(|(_, amounts)| has_unchanged && demand.is_met(*amounts));
+    amounts.retain(|(_, amounts)| has_unchanged && amounts.before > 0.0 && demand.is_met(*amounts));
     amounts
 }
