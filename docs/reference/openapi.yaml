@@ -2098,6 +2098,7 @@ components:
         noise: { type: number, description: "A `change` up to this size is noise." }
         related: { type: [string, "null"], description: "The old name of a renamed cause, the other name or place of a moved function, or the cause that a function follows." }
         self: { $ref: "#/components/schemas/Amounts", description: "The stacks that end in the function." }
+        source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of the growth of the first row, if its own function has no name." }
         total: { $ref: "#/components/schemas/Amounts", description: "The stacks that contain the function. Recursion counts once." }
     ComparisonWarning:
       type: string
@@ -2247,6 +2248,7 @@ components:
         name: { type: string, description: "The own function, or its call of a library that has most of its growth. The own function is then the `caller`." }
         perHour: { type: number, description: "The growth in one process." }
         processes: { type: integer, format: int64, description: "The number of processes that the growth is of: those that have the function, or those in which it grows steadily." }
+        source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of a steady growth, if the own function has no name. Only the first five rows have it." }
     InstanceCount:
       type: object
       required: [affected, total]
@@ -2294,12 +2296,6 @@ components:
         unnamedSelf: { type: integer, format: int64, description: "The value of the stacks that end in a frame without a name." }
         unnamedTotal: { type: integer, format: int64, description: "The value of the stacks that have a frame without a name." }
         uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
-    UnexaminedType:
-      type: object
-      required: [service, profileType]
-      properties:
-        profileType: { type: string }
-        service: { type: string }
     Price:
       type: object
       description: "The [price](../using/advice.md#prices) of one core or one byte."
@@ -2374,10 +2370,10 @@ components:
         lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
         noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices." }
         notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
-        unexaminedTypes: { type: array, items: { $ref: "#/components/schemas/UnexaminedType" }, description: "The measures that services send, and for which there is no search." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
         regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
         services: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "One entry for each service and profile type that was to be examined." }
+        unexaminedTypes: { type: array, items: { $ref: "#/components/schemas/UnexaminedType" }, description: "The measures that services send, and for which there is no search." }
         untilMs: { type: integer, format: int64 }
     RegressionState:
       type: string
@@ -2553,6 +2549,12 @@ components:
         versionLabel: { type: string, description: "The label that names the versions of the service." }
         waiting: { $ref: "#/components/schemas/Waiting", description: "The waiting in `costUnit`, for a finding about waiting, whose shares say little." }
         workload: { type: string, description: "The label `workload`, without endings such as `-canary`." }
+    UnexaminedType:
+      type: object
+      required: [service, profileType]
+      properties:
+        profileType: { type: string }
+        service: { type: string }
     UnnamedBinary:
       type: object
       description: "The frames of one binary that have no names."

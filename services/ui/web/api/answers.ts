@@ -260,6 +260,8 @@ export interface ComparisonRow {
   related: string | null;
   /** The stacks that end in the function. */
   self: Amounts;
+  /** The line that has most of the growth of the first row, if its own function has no name. */
+  source?: SourcePosition;
   /** The stacks that contain the function. Recursion counts once. */
   total: Amounts;
 }
@@ -502,6 +504,8 @@ export interface GrowthRow {
    * steadily.
    */
   processes: number;
+  /** The line that has most of a steady growth, if the own function has no name. Only the first five rows have it. */
+  source?: SourcePosition;
 }
 
 export interface InstanceCount {
@@ -564,11 +568,6 @@ export interface MissingNames {
   unnamedTotal: number;
   /** The server accepts debug information. */
   uploadsEnabled: boolean;
-}
-
-export interface UnexaminedType {
-  profileType: string;
-  service: string;
 }
 
 /** The [price](../using/advice.md#prices) of one core or one byte. */
@@ -691,8 +690,6 @@ export interface RegressionReport {
   noticeServices?: ServiceCheck[];
   /** The findings that are only listed: those about further measures, and young, short or gradual changes. */
   notices?: Regression[];
-  /** The measures that services send, and for which there is no search. */
-  unexaminedTypes?: UnexaminedType[];
   /**
    * Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or
    * `noticeServices` does not count.
@@ -702,6 +699,8 @@ export interface RegressionReport {
   regressions: Regression[];
   /** One entry for each service and profile type that was to be examined. */
   services: ServiceCheck[];
+  /** The measures that services send, and for which there is no search. */
+  unexaminedTypes?: UnexaminedType[];
   untilMs: number;
 }
 
@@ -951,6 +950,11 @@ export interface TrackedRegression {
   waiting?: Waiting;
   /** The label `workload`, without endings such as `-canary`. */
   workload?: string;
+}
+
+export interface UnexaminedType {
+  profileType: string;
+  service: string;
 }
 
 /** The frames of one binary that have no names. */
