@@ -63,7 +63,7 @@ fn a_deploy_that_only_costs_the_threads_of_the_collector_fails_both_gates() {
     assert!(found[0]["comparison"]["query"].as_str().unwrap().starts_with("cpu{"), "{report:#}");
 
     let from = past.time_ms(90).to_string();
-    let versions = ["orders{version=\"1\"}", "orders{version=\"2\"}"];
+    let versions = ["{version=\"1\"}", "{version=\"2\"}"];
     run(&server, &[&["diff"], &versions[..], &["--from", &from, "--fail-if", "regression>5%"]].concat()).failed(1, "");
 }
 
@@ -83,9 +83,6 @@ fn the_class_of_leaked_objects_is_not_their_cause() {
     assert_eq!(fields(&growth["rows"], &["name", "caller"])[0], json!(["Shop!Cache.Add", null]), "{growth:#}");
 
     let from = past.time_ms(0).to_string();
-    let diff = run(
-        &server,
-        &["diff", "orders{version=\"1\"}", "orders{version=\"2\"}", "--type", "inuse_space", "--from", &from],
-    );
+    let diff = run(&server, &["diff", "{version=\"1\"}", "{version=\"2\"}", "--type", "inuse_space", "--from", &from]);
     assert!(diff.text().contains("Shop!Cache.Add") && !diff.text().contains("cls:"), "{}", diff.text());
 }

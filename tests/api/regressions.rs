@@ -303,7 +303,7 @@ fn a_comparison_and_growth_tell_the_closures_of_a_file_apart_by_their_lines() {
     assert_eq!(fields(&growth["rows"], &["name", "source"])[0], expected, "{growth:#}");
 
     let from = past.time_ms(90).to_string();
-    let diff = run(&server, &["diff", "shop{version=\"1\"}", "shop{version=\"2\"}", "--from", &from]);
+    let diff = run(&server, &["diff", "{version=\"1\"}", "{version=\"2\"}", "--from", &from]);
     assert!(diff.text().contains("at server.js:26"), "{}", diff.text());
 }
 

@@ -138,7 +138,7 @@ fn the_amount_and_the_assumed_rate_are_printed() {
         run_at(&url, &["push", "-", "--service", "a", "--sample-rate", "1000", "-o", "json"], b"main;work 1200\n");
     let stored: serde_json::Value = serde_json::from_str(ran.text()).unwrap();
     assert_eq!(stored["totals"], json!({"process_cpu:cpu:nanoseconds:cpu:nanoseconds": 1_200_000_000}));
-    assert_eq!(stored["assumed"], json!({"sampleRate": null, "duration": false}));
+    assert_eq!(stored["assumed"], json!({"sampleRate": null, "duration": false, "clock": true}));
 }
 
 #[test]

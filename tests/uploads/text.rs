@@ -32,6 +32,18 @@ fn folded_stacks_can_have_any_encoding_and_other_lines() {
 }
 
 #[test]
+fn counts_that_would_need_thousands_of_cores_are_refused() {
+    let server = flamestore_tests::Server::start(&[]);
+    let push = |more: &str| {
+        let path = format!("/ingest?name=shop&from=now-10s&until=now{more}");
+        server.client().post(&path, "text/plain", &[], b"shop;main;price 400400400\n").expect("an answer")
+    };
+    let (status, text) = push("");
+    assert!(status == 422 && text.contains("--units nanoseconds"), "{text}");
+    assert_eq!(push("&units=nanoseconds").0, 200);
+}
+
+#[test]
 fn counts_can_have_thousands_separators() {
     let sender = Sender::start();
     for (service, text) in [

@@ -95,6 +95,12 @@ mod tests {
     }
 
     #[test]
+    fn the_stacks_of_pytorch_have_microseconds_of_wall_time() {
+        let ingested = upload("name=a", "app.py(19):_infer;nn.Module:_Conv2d_0 30000\n");
+        assert_eq!((ingested.profiles[0].name(), sum(&ingested.profiles[0])), ("wall", 30_000_000));
+    }
+
+    #[test]
     fn the_sampler_of_python_measures_wall_time_at_1000_hz() {
         for (query, name, seconds) in [("name=a", "wall", 2), ("name=a.cpu&sampleRate=500", "process_cpu", 4)] {
             let ingested = upload(query, "tid:700;job.py:price:7 2000\n");

@@ -294,7 +294,16 @@ fn of_protobuf(head: &[u8]) -> Option<Format> {
             _ => return None,
         }
     }
-    format.or_else(|| starts_with_long_message(head).then_some(Format::Otlp))
+    format
+        .or_else(|| starts_with_long_message(head).then_some(Format::Otlp))
+        .or_else(|| starts_with_samples(head).then_some(Format::Pprof))
+}
+
+/// Datadog's profilers write the samples and their symbols before the sample types.
+fn starts_with_samples(head: &[u8]) -> bool {
+    const MIN_FIELDS: usize = 16;
+    let is_of_pprof = |field: &_| matches!(field, Ok((2..=6, FieldValue::Bytes(_))));
+    Fields::of(head).take(MIN_FIELDS).filter(is_of_pprof).count() == MIN_FIELDS
 }
 
 /// The first resource of OTLP, or its dictionary, may be larger than the examined bytes. No field of a pprof is.
@@ -310,6 +319,12 @@ mod tests {
     use super::*;
     use crate::inflate::tests::gzip;
     use crate::test_messages as write;
+
+    #[test]
+    fn a_pprof_may_start_with_more_samples_than_are_examined() {
+        let samples = b"\x12\x06\x0a\x01\x01\x12\x01\x07".repeat(EXAMINED_BYTES);
+        assert_eq!(detect("", &samples).unwrap(), Format::Pprof);
+    }
 
     fn pprof() -> Vec<u8> {
         let mut pprof = PprofWriter::new();

@@ -167,6 +167,12 @@ pub(crate) fn is_of_python(body: &[u8]) -> bool {
     digits > 0 && rest.get(digits) == Some(&b';')
 }
 
+/// Returns whether text is from `export_stacks` of PyTorch's profiler, whose frames look like `app.py(19):_infer`.
+pub(crate) fn is_of_pytorch(body: &[u8]) -> bool {
+    let first_frame = body.split(|byte| matches!(byte, b';' | b'\n')).next().unwrap_or_default();
+    [&b".py("[..], b"):_"].iter().all(|part| memchr::memmem::find(first_frame, part).is_some())
+}
+
 /// Removes stray zero bytes, such as the end of a C string in a name. Rejects binary files, most of which have zeros.
 fn without_zeros(body: &[u8]) -> Result<Cow<'_, [u8]>, Fault> {
     let Some(at) = memchr::memchr(0, body) else { return Ok(Cow::Borrowed(body)) };

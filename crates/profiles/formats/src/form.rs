@@ -141,7 +141,7 @@ fn profile_name(profile: &Profile, configs: Option<&TypeConfigs>) -> String {
     });
     match first {
         Some(name) => name.to_owned(),
-        None => shown.into_iter().next_back().unwrap_or_default(),
+        None => shown.last().map_or("", |name| if name.is_empty() { "samples" } else { name }).to_owned(),
     }
 }
 
@@ -184,6 +184,7 @@ mod tests {
             (&["goroutine"], "goroutines"),
             (&["exception"], "exception"),
             (&["goroutine_leak"], "goroutine_leak"),
+            (&[""], "samples"),
             (&[], ""),
         ] {
             assert_eq!(profile_name(&of_types(types), None), name, "{types:?}");

@@ -2,6 +2,8 @@
 
 use std::collections::HashMap;
 
+use flamestore_model::frame::shown_name;
+
 use crate::process::file_name;
 use crate::stacks::{Location, Stacks, frames};
 
@@ -35,7 +37,7 @@ impl CpuSummary {
                 continue;
             }
             let name = match &**leaf {
-                Location::Named { frames, .. } => frames[0].function.chars().take(SHOWN_CHARS).collect(),
+                Location::Named { frames, .. } => shown_name(&frames[0].function).chars().take(SHOWN_CHARS).collect(),
                 Location::Address { address, start, offset, file, .. } => {
                     format!("{}+{:#x}", file_name(file), address.wrapping_sub(*start).wrapping_add(*offset))
                 }

@@ -20,6 +20,9 @@ use crate::debuginfo::{UnnamedBinary, unnamed_binaries};
 use crate::failure::Failure;
 use crate::times;
 
+/// Five million samples in one stack are rather a time, as `flamectl query -o collapsed` writes it. The server can tell that
+/// only from a duration, which such a file lacks.
+const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
 const HEADING: &str = "Options for files";
 
 /// The facts that a file may lack.
@@ -100,6 +103,10 @@ impl LocalFile {
         };
         let converted = converted.map_err(|failure| failure.at(name))?;
         for profile in converted.profiles.values() {
+            if converted.assumed.rate_hz.is_some() && profile.values.iter().any(|nanos| *nanos > MAX_STACK_NANOS) {
+                let advice = "name their unit, as in --units nanoseconds, or give --sample-rate";
+                return Err(Failure::usage(format!("{name}: its numbers are too large for samples: {advice}")));
+            }
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));

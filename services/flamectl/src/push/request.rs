@@ -226,7 +226,7 @@ mod tests {
         let request = build("--service a --from now-1h --until now --sample-rate 99 --spy-name pyspy", Format::Lines);
         assert_eq!(
             request.unwrap().path,
-            "/ingest?name=a&format=lines&from=1794996605000&until=1795000205000&spyName=pyspy&sampleRate=99"
+            "/ingest?name=a&format=lines&from=1794996605000&until=1795000205000&spyName=pyspy&sampleRate=99&markAssumed=true"
         );
     }
 

@@ -96,8 +96,7 @@ pub(super) const NATIVE_COMMON: &str = "Eigen absl actix_http actix_web addr2lin
 pub(super) const STANDARD_BINARIES: &str = "ld ld-linux ld-linux-aarch ld-linux-x ld-musl-aarch ld-musl-x libc libc++ \
     libc++abi libdl libgcc_s libm libmvec libnss_dns libnss_files libpthread libresolv librt libstdc++ libutil";
 
-pub(super) const RUNTIME_BINARIES: &str =
-    "[vdso] dotnet java libclrjit libjava libjimage libjli libnio libverify linux-vdso opcache";
+pub(super) const RUNTIME_BINARIES: &str = "[vdso] dotnet java libclrgc libclrjit libhostfxr libhostpolicy libjava libjimage libjli libnio libverify linux-vdso opcache";
 
 /// The binaries that execute the code of another language.
 const INTERPRETERS: &str = "beam bun deno libcoreclr libjvm libluajit libnode libperl libphp libpypy libpython libruby \

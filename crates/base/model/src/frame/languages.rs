@@ -108,12 +108,15 @@ pub(super) fn ruby_constant(name: &str) -> Option<CodeOrigin> {
 }
 
 pub(super) fn ruby(file: &str) -> CodeOrigin {
-    if let Some(path) = after(file, "/gems/").or_else(|| file.strip_prefix("gems/")) {
+    // A gem is installed with its version. Ruby itself can be in a folder `gems` too.
+    let in_gems = after(file, "/gems/").or_else(|| file.strip_prefix("gems/"));
+    let library = after(file, "lib/ruby/").or_else(|| in_gems?.strip_prefix("ruby/"));
+    if let Some(path) = in_gems.filter(|path| !path.starts_with("ruby/")) {
         let folder = first(path, &['/']);
         let version =
             folder.match_indices('-').find(|(at, _)| folder[at + 1..].starts_with(|c: char| c.is_ascii_digit()));
         origin(&folder[..version.map_or(folder.len(), |(at, _)| at)], Dependency)
-    } else if let Some(path) = after(file, "lib/ruby/").and_then(|rest| Some(rest.split_once('/')?.1)) {
+    } else if let Some(path) = library.and_then(|rest| Some(rest.split_once('/')?.1)) {
         origin(first(path, &['/', '.']), if file.contains("/vendor_ruby/") { Dependency } else { StandardLibrary })
     } else if has(known::RUBY_STANDARD_FILES, first(file, &['/', '.'])) {
         origin(own_folder(file), StandardLibrary)

@@ -23,10 +23,9 @@ const MASSIF: &str = "a massif file; convert its peak with awk (docs/reference/f
                       a heap profile with jemalloc";
 const TRACE: &str = "a Chrome trace; record a .cpuprofile with `node --cpu-prof`";
 const PYTORCH: &str = "a trace of torch.profiler; profile with `with_stack=True, experimental_config=torch.profiler.\
-                       _ExperimentalConfig(verbose=True)`, and push the file of `export_stacks` with \
-                       `--type wall --units microseconds`";
-const STACKPROF: &str = "a file of stackprof; record with `raw: true`, and push what `stackprof --stackcollapse` prints with \
-                         `--sample-rate 1000`, and with `--type wall` unless the mode is :cpu";
+                       _ExperimentalConfig(verbose=True)`, and push the file of `export_stacks`";
+const STACKPROF: &str = "a file of stackprof; record with `raw: true`, and push what `stackprof --stackcollapse` prints. Its \
+                         --sample-rate is 1,000,000 divided by the interval, and its --type is wall unless the mode is :cpu";
 const VERNIER: &str = "a profile of Vernier for the Firefox Profiler; record with `vernier run --format cpuprofile`";
 const XDEBUG: &str = "a file of Xdebug; record with Excimer in the speedscope format, or convert a trace of \
                       `xdebug.trace_format=1` with stackcollapse-xdebug.php of FlameGraph, and push its output with \

@@ -212,11 +212,11 @@ fn exceeded_limits_are_named() {
 }
 
 #[test]
-fn a_sample_type_with_a_dash_is_rejected() {
-    let p = folded("inuse-space", &["a 1"]);
-    let fault = check(&p, &ProfileLimits::default()).unwrap_err();
-    assert_eq!((fault.kind, fault.discard), (Kind::Invalid, Some(Discard::MalformedProfile)));
-    assert!(check(&p, &ProfileLimits { spy: Spy::Dotnet, ..ProfileLimits::default() }).is_ok());
+fn a_dash_in_a_sample_type_becomes_an_underscore() {
+    let profile = folded("heap-space", &["a 1"]);
+    assert!(check(&profile, &ProfileLimits::default()).is_ok());
+    let profile = flamestore_pprof::normalize(profile, &flamestore_pprof::NormalizeOptions::default()).profile;
+    assert_eq!(profile.str(profile.sample_types[0].kind), "heap_space");
 }
 
 #[test]
