@@ -487,11 +487,13 @@ impl Upload<'_> {
         self.push_tree(&stacks, tree_type, labels, Lasted::UNKNOWN, out)
     }
 
-    /// Refuses counts of samples that no machine can have taken in the time of the upload.
+    /// Refuses counts of samples that no machine can have taken in the time of the upload. Pyroscope's clients state their rate,
+    /// and may send the sum of a fleet.
     fn check_counts(&self, tree_type: TreeType, total_nanos: i64) -> Result<(), Fault> {
         let Some(threads) = total_nanos.checked_div(self.duration_nanos) else { return Ok(()) };
+        let is_of_client = self.requested_period_nanos.is_some() && !self.marks_assumed;
         let is_possible = match tree_type.is_cpu_time() {
-            true => threads <= MAX_CORES || matches!(self.unit, Unit::Time(_)),
+            true => threads <= MAX_CORES || is_of_client || matches!(self.unit, Unit::Time(_)),
             false => threads <= MAX_WAITING_THREADS || self.assumed_for_counts(tree_type).rate_hz.is_none(),
         };
         if is_possible {
