@@ -70,9 +70,13 @@ const FURTHER_TYPES: &[ShortType] = &[
 const ALIASES: [(&str, &str); 4] =
     [("goroutine", "goroutines"), ("heap", "memory"), ("allocs", "alloc_space"), ("itimer", CPU)];
 
+fn all() -> impl Iterator<Item = &'static ShortType> {
+    SHORT_TYPES.iter().chain(FURTHER_TYPES)
+}
+
 pub(super) fn find(word: &str) -> Result<&'static ShortType, Fault> {
     let word = ALIASES.iter().find(|(alias, _)| *alias == word).map_or(word, |(_, word)| word);
-    SHORT_TYPES.iter().chain(FURTHER_TYPES).find(|short| short.word == word).ok_or_else(|| {
+    all().find(|short| short.word == word).ok_or_else(|| {
         let words: Vec<_> = SHORT_TYPES.iter().map(|short| short.word).collect();
         Fault::invalid(format!(
             "query must contain a profile-type selection: {word:?} is neither a full type id nor one of {}",
@@ -84,7 +88,7 @@ pub(super) fn find(word: &str) -> Result<&'static ShortType, Fault> {
 /// Returns the first word that finds a stored type.
 pub fn word_for(profile_type: &ProfileType) -> Option<&'static str> {
     let meaning = Meaning::of(profile_type)?;
-    SHORT_TYPES.iter().chain(FURTHER_TYPES).find(|short| short.meanings.contains(&meaning)).map(|short| short.word)
+    all().find(|short| short.meanings.contains(&meaning)).map(|short| short.word)
 }
 
 /// Returns the content of `services/ui/web/query/types.json`.
@@ -158,7 +162,7 @@ impl ShortType {
         let word = self.word;
         let certain = self.meanings.iter().filter(|meaning| ![&DELAY, &DELAY_COUNT].contains(meaning));
         let patterns = match self.meanings {
-            [] => format!("[^:]*:{word}"),
+            [] => format!("{}:{word}", ProfileType::parse(self.usual)?.name),
             _ => Vec::from_iter(certain.flat_map(|meaning| meaning.patterns())).join("|"),
         };
         let mut matchers = vec![Matcher::new(names::PROFILE_TYPE, MatchOp::Regex, format!("({word}|{patterns}):.*"))?];
@@ -179,7 +183,6 @@ mod tests {
 
     #[test]
     fn each_meaning_has_a_word_whose_usual_type_it_finds() {
-        let all = || SHORT_TYPES.iter().chain(FURTHER_TYPES);
         for meaning in MEANINGS.iter().filter(|meaning| !meaning.title.is_empty()) {
             assert!(all().any(|short| short.meanings.contains(meaning)), "{}", meaning.title);
         }
@@ -214,6 +217,7 @@ mod tests {
             ("mutex_count", "lock_tracer:lock_tracer:ns:lock_tracer:ns"),
             ("block", "contentions:delay:nanoseconds:contentions:count"),
             ("block", "mutex:delay:nanoseconds:contentions:count"),
+            ("alloc_in_new_tlab_bytes", "staging:alloc_in_new_tlab_bytes:bytes:space:bytes"),
         ] {
             assert!(!find(word).unwrap().matchers().unwrap()[0].matches_value(id), "{word}: {id}");
         }
