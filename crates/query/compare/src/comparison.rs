@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_model::frame::RuntimeWork;
+use flamestore_model::frame::synthetic::{NOT_SAMPLED, START_UP};
 use foldhash::HashMap;
 
 use crate::causes::{self, Cause, Causes, STEADIER, STEADY_COST, Test};
@@ -73,6 +74,8 @@ pub struct Comparison {
     pub is_of_runs: bool,
     /// Whether more compilation was found, and taken for a warm-up.
     pub is_warming_up: bool,
+    /// Whether more time lacks a stack. That is no cause, because a profiler on a busy machine misses samples.
+    pub has_more_unsampled: bool,
     pub explanation: Explanation,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
@@ -101,6 +104,7 @@ impl Comparison {
             is_truncated: false,
             is_of_runs: false,
             is_warming_up: false,
+            has_more_unsampled: false,
             explanation: Explanation::default(),
             ranked: Vec::new(),
             names,
@@ -120,6 +124,8 @@ impl Comparison {
             this.find_load(&causes, noise);
             this.is_warming_up = setting.may_warm_up
                 && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
+            this.has_more_unsampled =
+                causes.found.iter().any(|cause| this.is_unsampled(cause) && this.change_of(cause.values) > 0.0);
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
@@ -357,13 +363,17 @@ impl Comparison {
 
     /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
     fn stands(&self, cause: &Cause, rest: f64) -> bool {
-        if self.is_warming_up && self.compiles_more(cause) {
+        if self.is_unsampled(cause) || (self.is_warming_up && self.compiles_more(cause)) {
             return false;
         }
         let is_rest_reference = self.scale == rest;
         cause.moved.is_some()
             || self.is_measured(cause, rest)
             || (is_rest_reference && excess(cause.values, rest) > 0.0)
+    }
+
+    fn is_unsampled(&self, cause: &Cause) -> bool {
+        [NOT_SAMPLED, START_UP].contains(&&*self.names[cause.function as usize])
     }
 
     fn compiles_more(&self, cause: &Cause) -> bool {

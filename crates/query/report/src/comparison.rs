@@ -146,6 +146,8 @@ pub enum Warning {
     Truncated,
     /// The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
     WarmingUp,
+    /// More time of the right side [has no stack](recording.md#frames-in-brackets), which is no cause.
+    Unsampled,
     /// A warning of a later version.
     #[serde(other)]
     Unknown,

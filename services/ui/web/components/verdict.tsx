@@ -136,6 +136,11 @@ export function Verdict({ comparison, growthLink, size }: Props) {
           The runtime compiles more than before, as it does after a start. That is not counted as a cause.
         </span>
       )}
+      {warnings.includes('unsampled') && (
+        <span class="incomplete">
+          More time has no stack, as on a busy machine or with more short processes. Only the total counts it.
+        </span>
+      )}
       {warnings.includes('truncated') && (
         <span class="warning">The profiles are too large: small functions are missing.</span>
       )}

@@ -22,8 +22,8 @@ pub(crate) fn tree(stacks: &str) -> Tree {
     let mut merger = TreeMerger::default();
     for line in stacks.split(", ").filter(|line| !line.is_empty()) {
         let (stack, samples) = line.rsplit_once(' ').unwrap();
-        let (callers, leaf) = stack.rsplit_once(';').unwrap();
-        let node = callers.split(';').fold(0, |node, name| merger.add_child(node, name, 0));
+        let (callers, leaf) = stack.rsplit_once(';').unwrap_or(("", stack));
+        let node = callers.split_terminator(';').fold(0, |node, name| merger.add_child(node, name, 0));
         merger.add_child(node, leaf, samples.parse::<i64>().unwrap() * 10_000_000);
     }
     merger.finish()

@@ -183,3 +183,16 @@ fn more_compilation_is_a_cause_only_if_it_lasts() {
     assert_eq!((young.verdict(), young.is_warming_up), (Conclusion::Unchanged, true));
     assert_eq!(compare(SETTING, &service(1000), &warming).verdict(), Conclusion::Changed);
 }
+
+#[test]
+fn time_without_a_stack_is_no_cause_and_hides_none() {
+    for frame in ["[not sampled]", "[start-up]"] {
+        let missed = format!("{}, {frame} 900", service(1000));
+        let equal = compare(SETTING, &service(1000), &missed);
+        assert_eq!((equal.verdict(), equal.has_more_unsampled), (Conclusion::Unchanged, true));
+        let fewer = compare(SETTING, &missed, &service(1000));
+        assert_eq!((fewer.verdict(), fewer.has_more_unsampled), (Conclusion::Unchanged, false));
+        let slower = compare(SETTING, &service(1000), &format!("{missed}, serve;my.trace;route;my.list;my.sort 600"));
+        assert_eq!(findings(&slower), ["my.sort Slower +10.0%"]);
+    }
+}

@@ -105,6 +105,11 @@ impl Report {
                 "The runtime compiles more than before, as it does after a start. That is not counted as a cause.",
             );
         }
+        if self.warnings.contains(&Warning::Unsampled) {
+            caveats.push(
+                "More time has no stack, as on a busy machine or with more short processes. Only the total counts it.",
+            );
+        }
         if self.is_wall_time() {
             caveats.push("Wall time includes idle threads, so a change can be a small percentage of it.");
         }
