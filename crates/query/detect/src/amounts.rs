@@ -10,12 +10,14 @@ pub(crate) mod episodes;
 mod idle;
 pub(crate) mod locks;
 
+use std::cell::LazyCell;
+
 use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::Waiting;
 
-use self::callers::Callers;
+use self::callers::Waits;
 use crate::cell::Key;
 use crate::detection::{Detected, DetectedKind, Sufficiency};
 use crate::fleet::{Fleet, Run};
@@ -115,7 +117,7 @@ pub(crate) async fn still_waits<H: History>(
         let tree = by_function(tree);
         let places = places(&tree, method, amount);
         held = match known.call.as_ref().filter(|call| places.is_own_code(call)) {
-            Some(helper) => Callers::of(&tree, helper, amount).amount(&known.function),
+            Some(helper) => Waits::of(&tree, amount).callers(helper).amount(&known.function),
             None => places.amount(&known.function),
         };
     };
@@ -123,6 +125,7 @@ pub(crate) async fn still_waits<H: History>(
     Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
 }
 
+/// Returns a finding for each place that has risen.
 async fn causes<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
@@ -135,48 +138,14 @@ async fn causes<H: History>(
         fleet.load(rise.replaced.unwrap_or(rise.run), rise.before.from_ms, rise.before.until_ms).per_instance();
     let new_total = fleet.load(rise.run, rise.after.from_ms, rise.after.until_ms).per_instance();
     let totals = Sides { before: old_total, after: new_total };
-    let old = places(&old_tree, method, if is_of_shares { 1.0 } else { old_total });
-    let new = places(&new_tree, method, if is_of_shares { 1.0 } else { new_total });
     // A rollout may have gone on since the rise.
     let until_ms = rise.ended_ms.unwrap_or(i64::MAX).min(rise.run.until_ms);
     let instances = |run: &Run| fleet.load(run, until_ms - LASTING_MS, until_ms).instances().round().max(1.0);
     let affected = instances(rise.run);
     let version = rise.replaced.and(rise.run.name());
-    let is_deploy = rise.replaced.is_some();
-    let mut risen = Vec::new();
-    for function in new.functions() {
-        let amounts = Sides { before: old.amount(function), after: new.amount(function) };
-        let Sides { before, after } = amounts;
-        if after - before < rise.demand.added {
-            continue;
-        }
-        if method == RateMethod::Waits {
-            let trees = Sides { before: &old_tree, after: &new_tree };
-            let sides = Sides::from_fn(|side| Callers::of(trees[side], function, totals[side]));
-            let callers = callers::risen(&sides, rise.demand);
-            let helper = Neighbour { call: Some(function.to_owned()), caller: None };
-            if !callers.is_empty() {
-                risen.extend(callers.into_iter().map(|(caller, amounts)| (caller, helper.clone(), amounts)));
-                continue;
-            }
-        }
-        // One call can multiply in a place that has much other work.
-        let neighbour = new.neighbour(function, &old);
-        let of_call = Sides { before: old.part(function, &neighbour), after: new.part(function, &neighbour) };
-        let is_of_call = method != RateMethod::Locks && rise.demand.is_met(of_call);
-        if !rise.demand.is_met(amounts) && !is_of_call {
-            continue;
-        }
-        let is_harmless = || is_background(&new, function) || is_renamed(&old, &new, function, is_deploy);
-        if method != RateMethod::Locks && is_harmless() {
-            continue;
-        }
-        let is_new_loop = || before == 0.0 && idle::is_loop_of_threads(&new_tree, function);
-        if method == RateMethod::Waits && is_whole_threads(after, reader.measure) && is_new_loop() {
-            continue;
-        }
-        risen.push((function, neighbour, amounts));
-    }
+    let trees = Sides { before: &old_tree, after: &new_tree };
+    let all_places = Sides::from_fn(|side| places(trees[side], method, if is_of_shares { 1.0 } else { totals[side] }));
+    let risen = risen_places(trees, &all_places, totals, rise, reader.measure);
     let mut found = Vec::new();
     for (function, neighbour, amounts @ Sides { before, after }) in risen {
         let old_share = old_cell.share(&[Key::total(function)]);
@@ -209,6 +178,53 @@ async fn causes<H: History>(
         });
     }
     Ok(found)
+}
+
+/// Returns the places that meet the demand of a rise, each with its amounts.
+fn risen_places<'a>(
+    trees: Sides<&'a Tree>,
+    Sides { before: old, after: new }: &'a Sides<AmountsByPlace>,
+    totals: Sides<f64>,
+    rise: &Rise<'_>,
+    measure: ValueMeaning,
+) -> Vec<(&'a str, Neighbour, Sides<f64>)> {
+    let method = measure.method;
+    let is_deploy = rise.replaced.is_some();
+    let waits = LazyCell::new(|| Sides::from_fn(|side| Waits::of(trees[side], totals[side])));
+    let mut risen = Vec::new();
+    for function in new.functions() {
+        let amounts = Sides { before: old.amount(function), after: new.amount(function) };
+        let Sides { before, after } = amounts;
+        if after - before < rise.demand.added {
+            continue;
+        }
+        if method == RateMethod::Waits {
+            let sides = Sides::from_fn(|side| waits[side].callers(function));
+            let callers = callers::risen(&sides, rise.demand);
+            let helper = Neighbour { call: Some(function.to_owned()), caller: None };
+            if !callers.is_empty() {
+                risen.extend(callers.into_iter().map(|(caller, amounts)| (caller, helper.clone(), amounts)));
+                continue;
+            }
+        }
+        // One call can multiply in a place that has much other work.
+        let neighbour = new.neighbour(function, old);
+        let of_call = Sides { before: old.part(function, &neighbour), after: new.part(function, &neighbour) };
+        let is_of_call = method != RateMethod::Locks && rise.demand.is_met(of_call);
+        if !rise.demand.is_met(amounts) && !is_of_call {
+            continue;
+        }
+        let is_harmless = || is_background(new, function) || is_renamed(old, new, function, is_deploy);
+        if method != RateMethod::Locks && is_harmless() {
+            continue;
+        }
+        let is_new_loop = || before == 0.0 && idle::is_loop_of_threads(trees.after, function);
+        if method == RateMethod::Waits && is_whole_threads(after, measure) && is_new_loop() {
+            continue;
+        }
+        risen.push((function, neighbour, amounts));
+    }
+    risen
 }
 
 /// The threads of libraries follow the requests, such as one for each open connection.

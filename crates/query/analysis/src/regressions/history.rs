@@ -196,9 +196,8 @@ impl StoredHistory<'_> {
         }
         self.instance_label = instance_label(series, &candidates);
         self.has_endpoints = has_endpoints(series);
-        if series.iter().any(|set| has_gc_profile(&labels_of(set))) {
-            self.further_part = self.subject.profile_type.further_part();
-        }
+        let further_part = self.subject.profile_type.further_part();
+        self.further_part = further_part.filter(|_| series.iter().any(|set| has_gc_profile(&labels_of(set))));
     }
 
     /// Narrows the history to a version with several images, whose digests become the versions.

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use flamestore_compare::{Sides, call_sites};
+use flamestore_compare::{CallSite, Sides, call_sites};
 use flamestore_flamegraph::Tree;
 
 use super::{Demand, MIN_RISE_FACTOR, idle};
@@ -13,26 +13,41 @@ const MAX_LEVELS: usize = 4;
 /// A caller with a smaller part of the helper's former waiting does not show that the helper is as fast as before.
 const MIN_PART: f64 = 0.05;
 
-/// The waiting of a place, by its own callers. The nearest is first.
-pub(super) struct Callers<'a>(BTreeMap<Vec<&'a str>, f64>);
+/// The stacks of a tree that count as waiting.
+pub(super) struct Waits<'a> {
+    tree: &'a Tree,
+    sites: Vec<CallSite>,
+    values: Vec<i64>,
+    /// The amount of a value of 1.
+    scale: f64,
+}
 
-impl<'a> Callers<'a> {
+impl<'a> Waits<'a> {
     /// `amount` is that of the whole tree.
-    pub(super) fn of(tree: &'a Tree, place: &str, amount: f64) -> Self {
-        let sites = call_sites(tree);
-        let own_caller = |node: &u32| Some(sites[tree.parents()[*node as usize] as usize].own).filter(|own| *own != 0);
+    pub(super) fn of(tree: &'a Tree, amount: f64) -> Self {
         let scale = amount / tree.total().max(1) as f64;
+        Waits { tree, sites: call_sites(tree), values: idle::without_idle_workers(tree), scale }
+    }
+
+    pub(super) fn callers(&self, place: &str) -> Callers<'a> {
+        let Waits { tree, sites, values, scale } = self;
+        let own_caller = |node: &u32| Some(sites[tree.parents()[*node as usize] as usize].own).filter(|own| *own != 0);
         let mut by_callers = BTreeMap::new();
-        for (site, value) in sites.iter().zip(idle::without_idle_workers(tree)) {
-            if value > 0 && site.own != 0 && tree.name_of(site.own) == place {
+        for (site, value) in sites.iter().zip(values) {
+            if *value > 0 && site.own != 0 && tree.name_of(site.own) == place {
                 let callers = std::iter::successors(own_caller(&site.own), own_caller).take(MAX_LEVELS);
                 let names = callers.map(|node| tree.name_of(node)).collect();
-                *by_callers.entry(names).or_default() += value as f64 * scale;
+                *by_callers.entry(names).or_default() += *value as f64 * scale;
             }
         }
         Callers(by_callers)
     }
+}
 
+/// The waiting of a place, by its own callers. The nearest is first.
+pub(super) struct Callers<'a>(BTreeMap<Vec<&'a str>, f64>);
+
+impl<'a> Callers<'a> {
     pub(super) fn amount(&self, caller: &str) -> f64 {
         self.0.iter().filter(|(callers, _)| callers.contains(&caller)).map(|(_, amount)| amount).sum()
     }
