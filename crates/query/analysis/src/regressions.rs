@@ -89,7 +89,8 @@ fn load_words(LoadChange { version, change }: &LoadChange) -> String {
         )
     } else {
         format!(
-            "an instance of version {version} costs {percent} % less, which can hide a slower function: compare the versions"
+            "an instance of version {version} has {percent} % less load, so a slower function is only a notice, and is missed \
+             if its cost has stayed the same"
         )
     }
 }

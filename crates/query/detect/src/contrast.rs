@@ -113,6 +113,18 @@ pub(crate) struct Contrast {
     pub(crate) suspects: Vec<Suspect>,
     /// The functions that were renamed or inlined, with their new names.
     pub(crate) moved: Vec<(Key, Option<Key>)>,
+    /// The ratio between the sides of what the unchanged stacks cost in an instance.
+    pub(crate) load_ratio: f64,
+    wanted: Wanted,
+}
+
+/// The causes that a contrast tests. If the load of an instance falls, work in the background gets a larger share too.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Wanted {
+    /// Those that a lower load cannot explain.
+    Certain,
+    /// Those whose cost has fallen with the load, but less than that of the other stacks.
+    AtLowerLoad,
 }
 
 /// Whether a search for causes knows the own code.
@@ -227,6 +239,7 @@ impl Contrast {
         grid: &Grid,
         mut windows: Sides<Window>,
         warmer: Vec<Window>,
+        wanted: Wanted,
     ) -> Result<Contrast, H::Error> {
         let mut sides = reader.sides([&windows.before.scope, &windows.after.scope]).await?;
         for window in warmer {
@@ -240,7 +253,7 @@ impl Contrast {
         let [(left, left_cell), (right, right_cell)] = sides;
         let trees = Sides { before: &left, after: &right };
         let cells = Sides { before: left_cell, after: right_cell };
-        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new() };
+        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new(), load_ratio: 1.0, wanted };
         if !this.has_samples() {
             return Ok(this);
         }
@@ -249,6 +262,7 @@ impl Contrast {
         let mut explanation = explain(reader, trees, profiled, OwnCodeUse::Ignored);
         let moved = explanation.moved.iter().map(|(old, new)| (Key::total(old), new.as_deref().map(Key::total)));
         this.moved = moved.filter(|(old, _)| this.cells.before.share(&[*old]).value > 0.0).collect();
+        this.load_ratio = this.load_ratio_at(explanation.scale);
         let mut trials = this.trials(trees, &explanation, grid);
         if !trials.is_empty() {
             let locate_all = |trials: &[Trial], scale: f64| {
@@ -369,6 +383,8 @@ impl Contrast {
         let mut rewritten: Vec<Trial> = rewritten.filter(Trial::stands).collect();
         rewritten.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
         let fallbacks = fallbacks.chain(rewritten.into_iter().take(MAX_FALLBACKS));
+        // At a lower load, each caller of work in the background has grown.
+        let fallbacks = fallbacks.filter(|_| self.wanted == Wanted::Certain);
         let lag_ms = (self.windows.after.load.centre_ms - self.windows.before.load.centre_ms).abs();
         for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES).chain(fallbacks) {
             trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows.after.scope.from_ms);
@@ -430,7 +446,7 @@ impl Contrast {
         growth >= suspect.change / 2.0 && old.score(grown, scatter / MIN_CALLER_SCORE.powi(2)) >= MIN_CALLER_SCORE
     }
 
-    /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
+    /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if it is not [wanted](Wanted).
     fn trial(&self, cause: &CauseStacks, scale: f64, grid: &Grid) -> Option<Trial> {
         let totals = self.cells.as_ref().map(|cell| cell.total);
         let change = (cause.values.after / scale - cause.values.before) / totals.before;
@@ -463,12 +479,16 @@ impl Contrast {
             affected: 1.0,
             instance_variance: 0.0,
         };
-        let costs = self.windows.as_ref().map(|window| window.load.per_instance());
-        let load = scale * totals.before / totals.after * costs.after / costs.before;
-        let is_background = load < LOWER_LOAD
-            && cause.values.after / scale * load < cause.values.before / LOWER_LOAD
-            && !self.kept_share(&suspect, grid, load * costs.before);
-        let is_slower = suspect.rise() > 0.0 && !is_background;
+        let load = self.load_ratio_at(scale);
+        let cost_ratio = cause.values.after / scale * load / cause.values.before;
+        let may_be_background = load < LOWER_LOAD
+            && cost_ratio < 1.0 / LOWER_LOAD
+            && !self.kept_share(&suspect, grid, load * self.windows.before.load.per_instance());
+        let is_wanted = match self.wanted {
+            Wanted::Certain => !may_be_background,
+            Wanted::AtLowerLoad => may_be_background && cost_ratio < LOWER_LOAD,
+        };
+        let is_slower = suspect.rise() > 0.0 && is_wanted;
         let replaced = cause.replaced / totals.before;
         let extent = if replaced > 0.0 { change } else { change * part_in(&function).max(1.0) };
         is_slower.then_some(Trial {
@@ -482,6 +502,12 @@ impl Contrast {
             shares: Sides { before, after },
             variance: 0.0,
         })
+    }
+
+    /// `scale` is the ratio between the sums of the unchanged stacks.
+    fn load_ratio_at(&self, scale: f64) -> f64 {
+        let costs = self.windows.as_ref().map(|window| window.load.per_instance());
+        scale * self.cells.before.total / self.cells.after.total * costs.after / costs.before
     }
 
     /// Returns whether a suspect had its old share at earlier times with such a low cost of an instance. Its work then

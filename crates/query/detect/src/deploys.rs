@@ -5,7 +5,7 @@ use flamestore_model::time::MINUTE_MS;
 
 use crate::canary::{self, slower_everywhere};
 use crate::cell::Key;
-use crate::contrast::{Contrast, LOWER_LOAD, Suspect};
+use crate::contrast::{Contrast, LOWER_LOAD, Suspect, Wanted};
 use crate::course::{MIN_DURATION_MS, locate, recovery};
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
@@ -13,7 +13,7 @@ use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{LIKELY_SCORE, Share};
-use crate::window::{SHORTEST_SIDE_MS, Windows};
+use crate::window::Windows;
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -22,6 +22,8 @@ pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
 /// A process is still warming up at this age, so only large changes count.
 const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
 const MIN_EARLY_CHANGE: f64 = 0.04;
+/// The time for which an earlier state of a version is read.
+const LOOK_BACK_MS: i64 = 30 * MINUTE_MS;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
 
@@ -48,25 +50,22 @@ impl Deploy {
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
         is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
     }
+
+    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Detected]) -> Option<LoadChange> {
+        let version = fleet.runs[self.new].name()?;
+        let ratio = self.contrast.load_ratio;
+        let is_large = ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(&ratio);
+        let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
+        (is_large && !has_finding).then_some(LoadChange { version, change: ratio - 1.0 })
+    }
 }
 
-/// A deploy without a finding, at which the cost of an instance has changed a lot. Load can then hide a regression.
+/// A deploy without a regression, at which the load of an instance has changed a lot. That can hide one.
 #[derive(Debug, Clone, PartialEq)]
 pub struct LoadChange {
     pub version: String,
     /// Relative to an instance of the version before.
     pub change: f64,
-}
-
-impl Deploy {
-    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Detected]) -> Option<LoadChange> {
-        let version = fleet.runs[self.new].name()?;
-        let costs = self.contrast.windows.as_ref().map(|window| window.load.per_instance());
-        let ratio = costs.after / costs.before;
-        let is_large = ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(&ratio);
-        let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
-        (is_large && self.contrast.has_samples() && !has_finding).then_some(LoadChange { version, change: ratio - 1.0 })
-    }
 }
 
 /// Returns the deploys that have enough data, by their time.
@@ -92,7 +91,7 @@ pub(crate) async fn compare<H: History>(
             let longest_ms = (after.scope.length() / 3).min(WARM_AGE_MS);
             let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
             let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect();
-            let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer).await?;
+            let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer, Wanted::Certain).await?;
             let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
             for suspect in std::mem::take(&mut deploy.contrast.suspects) {
                 if is_taken_over(reader, windows.fleet, &deploy, &suspect).await? {
@@ -125,36 +124,74 @@ pub(crate) async fn regressions<H: History>(
             if !was_reported && is_restored_by_rollback(reader, fleet, deploy, suspect).await? {
                 continue;
             }
-            let (carriers, keys) = carriers(fleet, &deploys[index..], suspect);
-            let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
-            let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
-
-            // It can also end while its version runs. Cells show that if the version has nearly all instances.
-            let profiled = |run: &Run, from_ms, until_ms| fleet.load(run, from_ms, until_ms).profiled;
-            let mut points = keys.as_ref().map_or(Vec::new(), |keys| grid.trace(keys).points);
-            points.retain(|p| {
-                let carried: f64 = carriers.iter().map(|run| profiled(run, p.from_ms, p.until_ms)).sum();
-                carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
-            });
-            if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
-                let time_ms = locate(reader, scope, &keys, [suspect.levels.after, suspect.levels.before]).await?;
-                if time_ms - new.from_ms < MIN_DURATION_MS {
-                    continue;
-                }
-                ended_ms = Some(time_ms);
-            }
-            let (exposed, instances) = extent(fleet, &carriers, ended_ms.is_none());
-            let version = new.name();
-            found.push(Detected {
-                kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
-                previous_version: old.name().filter(|_| version.is_some()),
-                version,
-                ended_ms,
-                ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, exposed, instances)
-            });
+            found.extend(follow(reader, fleet, grid, &deploys[index..], suspect).await?);
         }
     }
     Ok(found)
+}
+
+/// Returns the own code that may be slower in a version whose instances have less load, such as a small canary. Work with a
+/// fixed part looks the same, so these are only notices.
+pub(crate) async fn notices<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    deploys: &[Deploy],
+) -> Result<Vec<Detected>, H::Error> {
+    let mut found = Vec::new();
+    for (index, deploy) in deploys.iter().enumerate().filter(|(_, deploy)| deploy.contrast.load_ratio < LOWER_LOAD) {
+        let windows = deploy.contrast.windows.clone();
+        for suspect in Contrast::read(reader, grid, windows, Vec::new(), Wanted::AtLowerLoad).await?.suspects {
+            if suspect.site.has_own_code
+                && suspect.site.work.is_none()
+                && suspect.change >= MIN_EARLY_CHANGE
+                && belongs_to_version(reader, fleet, grid, deploy, &suspect).await?
+                && !is_restored_by_rollback(reader, fleet, deploy, &suspect).await?
+            {
+                found.extend(follow(reader, fleet, grid, &deploys[index..], &suspect).await?);
+            }
+        }
+    }
+    Ok(found)
+}
+
+/// Follows a suspect of the first of some deploys to its end. Returns `None` if it was a transient.
+async fn follow<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    grid: &Grid,
+    deploys: &[Deploy],
+    suspect: &Suspect,
+) -> Result<Option<Detected>, H::Error> {
+    let deploy = &deploys[0];
+    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+    let (carriers, keys) = carriers(fleet, deploys, suspect);
+    let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
+    let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
+
+    // It can also end while its version runs. Cells show that if the version has nearly all instances.
+    let profiled = |run: &Run, from_ms, until_ms| fleet.load(run, from_ms, until_ms).profiled;
+    let mut points = keys.as_ref().map_or(Vec::new(), |keys| grid.trace(keys).points);
+    points.retain(|p| {
+        let carried: f64 = carriers.iter().map(|run| profiled(run, p.from_ms, p.until_ms)).sum();
+        carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
+    });
+    if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
+        let time_ms = locate(reader, scope, &keys, [suspect.levels.after, suspect.levels.before]).await?;
+        if time_ms - new.from_ms < MIN_DURATION_MS {
+            return Ok(None);
+        }
+        ended_ms = Some(time_ms);
+    }
+    let (exposed, instances) = extent(fleet, &carriers, ended_ms.is_none());
+    let version = new.name();
+    Ok(Some(Detected {
+        kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
+        previous_version: old.name().filter(|_| version.is_some()),
+        version,
+        ended_ms,
+        ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, exposed, instances)
+    }))
 }
 
 /// Returns whether a deploy goes back to an older version, which had that cost before it was replaced.
@@ -169,7 +206,7 @@ async fn is_restored_by_rollback<H: History>(
     let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
         return Ok(false);
     };
-    let cell = reader.cell(&earlier.scope(earlier.until_ms - SHORTEST_SIDE_MS, earlier.until_ms)).await?;
+    let cell = reader.cell(&earlier.scope(earlier.until_ms - LOOK_BACK_MS, earlier.until_ms)).await?;
     Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
@@ -184,10 +221,10 @@ async fn is_taken_over<H: History>(
     if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }
-    let former = old.scope(start_ms - SHORTEST_SIDE_MS, start_ms).parts(SLICES);
+    let former = old.scope(start_ms - LOOK_BACK_MS, start_ms).parts(SLICES);
     let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
-        [fleet.load(old, start_ms - SHORTEST_SIDE_MS, start_ms), before.load, after.load].map(|load| load.mean());
+        [fleet.load(old, start_ms - LOOK_BACK_MS, start_ms), before.load, after.load].map(|load| load.mean());
     let now = deploy.contrast.cells.before.share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > LIKELY_SCORE;

@@ -8,7 +8,7 @@ use crate::history::HistoryScope;
 
 /// Use the shortest window with this many samples, because drift grows with its length.
 const WANTED_SAMPLES: f64 = 100_000.0;
-pub(crate) const SHORTEST_SIDE_MS: i64 = 30 * MINUTE_MS;
+const SHORTEST_SIDE_MS: i64 = 30 * MINUTE_MS;
 const LONGEST_SIDE_MS: i64 = 4 * HOUR_MS;
 
 /// One side of a contrast.

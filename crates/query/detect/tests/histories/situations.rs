@@ -326,6 +326,55 @@ fn a_lower_load_hides_no_regression_and_makes_none_of_background_work() {
     assert_eq!((found.function, found.version.as_deref()), (name, Some("1.1")));
 }
 
+/// Returns a canary of one pod with a part of the usual load, and the name of an own function with 6 % of the cost.
+/// In the canary, that function needs `factor` times as long for a request. All pods have a job with a fixed cost.
+fn canary(load: f64, factor: f64) -> (Service, String) {
+    let program = &ORIGINALS[2].program;
+    let share = |f: usize| program.stacks.iter().filter(|(stack, _)| stack.contains(&f)).map(|it| it.1).sum::<f64>();
+    let distance = |function: &usize| ((share(*function) - 0.06).abs() * 1e6) as u64;
+    let function = ORIGINALS[2].distinct.iter().copied().min_by_key(distance).unwrap();
+    let mut service = three_pods(|plan, [_, other]| {
+        plan.add_work(function, 0, (factor - 1.0) * share(function)).1.builds = 1..2;
+        plan.add_work(other, 3, 0.03).1.by_age = Some(|_| 1.0);
+        plan.roll_out(1, 2 * HOUR, 0, 0..1);
+    });
+    service.machines[FIRST_NEW].0 = load;
+    let name = program.names[function].clone();
+    (Service { own_function: Some(name.clone()), ..service }, name)
+}
+
+#[test]
+fn a_slower_function_in_a_small_canary_is_a_notice_and_its_background_is_none() {
+    for load in [0.1, 0.25] {
+        let (service, name) = canary(load, 3.0);
+        let found = service.detect(2 * HOUR..2 * HOUR + 20);
+        assert_eq!(found.regressions, []);
+        let [notice] = &found.notices[..] else { panic!("{load}: {:#?}", found.notices) };
+        assert_eq!((notice.place(), notice.version.as_deref(), notice.ended_ms), (&*name, Some("1.1"), None));
+
+        let harmless = canary(load, 1.0).0.detect(2 * HOUR..2 * HOUR + 20);
+        assert_eq!((harmless.regressions, harmless.notices), (vec![], vec![]));
+        assert!((harmless.load_change.unwrap().change - (load - 1.0)).abs() < 0.03);
+    }
+}
+
+#[test]
+fn a_lower_load_is_said_also_if_a_slower_function_makes_up_for_it() {
+    // The function adds 12 % to a load of 80 %, and has 2.4 times its cost.
+    let (service, name) = canary(0.8, 3.0);
+    assert_eq!(only(&service, 2 * HOUR..2 * HOUR + 20).function, name);
+    // It has kept its cost, as work in the background would.
+    let found = canary(0.5, 2.0).0.detect(2 * HOUR..2 * HOUR + 20);
+    assert_eq!((found.regressions, found.notices), (vec![], vec![]));
+    assert!((found.load_change.unwrap().change + 0.5).abs() < 0.03);
+}
+
+#[test]
+fn a_single_new_pod_at_equal_load_shows_a_change_of_four_percent() {
+    let (service, name) = canary(1.0, 1.7);
+    assert_eq!(only(&service, 2 * HOUR..2 * HOUR + 30).function, name);
+}
+
 #[test]
 fn too_little_data_is_said() {
     let service = plan(3 * HOUR).0.finish();
