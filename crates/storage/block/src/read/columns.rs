@@ -21,7 +21,7 @@ use parquet::schema::types::ColumnDescPtr;
 use crate::read::footer::{Footer, PageIndex};
 use crate::read::local::Local;
 use crate::read::object::{Fetched, Sparse};
-use crate::read::pages::counted;
+use crate::read::pages::decompressed;
 use crate::refusal::{corrupt, unreadable};
 
 /// Page indexes by row group.
@@ -222,11 +222,10 @@ impl Checked {
         let rows = (self.footer.group_rows[group + 1] - self.footer.group_rows[group]) as usize;
         let locations = Some(index.pages(column).to_vec());
         let pages = match &self.bytes {
-            At::Some(sparse) => {
-                SerializedPageReader::new(sparse.clone(), chunk, rows, locations).map(|it| counted(it, &self.pages))
-            }
+            At::Some(sparse) => SerializedPageReader::new(sparse.clone(), chunk, rows, locations)
+                .map(|it| decompressed(it, &self.pages)),
             At::Whole(local) => {
-                SerializedPageReader::new(local.clone(), chunk, rows, locations).map(|it| counted(it, &self.pages))
+                SerializedPageReader::new(local.clone(), chunk, rows, locations).map(|it| decompressed(it, &self.pages))
             }
         };
         Ok(ColumnPages { column, descriptor: chunk.column_descr_ptr(), pages: pages.map_err(unreadable(name))? })

@@ -36,7 +36,6 @@ pub(crate) struct Footer {
 struct Chunk {
     /// The offset of its dictionary, or else of its first page.
     start: u64,
-    codec: CompressionCodec,
     /// The bytes that list its pages.
     index: Range<u64>,
 }
@@ -135,9 +134,10 @@ impl Footer {
 
     /// Describes a chunk as far as a reader with the locations of its pages needs it.
     pub(crate) fn describe(&self, group: usize, column: usize) -> parquet::errors::Result<ColumnChunkMetaData> {
-        let Chunk { start, codec, .. } = self.chunks_of(group)[column];
+        let start = self.chunks_of(group)[column].start;
         let builder = ColumnChunkMetaData::builder(self.schema.column(column));
-        builder.set_compression_codec(codec).set_data_page_offset(start.cast_signed()).build()
+        // `pages` decompresses them.
+        builder.set_compression_codec(CompressionCodec::UNCOMPRESSED).set_data_page_offset(start.cast_signed()).build()
     }
 
     /// Adds the byte ranges of the pages with some rows of a chunk, and that of its dictionary. Returns `None` if the
@@ -168,7 +168,7 @@ impl Chunk {
         let start = u64::try_from(chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset())).ok()?;
         let index_start = u64::try_from(chunk.offset_index_offset()?).ok()?;
         let index = index_start..index_start + u64::try_from(chunk.offset_index_length()?).ok()?;
-        (index.end <= file_bytes).then(|| Chunk { start, codec: chunk.compression_codec(), index })
+        (index.end <= file_bytes).then_some(Chunk { start, index })
     }
 }
 
