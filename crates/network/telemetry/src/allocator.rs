@@ -1,5 +1,7 @@
 //! The allocator of the process, which is jemalloc.
 
+use std::sync::atomic::{AtomicU32, Ordering};
+
 use tikv_jemalloc_ctl::{Access, AsName, Result, background_thread};
 
 use crate::system::HAS_ALLOCATOR_THREADS;
@@ -36,9 +38,35 @@ fn shorten_decay(limit_bytes: Option<u64>) -> Result<()> {
     Ok(())
 }
 
+/// Returns a function for the start of each thread, which assigns it to one of only as many arenas as there are cores.
+///
+/// Freed memory serves only the threads of its arena. By default there are four for each core of the machine, and tasks move
+/// between all threads, so a query would mostly get new pages from the system.
+pub fn share_arenas(cores: usize) -> impl Fn() + Send + Sync {
+    let configured: u32 = "opt.narenas\0".name().read().unwrap_or(1);
+    let arenas = configured.min(u32::try_from(cores).unwrap_or(u32::MAX)).max(1);
+    let threads = AtomicU32::new(0);
+    move || {
+        // After a failure, the thread keeps the arena that it has.
+        let _ = "thread.arena\0".name().write(threads.fetch_add(1, Ordering::Relaxed) % arenas);
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn threads_take_the_arenas_of_the_cores_in_turns() {
+        let configured: u32 = "opt.narenas\0".name().read().unwrap();
+        let assign = share_arenas(2);
+        let arena_of_thread = || -> u32 {
+            assign();
+            "thread.arena\0".name().read().unwrap()
+        };
+        let arenas = [(); 3].map(|()| std::thread::scope(|scope| scope.spawn(arena_of_thread).join().unwrap()));
+        assert_eq!(arenas, [0, 1 % configured, 0]);
+    }
 
     #[test]
     fn new_threads_return_memory_soon() {

@@ -65,6 +65,7 @@ fn serve(config: Config, roles: &[RoleSpec]) -> Result<(), Fault> {
         .thread_stack_size(THREAD_STACK_BYTES)
         .enable_all()
         .thread_name("flamestore")
+        .on_thread_start(flamestore_telemetry::allocator::share_arenas(flamestore_tasks::cores()))
         .build()
         .map_err(|e| Fault::internal("the async runtime cannot be started").caused_by(e))?;
     let ended = runtime.block_on(process::run(config, roles, clock));

@@ -7,7 +7,8 @@ use std::sync::Arc;
 
 use flamestore_contract::{AmountDecoder, CodeDecoder};
 use flamestore_flamegraph::summary::{CodeAmount, CodeTable, CodeValues};
-use flamestore_model::Fault;
+use flamestore_model::{Fault, TimeRange};
+use flamestore_tasks::blocking;
 use futures::StreamExt;
 
 use super::batches::{Batch, PARALLEL_READS};
@@ -37,6 +38,12 @@ impl Namesakes {
     }
 }
 
+/// The summary of a window could not be read, or not be added. The second can also be due to the limits of the request.
+enum Failed {
+    Read(TimeRange, Fault),
+    Add(TimeRange, Fault),
+}
+
 /// Adds all functions without their names.
 pub(super) async fn add_by_ids(
     mut table: Table,
@@ -44,12 +51,24 @@ pub(super) async fn add_by_ids(
     skipped: &mut Skipped,
 ) -> Result<Option<Table>, Fault> {
     let read = |batch: Arc<Batch>| async move { (batch.piece.files.function_amounts(batch.to_read()).await, batch) };
-    let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS);
-    while let Some((decode, batch)) = reads.next().await {
-        let window = batch.piece.window;
-        let add = move |decode| add_amounts(&mut table, &batch, decode).map(|()| table);
-        let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
-        table = added;
+    // One thread adds all batches that have arrived, because its caches and its free memory then serve the next one.
+    let mut reads = futures::stream::iter(batches).map(read).buffered(PARALLEL_READS).ready_chunks(PARALLEL_READS);
+    while let Some(arrived) = reads.next().await {
+        let add_all = move || {
+            for (decode, batch) in arrived {
+                let window = batch.piece.window;
+                let decode = decode.map_err(|fault| Failed::Read(window, fault))?;
+                add_amounts(&mut table, &batch, decode).map_err(|fault| Failed::Add(window, fault))?;
+            }
+            Ok(table)
+        };
+        table = match blocking(add_all).await? {
+            Ok(table) => table,
+            Err(Failed::Add(_, fault)) if !fault.is_data_loss() => return Err(fault),
+            Err(Failed::Read(window, fault) | Failed::Add(window, fault)) => {
+                return Ok(skipped.unless_read(window, Err(fault)));
+            }
+        };
     }
     Ok(Some(table))
 }
