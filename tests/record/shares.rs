@@ -97,6 +97,30 @@ fn python_in_a_container_has_no_time_on_sleeping_threads_and_none_of_native_work
     assert!((0.7..1.7).contains(&native), "{rows:?}");
 }
 
+fn path_with_failing_py_spy(dir: &TempDir) -> String {
+    let failing = dir.path().join("py-spy");
+    fs::write(&failing, "#!/bin/sh\necho 'Error: Unsupported version' >&2\nexit 1\n").unwrap();
+    fs::set_permissions(&failing, PermissionsExt::from_mode(0o755)).unwrap();
+    format!("{}:{}", dir.path().display(), std::env::var("PATH").unwrap())
+}
+
+#[test]
+#[ignore = "needs perf"]
+fn a_running_python_is_recorded_to_the_end_although_py_spy_fails() {
+    if !has_perf() {
+        return;
+    }
+    let dir = tempdir().unwrap();
+    let script = "import time\nprint('started', flush=True)\nwhile True: sum(range(100_000)), time.sleep(0.02)";
+    let mut python = Running::program(Command::new(tools::python()).args(["-c", script]));
+    let mut flamectl = record(&dir, &["--pid", &python.pid().to_string(), "--duration=8s", "-o", "out.pb.gz"]);
+    let started = now_seconds();
+    let mut running = Running::start(flamectl.env("PATH", path_with_failing_py_spy(&dir)));
+    assert!(running.wait().success(), "{}", running.errors());
+    assert!(now_seconds() - started >= 8, "{}", running.errors());
+    assert_eq!(python.child.try_wait().unwrap(), None);
+}
+
 #[test]
 #[ignore = "measures perf"]
 fn perf_has_a_python_that_py_spy_cannot_read() {
@@ -105,10 +129,7 @@ fn perf_has_a_python_that_py_spy_cannot_read() {
     }
     let server = Server::start(&[]);
     let dir = tempdir().unwrap();
-    let failing = dir.path().join("py-spy");
-    fs::write(&failing, "#!/bin/sh\necho 'Error: Unsupported version' >&2\nexit 1\n").unwrap();
-    fs::set_permissions(&failing, PermissionsExt::from_mode(0o755)).unwrap();
-    let path = format!("{}:{}", dir.path().display(), std::env::var("PATH").unwrap());
+    let path = path_with_failing_py_spy(&dir);
     let mut flamectl = record_to(&server, &dir, &["--"]);
     let mut running = Running::start(flamectl.env("PATH", path).arg(tools::python()).arg(source("threads.py")));
     assert!(running.wait().success() && running.errors().contains("--upgrade py-spy"), "{}", running.errors());

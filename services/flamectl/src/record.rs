@@ -275,9 +275,9 @@ fn target(args: &Record) -> Result<Target, Failure> {
 /// of its processes, which spares a search.
 fn is_over(recorder: &TargetRecorder, daemon: &mut Option<u32>) -> bool {
     let is_hopeless = || {
-        let Status { instances, pushed, problems, .. } = recorder.status();
+        let Status { instances, is_starting, pushed, problems, .. } = recorder.status();
         let is_lasting = |why: &Problem| matches!(why.reason, Reason::Tool | Reason::Permission | Reason::ProfileType);
-        instances == 0 && pushed == 0 && problems.iter().any(is_lasting)
+        instances == 0 && !is_starting && pushed == 0 && problems.iter().any(is_lasting)
     };
     match recorder.target().source {
         TargetSource::Pid(pid) => has_ended(pid) || is_hopeless(),

@@ -74,6 +74,10 @@ pub(crate) struct Session {
 impl Session {
     /// Runs until the process ends or `stop` is set. Drops `attaching` after the first attempt to start the profiler.
     pub(crate) fn run(mut self, attaching: Option<Sender<()>>) {
+        // Perf may record a process whose own profiler has already failed.
+        if self.runtime.uses_perf() {
+            self.recording.board.expect(self.reporter());
+        }
         if self.kinds().any(|kind| self.recording.target.wants(kind)) {
             self.keep_recording(attaching);
         } else {

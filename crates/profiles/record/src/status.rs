@@ -14,6 +14,8 @@ const MAX_LOGGED: usize = 8;
 pub struct Status {
     /// The processes that are being profiled, or 1 for a URL that answers.
     pub instances: usize,
+    /// It is not known yet whether perf works.
+    pub is_starting: bool,
     pub pushed: u64,
     /// Profiles that did not fit into the backlog, or that the server refused.
     pub dropped: u64,
@@ -46,6 +48,7 @@ pub struct Board {
 #[derive(Default)]
 struct State {
     reports: BTreeMap<Reporter, (bool, Vec<Problem>)>,
+    starting: BTreeSet<Reporter>,
     logged: BTreeMap<Reason, BTreeSet<String>>,
     pushed: u64,
     dropped: u64,
@@ -56,9 +59,15 @@ impl Board {
         Board { state: Mutex::default(), log: Box::new(log) }
     }
 
+    /// Announces the first report of a session.
+    pub(crate) fn expect(&self, reporter: Reporter) {
+        self.state.lock().starting.insert(reporter);
+    }
+
     /// Replaces the earlier report, and logs the problems that have never been logged.
     pub(crate) fn report(&self, reporter: Reporter, is_recording: bool, problems: Vec<Problem>) {
         let mut state = self.state.lock();
+        state.starting.remove(&reporter);
         for problem in &problems {
             let logged = state.logged.entry(problem.reason).or_default();
             if logged.len() < MAX_LOGGED && logged.insert(problem.message.clone()) {
@@ -91,6 +100,7 @@ impl Board {
         let recording = state.reports.iter().filter(|(_, (is_recording, _))| *is_recording);
         Status {
             instances: BTreeSet::from_iter(recording.map(|(reporter, _)| reporter.pid())).len(),
+            is_starting: !state.starting.is_empty(),
             pushed: state.pushed,
             dropped: state.dropped,
             problems: state.reports.values().flat_map(|(_, problems)| problems).cloned().collect(),
