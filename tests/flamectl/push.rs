@@ -142,6 +142,24 @@ fn the_amount_and_the_assumed_rate_are_printed() {
 }
 
 #[test]
+fn allocations_of_go_without_a_duration_get_a_hint() {
+    let server = Server::start(&[]);
+    let url = format!("http://{}", server.http());
+    let has_hint = |(file, duration_nanos): (&str, i64)| {
+        let mut pprof = PprofWriter::new();
+        pprof.sample_type("alloc_space", "bytes");
+        pprof.period("space", "bytes", 524_288);
+        pprof.duration_nanos(duration_nanos);
+        let [name, file] = ["main", file].map(|text| pprof.string(text));
+        let function = pprof.function(name, name, file, 1);
+        let main = pprof.location(0, 0, &[(function, 1)], false);
+        pprof.sample(&[main], &[1 << 20], &[]);
+        run_at(&url, &["push", "-", "--service", "a"], &pprof.finish()).text().contains("?seconds=30")
+    };
+    assert_eq!([("main.go", 0), ("main.go", 30_000_000_000), ("main.rs", 0)].map(has_hint), [true, false, false]);
+}
+
+#[test]
 fn files_with_too_many_stacks_keep_their_total() {
     let server = Server::start(&["-validation.max-profile-stacktrace-samples=300"]);
     let url = format!("http://{}", server.http());

@@ -11,6 +11,7 @@ use flamestore_formats::detect::is_gzip;
 use flamestore_formats::without_zstd;
 use flamestore_model::time::{HOUR_MS, MILLISECOND_NANOS};
 use flamestore_model::{FaultId, MillisRange};
+use flamestore_pprof::Profile;
 
 use crate::cli::Connection;
 use crate::client::Client;
@@ -190,7 +191,10 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     }
     let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
     let has_more = bytes.len() as u64 == START_BYTES;
-    let start_ms = start_nanos(&request, format, &bytes) / MILLISECOND_NANOS;
+    let pprof =
+        (format == Format::Pprof).then(|| flamestore_pprof::decode(&bytes, START_BYTES as usize).ok()).flatten();
+    let start_ms = start_nanos(&request, pprof.as_ref()) / MILLISECOND_NANOS;
+    let is_cumulative = pprof.is_some_and(|pprof| counts_since_start(&pprof));
     let kept = if has_more && format == Format::PerfScript {
         let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
         sender.send_converted(Converted::of_perf(name, &request, stream, is_gzip)?)?
@@ -207,13 +211,21 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
         let why = if kept.left_out.is_empty() { "the file has no stack with a value" } else { &kept.left_out };
         return Err(Failure::nothing(format!("nothing was stored: {why}")));
     }
-    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), start_ms, kept })
+    Ok(Stored { format, file_bytes: u64::MAX - input.limit(), start_ms, is_cumulative, kept })
 }
 
 /// Returns about the time at which the server stores a file. Only a pprof has a time of its own that counts.
-fn start_nanos(request: &Request, format: Format, file: &[u8]) -> i64 {
-    let own = || Some(flamestore_pprof::decode(file, START_BYTES as usize).ok()?.time_nanos).filter(|time| *time > 0);
-    request.start_nanos.or_else(|| (format == Format::Pprof).then(own)?).unwrap_or_else(times::now_nanos)
+fn start_nanos(request: &Request, pprof: Option<&Profile>) -> i64 {
+    let own = pprof.map(|pprof| pprof.time_nanos).filter(|time| *time > 0);
+    request.start_nanos.or(own).unwrap_or_else(times::now_nanos)
+}
+
+/// Go gives its allocations and waits a duration only if they are the difference of two snapshots.
+fn counts_since_start(pprof: &Profile) -> bool {
+    let is_counter = |name: &str| ["alloc_space", "contentions"].contains(&name);
+    pprof.duration_nanos == 0
+        && pprof.sample_types.iter().any(|of_type| is_counter(pprof.str(of_type.kind)))
+        && pprof.functions.iter().any(|function| pprof.str(function.filename).ends_with(".go"))
 }
 
 /// The server marks the CPU time of py-spy as approximate, if it knows the sender.

@@ -15,6 +15,8 @@ pub(super) struct Stored {
     pub(super) format: Format,
     pub(super) file_bytes: u64,
     pub(super) start_ms: i64,
+    /// It has counters that may have run since the start of the process.
+    pub(super) is_cumulative: bool,
     pub(super) kept: Kept,
 }
 
@@ -56,6 +58,12 @@ impl fmt::Display for Stored {
         }
         if self.kept.assumed.clock {
             f.write_str("; the file does not tell CPU time from wall time (give --type cpu or --type wall)")?;
+        }
+        if self.is_cumulative {
+            f.write_str(
+                "; Go counts allocations and waits since its start, so several such files count them repeatedly",
+            )?;
+            f.write_str(" (fetch them with ?seconds=30)")?;
         }
         if !self.kept.left_out.is_empty() {
             write!(f, "; left out: {}", self.kept.left_out)?;
