@@ -352,6 +352,32 @@ fn grafana_gets_the_means_of_gauges_if_its_data_source_says_so() {
 }
 
 #[test]
+fn a_graph_for_grafana_says_if_it_sums_a_gauge() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    push_fleet(&scene, [0, 600]);
+    let undeclared = server.client().with_header("X-Grafana-User", "admin");
+    let declared = server.client().with_header("X-Flamestore-Client", "grafana");
+    let graph = |client: &Client, profile_type: &str| {
+        let request = scene.request(profile_type, [0, 600], &json!({}));
+        client.call(&format!("{QUERIER}/SelectMergeStacktraces"), &request)["flamegraph"].take()
+    };
+    let sums = graph(&undeclared, MEMORY);
+    assert!(sums["names"][0].as_str().unwrap().starts_with("total (sum of all snapshots: "), "{sums}");
+    assert_eq!(number(&sums["total"]), 6000.0 * MIB);
+    for (client, profile_type) in [(&undeclared, CPU), (&declared, MEMORY), (&scene.reader, MEMORY)] {
+        assert_eq!(graph(client, profile_type)["names"][0], "total");
+    }
+
+    let side = scene.request(MEMORY, [0, 600], &json!({}));
+    let root_of_diff = |client: &Client| {
+        client.call(&format!("{QUERIER}/Diff"), &json!({"left": side, "right": side}))["flamegraph"]["names"][0].take()
+    };
+    assert_eq!(root_of_diff(&declared), "total (sums of all snapshots: compare only the shares)");
+    assert_eq!(root_of_diff(&scene.reader), "total");
+}
+
+#[test]
 fn the_points_of_a_series_keep_their_times_if_the_retention_shortens_its_range() {
     let server = Server::start(&["-retention-period=2d"]);
     let scene = Scene::of(&server);

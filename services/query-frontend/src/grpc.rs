@@ -293,7 +293,7 @@ impl QuerierService for QuerierRpc {
     async fn diff(&self, request: Request<wire::DiffRequest>) -> Answer<wire::DiffResponse> {
         let answer = async {
             let caller = self.0.caller(request.extensions())?;
-            let r = request.into_inner();
+            let (_, client, r) = request.into_parts();
             let side = |side: Option<wire::SelectMergeStacktracesRequest>, name: &'static str| {
                 let side =
                     side.ok_or_else(|| Fault::invalid(format!("{name} is missing: a diff requires two selections")))?;
@@ -304,7 +304,8 @@ impl QuerierService for QuerierRpc {
             };
             let form = diff_form(&r)?;
             let (left, right) = (side(r.left, "left")?, side(r.right, "right")?);
-            let compared = caller.run(DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
+            let compared =
+                gauges::diff(&caller, &client, DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
             let mut out = wire::DiffResponse::default();
             match compared {
                 DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(partial::diff(&caller, diff)?)),

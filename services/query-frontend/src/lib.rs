@@ -13,6 +13,7 @@ pub mod adhoc;
 pub mod analyze;
 pub mod grpc;
 pub mod http;
+mod remark;
 pub mod render;
 pub mod rules;
 pub mod settings;

@@ -6,6 +6,8 @@ use flamestore_model::{Fault, FaultId, Missing};
 use flamestore_proto::google::v1::Profile;
 use flamestore_proto::types::v1::LabelPair;
 
+use crate::remark;
+
 const LABEL: &str = "flamestore_incomplete";
 
 /// Returns what the body must say that it lacks. Fails if it is empty and all profiles may be in the missing part, because a
@@ -26,14 +28,14 @@ fn lacking(caller: &Caller, is_empty: bool) -> Result<Option<String>, Fault> {
 
 pub(crate) fn graph(caller: &Caller, mut graph: Flamegraph) -> Result<Flamegraph, Fault> {
     if let Some(lacking) = lacking(caller, graph.total == 0)? {
-        mark_levels(&mut graph.names, &mut graph.levels, &lacking);
+        remark::add(&mut graph.names, &mut graph.levels, &format!("incomplete: {lacking}"));
     }
     Ok(graph)
 }
 
 pub(crate) fn diff(caller: &Caller, mut diff: Diff) -> Result<Diff, Fault> {
     if let Some(lacking) = lacking(caller, diff.total == 0)? {
-        mark_levels(&mut diff.names, &mut diff.levels, &lacking);
+        remark::add(&mut diff.names, &mut diff.levels, &format!("incomplete: {lacking}"));
     }
     Ok(diff)
 }
@@ -60,36 +62,4 @@ pub(crate) fn pprof(caller: &Caller, mut profile: Profile) -> Result<Profile, Fa
         profile.string_table.push(format!("incomplete: {lacking}"));
     }
     Ok(profile)
-}
-
-/// Renames the root, which has the first name. Some clients have their own name for it, so it also gets a child without width.
-fn mark_levels(names: &mut Vec<String>, levels: &mut Vec<Vec<i64>>, lacking: &str) {
-    let Some(numbers_of_node) = levels.first().map(Vec::len) else { return };
-    let root = std::mem::replace(&mut names[0], format!("total (incomplete: {lacking})"));
-    // A function may have the same name as the root.
-    let nodes = levels[1..].iter_mut().flat_map(|level| level.chunks_mut(numbers_of_node));
-    let namesakes: Vec<&mut i64> = nodes.filter_map(|node| node.last_mut()).filter(|name| **name == 0).collect();
-    if !namesakes.is_empty() {
-        namesakes.into_iter().for_each(|name| *name = names.len() as i64);
-        names.push(root);
-    }
-    if levels.len() == 1 {
-        levels.push(Vec::new());
-    }
-    levels[1].extend(std::iter::repeat_n(0, numbers_of_node - 1).chain([names.len() as i64]));
-    names.push(format!("[incomplete: {lacking}]"));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_mark_changes_no_value_and_no_function() {
-        let mut names = vec!["total".to_owned(), "main".to_owned()];
-        let mut levels = vec![vec![0, 5, 0, 0], vec![0, 5, 2, 1], vec![2, 3, 3, 0]];
-        mark_levels(&mut names, &mut levels, "lacks a block");
-        assert_eq!(names, ["total (incomplete: lacks a block)", "main", "total", "[incomplete: lacks a block]"]);
-        assert_eq!(levels, [vec![0, 5, 0, 0], vec![0, 5, 2, 1, 0, 0, 0, 3], vec![2, 3, 3, 2]]);
-    }
 }

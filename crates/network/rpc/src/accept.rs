@@ -12,11 +12,17 @@ pub struct Capabilities {
     pub reads_partial_headers: bool,
     /// Whether the client has said in a header of its own that it is Grafana, and so wants gauges as means.
     pub is_grafana: bool,
+    /// Whether the request looks like one of Grafana, also without that header.
+    pub may_be_grafana: bool,
 }
 
 /// Parses all `Accept` headers. Returns `None` if one of them is not a list of media types.
 pub(crate) fn read(headers: &HeaderMap) -> Option<Capabilities> {
-    let mut capabilities = Capabilities { is_grafana: crate::grafana::is_declared(headers), ..Capabilities::default() };
+    let mut capabilities = Capabilities {
+        is_grafana: crate::grafana::is_declared(headers),
+        may_be_grafana: crate::grafana::has_sent(headers),
+        ..Capabilities::default()
+    };
     for value in headers.get_all(ACCEPT) {
         let text = value.to_str().ok()?;
         if text == "*/*" {

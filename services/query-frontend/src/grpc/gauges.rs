@@ -1,6 +1,7 @@
 //! Gives Grafana the means of gauges. It draws the values as they are, and a sum of snapshots grows with the step and the range.
 
 use flamestore_analysis::Caller;
+use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
 use flamestore_analysis::quantities::{MAX_STEPS, QuantitiesRequest};
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_analysis::series::{SeriesRequest, step_ms};
@@ -10,28 +11,69 @@ use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions
 use flamestore_model::{Fault, ProfileType};
 use flamestore_rpc::Capabilities;
 
+use crate::remark;
+
 /// Grafana takes every other type in bytes for a rate, and divides its series by the step.
 const KNOWN_IN_BYTES: &str = "memory:inuse_space:bytes:space:bytes";
 
-fn wants_means(client: &http::Extensions, wanted: &CheckedSelect) -> bool {
-    client.get::<Capabilities>().is_some_and(|client| client.is_grafana)
-        && QuantityKind::of(&wanted.profile_type) == QuantityKind::Level
-        && wanted.word.is_none()
-        && !wanted.has_ids()
+const ADD_HEADER: &str =
+    "sum of all snapshots: for the mean, give the data source the header X-Flamestore-Client: grafana";
+const SUMS: &str = "sums of all snapshots: compare only the shares";
+
+fn is_gauge(wanted: &CheckedSelect) -> bool {
+    QuantityKind::of(&wanted.profile_type) == QuantityKind::Level && wanted.word.is_none() && !wanted.has_ids()
 }
 
-/// Merges stacks. The flame graph of a gauge has the mean of the range if the client wants that.
+fn capabilities(client: &http::Extensions) -> Capabilities {
+    client.get().copied().unwrap_or_default()
+}
+
+fn wants_means(client: &http::Extensions, wanted: &CheckedSelect) -> bool {
+    capabilities(client).is_grafana && is_gauge(wanted)
+}
+
+/// Merges stacks. For Grafana, the flame graph of a gauge has the mean of the range and its marks, or says that it is a sum.
 pub(super) async fn stacks(
     caller: &Caller,
     client: &http::Extensions,
     merge: MergeRequest,
 ) -> Result<MergeAnswer, Fault> {
-    if !wants_means(client, &merge.wanted) || merge.form != MergeForm::Flamegraph || merge.max_functions.is_some() {
+    let Capabilities { is_grafana, may_be_grafana, .. } = capabilities(client);
+    let is_graph = merge.form == MergeForm::Flamegraph && merge.max_functions.is_none();
+    if !may_be_grafana || !is_gauge(&merge.wanted) || !is_graph {
         return caller.run(merge).await;
     }
-    let (mut answer, quantity) = caller.run(WeightedRequest(merge)).await?;
+    let (mut answer, quantity) = if is_grafana {
+        caller.run(WeightedRequest(merge)).await.map(|(answer, quantity)| (answer, Some(quantity)))?
+    } else {
+        (caller.run(merge).await?, None)
+    };
     if let MergeAnswer::Flamegraph(graph) = &mut answer {
-        graph.scale(quantity.scale);
+        let mut remarks = vec![ADD_HEADER.to_owned()];
+        if let Some(quantity) = quantity {
+            graph.scale(quantity.scale);
+            remarks = quantity.summary.marks.notes().collect();
+        }
+        if graph.total > 0 && !remarks.is_empty() {
+            remark::add(&mut graph.names, &mut graph.levels, &remarks.join(" "));
+        }
+    }
+    Ok(answer)
+}
+
+/// Compares stacks. For Grafana, the difference of a gauge says that its sides are sums.
+pub(super) async fn diff(
+    caller: &Caller,
+    client: &http::Extensions,
+    request: DiffRequest,
+) -> Result<DiffAnswer, Fault> {
+    let needs_remark = capabilities(client).may_be_grafana && is_gauge(&request.left.wanted);
+    let mut answer = caller.run(request).await?;
+    if let DiffAnswer::Flamegraph(diff) = &mut answer
+        && needs_remark
+        && diff.total > 0
+    {
+        remark::add(&mut diff.names, &mut diff.levels, SUMS);
     }
     Ok(answer)
 }
