@@ -42,6 +42,9 @@ fn push(fleet: &Fleet, service: &str, profile_type: &str, minutes: Range<i64>, f
     if OTLP_ALLOCATIONS.contains(&profile_type) || pod == "of-ebpf" {
         labels.push(json!({ "name": "__otel__", "value": "true" }));
     }
+    if pod == "recorded" {
+        labels.push(json!({ "name": "otel.scope.name", "value": "flamectl/record" }));
+    }
     let body = json!({ "series": [{ "labels": labels, "samples": Vec::from_iter(minutes.map(profile)) }] });
     let path = "/push.v1.PusherService/Push";
     let (status, text) =
@@ -113,14 +116,16 @@ fn two_profilers_compete_only_for_the_pods_that_both_have_seen() {
 }
 
 #[test]
-fn ebpf_beside_another_profiler_of_the_same_type_is_marked() {
-    let fleet = Fleet::start();
-    let marks = || get(&fleet, "/api/v1/costs?", "cpu{}", 0..10)["marks"].to_string();
-    push(&fleet, "web/of-ebpf", GO_CPU, 0..10, "work", CORE);
-    push(&fleet, "other", GO_CPU, 0..10, "work", CORE);
-    assert!(!marks().contains("two-profilers"));
-    push(&fleet, "web", GO_CPU, 0..10, "work", CORE);
-    assert!(marks().contains("two-profilers"));
+fn ebpf_or_the_recorder_beside_another_profiler_of_the_same_type_is_marked() {
+    for [first, second] in [["web/of-ebpf", "web"], ["web/recorded", "web"], ["web/recorded", "web/of-ebpf"]] {
+        let fleet = Fleet::start();
+        let marks = || get(&fleet, "/api/v1/costs?", "cpu{}", 0..10)["marks"].to_string();
+        push(&fleet, first, GO_CPU, 0..10, "work", CORE);
+        push(&fleet, "other", GO_CPU, 0..10, "work", CORE);
+        assert!(!marks().contains("two-profilers"), "{first}");
+        push(&fleet, second, GO_CPU, 0..10, "work", CORE);
+        assert!(marks().contains("two-profilers"), "{first} and {second}");
+    }
 }
 
 #[test]

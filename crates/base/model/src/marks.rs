@@ -69,7 +69,8 @@ impl Mark {
         title: "Approximate CPU time",
         names_type: false,
         text: "Unless the Python SDK has gil_only=False, it misses native code that releases the GIL, such as NumPy and \
-               PyTorch. Python's profilers also count threads that wait for a core, so they report too much on a busy machine.",
+               PyTorch. Python's profilers report too little on an idle machine, and too much on a busy one, where threads \
+               wait for a core.",
     };
     pub const MAIN_THREAD: Mark = Mark {
         bit: 7,
@@ -97,8 +98,8 @@ impl Mark {
         id: "two-profilers",
         title: "Two profilers",
         names_type: false,
-        text: "A service has profiles of eBPF or OpenTelemetry and of another profiler. Work that both have seen counts \
-               twice. Select one of them by the label otel.scope.name.",
+        text: "A service has profiles of eBPF, OpenTelemetry or flamectl record, and of another profiler. Work that both \
+               have seen counts twice. Select one of them by the label otel.scope.name.",
     };
     pub const UNEQUAL_TIMES: Mark = Mark {
         bit: 11,

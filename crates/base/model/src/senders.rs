@@ -268,9 +268,13 @@ const SENDERS: &[Sender] = &[
 
 const OTHERS: Sender = Sender { name: "all others", labels: &[], timing: CONTINUOUS, marks: &[], types: "" };
 
+fn scope_of(labels: &impl LabelLookup) -> &str {
+    labels.get(SCOPE).or_else(|| labels.get(SANITISED_SCOPE)).unwrap_or_default()
+}
+
 fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
     // Nearly all conditions are about these two.
-    let scope = labels.get(SCOPE).or_else(|| labels.get(SANITISED_SCOPE)).unwrap_or_default();
+    let scope = scope_of(labels);
     let spy = labels.get(names::SPY).unwrap_or_default();
     let value = |name: &str| match name {
         SCOPE => scope,
@@ -285,9 +289,27 @@ fn sender_of(labels: &impl LabelLookup) -> &'static Sender {
     SENDERS.iter().find(matches).unwrap_or(&OTHERS)
 }
 
-/// Returns whether the sender of a series may profile a whole machine, and so also programs that have their own profiler.
-pub fn may_be_ebpf(labels: &impl LabelLookup) -> bool {
-    [OTEL_LABELS, ALLOY_EBPF_LABELS].contains(&sender_of(labels).labels)
+/// Profilers of different kinds can see the same process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub enum ProfilerKind {
+    /// It may profile a whole machine.
+    Ebpf,
+    /// It attaches to a process.
+    Recorder,
+    /// It is mostly a part of the program.
+    Other,
+}
+
+impl ProfilerKind {
+    pub fn of(labels: &impl LabelLookup) -> Self {
+        if scope_of(labels) == RECORDER_LABEL.1 {
+            ProfilerKind::Recorder
+        } else if [OTEL_LABELS, ALLOY_EBPF_LABELS].contains(&sender_of(labels).labels) {
+            ProfilerKind::Ebpf
+        } else {
+            ProfilerKind::Other
+        }
+    }
 }
 
 /// Returns whether the sender of a series has the CPU time of its garbage collector in a

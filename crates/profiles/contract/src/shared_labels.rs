@@ -8,7 +8,7 @@ use flamestore_flamegraph::group::LabelList;
 use flamestore_model::labels::LabelLookup;
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE};
 use flamestore_model::marks::{Mark, Marks};
-use flamestore_model::senders::{MARK_LABELS, MarkFinder, may_be_ebpf};
+use flamestore_model::senders::{MARK_LABELS, MarkFinder, ProfilerKind};
 use flamestore_model::{Fault, Labels, Matcher, Selector};
 use serde::de::{DeserializeSeed, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -141,16 +141,16 @@ impl SharedLabels {
     /// The marks that any of the series may have.
     pub fn marks(&self, finder: &mut MarkFinder) -> Marks {
         let mut marks = finder.marks_of(self);
-        let mut of_ebpf = BTreeSet::new();
+        let mut kinds = BTreeSet::new();
         for name in MARK_LABELS {
             for value in self.list(name).into_iter().flatten() {
                 let mut narrowed = self.clone();
                 narrowed.0.insert(name.to_owned(), Values::One(value.clone()));
                 marks |= finder.marks_of(&narrowed);
-                of_ebpf.insert(may_be_ebpf(&narrowed));
+                kinds.insert(ProfilerKind::of(&narrowed));
             }
         }
-        if of_ebpf.len() > 1 {
+        if kinds.len() > 1 {
             marks.insert(Mark::TWO_PROFILERS);
         }
         marks

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::may_be_ebpf;
+use flamestore_model::senders::ProfilerKind;
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Annotation, Fault, Selector, SeriesPoints, TimeRange};
 use serde::{Deserialize, Serialize};
@@ -56,29 +56,43 @@ struct ServiceGaps {
     profilers: Profilers,
 }
 
-/// Finds out whether an eBPF profiler has run beside another profiler of a service.
+/// Finds out whether profilers of different [kinds](ProfilerKind) have run beside each other in a service.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 struct Profilers {
     ebpf: Vec<NanosRange>,
-    others: Vec<NanosRange>,
-    /// The indexes in [`QuantitySum::groups`] that have profiles of eBPF.
-    ebpf_groups: BTreeSet<usize>,
+    /// The next two together. Version 0.5 does not tell them apart.
+    #[serde(rename = "others")]
+    not_ebpf: Vec<NanosRange>,
+    #[serde(default)]
+    recorder: Vec<NanosRange>,
+    #[serde(default)]
+    in_program: Vec<NanosRange>,
+    /// The indexes in [`QuantitySum::groups`] that have profiles of eBPF or of the recorder.
+    #[serde(rename = "ebpf_groups")]
+    outside_groups: BTreeSet<usize>,
 }
 
 impl Profilers {
     fn add(&mut self, instance: &Instance<'_>, groups: &[usize]) {
-        let is_ebpf = instance.series().next().is_some_and(|series| may_be_ebpf(&series.labels));
-        for extent in &instance.presence.covered {
-            cover(if is_ebpf { &mut self.ebpf } else { &mut self.others }, *extent);
+        let kind = instance.series().next().map_or(ProfilerKind::Other, |series| ProfilerKind::of(&series.labels));
+        let lists = match kind {
+            ProfilerKind::Ebpf => [Some(&mut self.ebpf), None],
+            ProfilerKind::Recorder => [Some(&mut self.not_ebpf), Some(&mut self.recorder)],
+            ProfilerKind::Other => [Some(&mut self.not_ebpf), Some(&mut self.in_program)],
+        };
+        for list in lists.into_iter().flatten() {
+            instance.presence.covered.iter().for_each(|extent| cover(list, *extent));
         }
-        if is_ebpf {
-            self.ebpf_groups.extend(groups);
+        if kind != ProfilerKind::Other {
+            self.outside_groups.extend(groups);
         }
     }
 
     fn have_overlapped(&mut self) -> bool {
-        unite(&mut self.others);
-        self.ebpf.iter().any(|extent| extent.within(&self.others).next().is_some())
+        unite(&mut self.not_ebpf);
+        unite(&mut self.in_program);
+        let overlap = |some: &[NanosRange], united| some.iter().any(|extent| extent.within(united).next().is_some());
+        overlap(&self.ebpf, &self.not_ebpf) || overlap(&self.recorder, &self.in_program)
     }
 }
 
@@ -180,7 +194,7 @@ impl QuantitySum {
         for ServiceGaps { mut covered, instances, mut profilers } in std::mem::take(&mut self.gaps).into_values() {
             if profilers.have_overlapped() {
                 self.total.marks.insert(Mark::TWO_PROFILERS);
-                for group in profilers.ebpf_groups {
+                for group in profilers.outside_groups {
                     self.groups[group].marks.insert(Mark::TWO_PROFILERS);
                 }
             }
@@ -295,10 +309,12 @@ impl QuantitySum {
         for (service, more) in other.gaps {
             let gaps = self.gaps.entry(service).or_default();
             gaps.covered.extend(more.covered);
-            let Profilers { ebpf, others, ebpf_groups } = more.profilers;
+            let Profilers { ebpf, not_ebpf, recorder, in_program, outside_groups } = more.profilers;
             gaps.profilers.ebpf.extend(ebpf);
-            gaps.profilers.others.extend(others);
-            gaps.profilers.ebpf_groups.extend(ebpf_groups.iter().filter_map(|number| new_numbers.get(number)));
+            gaps.profilers.not_ebpf.extend(not_ebpf);
+            gaps.profilers.recorder.extend(recorder);
+            gaps.profilers.in_program.extend(in_program);
+            gaps.profilers.outside_groups.extend(outside_groups.iter().filter_map(|number| new_numbers.get(number)));
             for InstanceGaps { groups, missing } in more.instances {
                 let groups = groups.iter().filter_map(|number| new_numbers.get(number)).copied().collect();
                 gaps.instances.push(InstanceGaps { groups, missing });
