@@ -276,7 +276,7 @@ fn a_gate_that_passes_says_if_the_load_of_the_new_version_may_hide_a_regression(
     let client = server.client();
     let from = past.time_ms(120).to_string();
     for (service, load, words) in
-        [("doubled", 2.0, "version 2 costs 100 % more"), ("canary", 0.3, "version 2 costs 70 % less")]
+        [("doubled", 2.0, "version 2 costs 100 % more"), ("canary", 0.3, "version 2 seems to have 70 % less load")]
     {
         let stacks = |load: f64| format!("main.serve;main.parse {0}\nmain.serve;main.render {0}\n", 9000.0 * load);
         past.push_each(&client, &format!("{service}.cpu"), "version=1", 90..150, |_| stacks(1.0));

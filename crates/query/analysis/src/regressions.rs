@@ -89,8 +89,8 @@ fn load_words(LoadChange { version, change }: &LoadChange) -> String {
         )
     } else {
         format!(
-            "an instance of version {version} has {percent} % less load, so a slower function is only a notice, and is missed \
-             if its cost has stayed the same"
+            "an instance of version {version} seems to have {percent} % less load, which can hide a slower function: ask again \
+             when it has the usual load"
         )
     }
 }

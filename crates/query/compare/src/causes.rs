@@ -20,6 +20,7 @@ use crate::noise::{Noise, Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
 use own_code::Lead;
+pub(crate) use replacements::MIN_PART;
 
 /// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
 const WORK: usize = 50_000_000;
@@ -409,7 +410,7 @@ impl Search<'_> {
         let mut within = Vec::new();
         for (function, largest) in (0..).zip(&mut self.largest_changes) {
             let part = change(keys.total(function)) / change(best.key);
-            if part >= replacements::MIN_PART {
+            if part >= MIN_PART {
                 within.push((function, part));
             }
             let size = change(keys.total(function)).abs();
@@ -428,7 +429,7 @@ impl Search<'_> {
             };
             callers.iter().copied().find(has_room).filter(|other| self.is_specific(*other))
         };
-        let place = with_room(0.5).or_else(|| with_room(replacements::MIN_PART)).unwrap_or(ROOT);
+        let place = with_room(0.5).or_else(|| with_room(MIN_PART)).unwrap_or(ROOT);
         let wrapped = |key: usize| match keys.all[key] {
             Key::Call(from, to) if from == function && change(key) / change(best.key) > MOST_OF_CHANGE => Some(to),
             _ => None,

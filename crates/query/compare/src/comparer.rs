@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
+use flamestore_model::frame::synthetic::START_UP;
 use flamestore_model::frame::{function_of, is_allocated_class};
 use foldhash::HashMap;
 
@@ -150,8 +151,10 @@ impl Comparer {
         for node in 1..nodes.len() {
             let (parent, is_cut) = nodes[tree.parents()[node] as usize];
             let function = &mut functions[tree.name_ids()[node] as usize];
+            // Another profiler has taken the stacks of the start-up, so they match no others.
+            let is_in_start_up = *self.names[self.stacks.function[parent as usize] as usize] == *START_UP;
             // A class never gets a function, so known names need no test.
-            if function.is_none() && is_allocated_class(tree.name_of(node as u32)) {
+            if is_in_start_up || (function.is_none() && is_allocated_class(tree.name_of(node as u32))) {
                 nodes[node] = (parent, is_cut);
                 continue;
             }

@@ -6,7 +6,7 @@ use flamestore_model::frame::RuntimeWork;
 use flamestore_model::frame::synthetic::{NOT_SAMPLED, START_UP};
 use foldhash::HashMap;
 
-use crate::causes::{self, Cause, Causes, STEADIER, STEADY_COST, Test};
+use crate::causes::{self, Cause, Causes, MIN_PART, STEADIER, STEADY_COST, Test};
 use crate::explanation::Explanation;
 use crate::keys::{Key, Keys};
 use crate::load::Rest;
@@ -20,17 +20,22 @@ use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion,
 
 /// A function changed like a cause if their changes differ by at most this part.
 const ALIKE: f64 = 0.1;
-/// A function with this part of the change of a cause follows it, even if its own change is within noise.
-const MIN_PART: f64 = 0.1;
 /// A change within noise is a near miss if its test reaches this part of the threshold.
 const NEAR_MISS: f64 = 0.6;
 /// At least this part of the change of a cause must show in its measured cost. Otherwise only the other stacks changed.
 const MIN_MEASURED: f64 = 0.25;
+/// More time without a stack than this part of the baseline is work, such as that of short processes.
+const MAX_MISSED: f64 = 0.5;
 /// Maximum number of other possible causes that are not folded into a cause.
 const MAX_RIVALS: usize = 2;
 /// Maximum number of folded functions, of callers and of callees in a row.
 const MAX_FOLDED: usize = 20;
 const MAX_CALLS: usize = 5;
+
+/// Returns whether the growth of a frame by a part of the baseline is only time that a profiler has missed, as on a busy machine.
+pub fn may_be_missed(function: &str, change: f64) -> bool {
+    [NOT_SAMPLED, START_UP].contains(&function) && change < MAX_MISSED
+}
 
 /// The result for one function.
 #[derive(Debug, Clone, Copy)]
@@ -74,7 +79,7 @@ pub struct Comparison {
     pub is_of_runs: bool,
     /// Whether more compilation was found, and taken for a warm-up.
     pub is_warming_up: bool,
-    /// Whether more time lacks a stack. That is no cause, because a profiler on a busy machine misses samples.
+    /// Whether more time lacks a stack, and [is no cause](may_be_missed).
     pub has_more_unsampled: bool,
     pub explanation: Explanation,
     ranked: Vec<Ranked>,
@@ -83,6 +88,8 @@ pub struct Comparison {
     /// The values of the keys as they were stored, with all moves.
     sums: Vec<Sides<f64>>,
     profiled: Sides<f64>,
+    /// The time before the profiler had attached, if the sides are recordings.
+    start_up: Option<Sides<f64>>,
     /// The ratio between the sides for code that did not change.
     scale: f64,
 }
@@ -97,6 +104,7 @@ impl Comparison {
         setting: &Setting,
     ) -> Comparison {
         let profiled = Sides::from(setting.profiled);
+        let start_up = names.iter().position(|name| **name == *START_UP).map(|at| sums[keys.total(at as u32)]);
         let mut this = Comparison {
             change: None,
             noise: 0.0,
@@ -111,6 +119,7 @@ impl Comparison {
             keys,
             sums,
             profiled,
+            start_up,
             scale: 1.0,
         };
         let whole = this.total(ROOT);
@@ -124,8 +133,10 @@ impl Comparison {
             this.find_load(&causes, noise);
             this.is_warming_up = setting.may_warm_up
                 && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
-            this.has_more_unsampled =
-                causes.found.iter().any(|cause| this.is_unsampled(cause) && this.change_of(cause.values) > 0.0);
+            this.has_more_unsampled = causes
+                .found
+                .iter()
+                .any(|cause| this.is_missed(cause, causes.scale) && this.change_of(cause.values) > 0.0);
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
@@ -168,7 +179,7 @@ impl Comparison {
     /// Sets `common` and `scale`.
     fn find_load(&mut self, causes: &Causes, noise: &Noise) {
         let expected = self.expected_scale();
-        let common = causes.scale / expected - 1.0;
+        let common = self.scale_with_unsampled(causes) / expected - 1.0;
         self.scale = causes.scale;
         if common.abs() <= noise.of_cost {
             return;
@@ -186,6 +197,17 @@ impl Comparison {
         } else {
             self.scale = expected;
         }
+    }
+
+    /// Returns the ratio between the sides in the stacks without a cause, and the time that a profiler may have missed of them.
+    fn scale_with_unsampled(&self, causes: &Causes) -> f64 {
+        let mut unsampled = causes.found.iter().filter(|cause| self.is_missed(cause, causes.scale)).peekable();
+        if unsampled.peek().is_none() {
+            return causes.scale;
+        }
+        let mut sum = Sides::ZERO;
+        causes.rest.iter().chain(unsampled.map(|cause| &cause.values)).for_each(|values| sum += *values);
+        sum.ratio()
     }
 
     pub fn verdict(&self) -> Conclusion {
@@ -363,7 +385,8 @@ impl Comparison {
 
     /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
     fn stands(&self, cause: &Cause, rest: f64) -> bool {
-        if self.is_unsampled(cause) || (self.is_warming_up && self.compiles_more(cause)) {
+        let is_warm_up = self.is_warming_up && self.compiles_more(cause);
+        if is_warm_up || self.is_missed(cause, rest) || self.has_moved_with_start_up(cause, rest) {
             return false;
         }
         let is_rest_reference = self.scale == rest;
@@ -372,8 +395,14 @@ impl Comparison {
             || (is_rest_reference && excess(cause.values, rest) > 0.0)
     }
 
-    fn is_unsampled(&self, cause: &Cause) -> bool {
-        [NOT_SAMPLED, START_UP].contains(&&*self.names[cause.function as usize])
+    fn is_missed(&self, cause: &Cause, rest: f64) -> bool {
+        may_be_missed(&self.names[cause.function as usize], excess(cause.values, rest) / self.total(ROOT).before)
+    }
+
+    /// The time at which a profiler attaches decides whether it sees the first work, such as imports, or has it as the start-up.
+    fn has_moved_with_start_up(&self, cause: &Cause, rest: f64) -> bool {
+        let part = |start_up: Sides<f64>| -excess(cause.values, rest) / excess(start_up, rest);
+        self.start_up.is_some_and(|start_up| (0.0..=1.0 + ALIKE).contains(&part(start_up)))
     }
 
     fn compiles_more(&self, cause: &Cause) -> bool {

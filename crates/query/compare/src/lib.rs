@@ -29,7 +29,7 @@ mod stacks;
 pub use call_sites::{CallSite, CallTree, call_sites};
 pub use causes::MAX_CALLER_SHARE;
 pub use comparer::{Comparer, Located};
-pub use comparison::Comparison;
+pub use comparison::{Comparison, may_be_missed};
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
 pub use sample_weight::{HEAP_SAMPLE_BYTES, sample_value};

@@ -24,14 +24,12 @@ use crate::fleet::{Fleet, Run};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::places::{AmountsByPlace, Neighbour};
 use crate::reader::{Reader, by_function};
-use crate::statistics::CERTAIN_SCORE;
+use crate::statistics::{CERTAIN_SCORE, MAX_PART_OF_RISE};
 
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
 const MIN_WAIT_FACTOR: f64 = 5.0;
-/// A rise of waiting and its end must last this long. A baseline needs half of it.
-const LASTING_MS: i64 = 8 * MINUTE_MS;
-/// A finding has ended if less than this part of its rise is left.
-const BACK: f64 = 0.25;
+/// Amounts vary with the load, so a rise of one and its end must last this long. A baseline needs half of it.
+pub(crate) const LASTING_MS: i64 = 8 * MINUTE_MS;
 /// An amount has risen if it has grown by this factor. A total or a cell has more than the place that may be the cause.
 const MIN_RISE_FACTOR: f64 = 1.5;
 /// The part of one thread by which the waiting of idle ones can differ from their number.
@@ -122,7 +120,8 @@ pub(crate) async fn still_waits<H: History>(
         };
     };
     history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
-    Ok(held * f64::from(known.affected_instances) >= waiting.before + BACK * (waiting.after - waiting.before))
+    Ok(held * f64::from(known.affected_instances)
+        >= waiting.before + MAX_PART_OF_RISE * (waiting.after - waiting.before))
 }
 
 /// Returns a finding for each place that has risen.

@@ -1,9 +1,10 @@
 //! Finds a version that is slower in all functions than the one that runs beside it. Shares do not show that.
 
-use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+use flamestore_model::time::HOUR_MS;
 use flamestore_report::regressions::ALL_FUNCTIONS;
 
 use crate::ShareEstimate;
+use crate::amounts::LASTING_MS;
 use crate::contrast::Contrast;
 use crate::deploys::MIN_AGE_MS;
 use crate::detection::{Detected, DetectedKind};
@@ -16,8 +17,6 @@ use crate::statistics::CLEAR_SCORE;
 pub(crate) const MIN_CHANGE: f64 = 0.2;
 /// The relative deviation between instances that is assumed even if none is measured.
 const MIN_DEVIATION: f64 = 0.03;
-/// The time that both versions must share after the first minutes of the new one.
-const MIN_SHARED_MS: i64 = 8 * MINUTE_MS;
 const MAX_INSTANCES: usize = 10;
 /// Old instances with less than this part of an even share of their former work are on standby.
 const MIN_TRAFFIC: f64 = 1.0 / 3.0;
@@ -33,7 +32,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     let last_ms = old.until_ms.min(new.until_ms);
     let from_ms = (new.from_ms + MIN_AGE_MS).max(contrast.windows.after.scope.from_ms).max(last_ms - HOUR_MS);
     let shared = HistoryScope::all(from_ms, last_ms);
-    if shared.length() < MIN_SHARED_MS || new.name().is_none() {
+    if shared.length() < LASTING_MS || new.name().is_none() {
         return Ok(None);
     }
     let explained = taken_over + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
@@ -48,7 +47,7 @@ pub(crate) async fn slower_everywhere<H: History>(
         change_in(part) >= MIN_CHANGE
             && (loads(part)[1].instances() - after.instances()).abs() <= 0.2 * after.instances()
     });
-    let former = fleet.load(old, new.from_ms - MIN_SHARED_MS, new.from_ms);
+    let former = fleet.load(old, new.from_ms - LASTING_MS, new.from_ms);
     // At night all instances have less work.
     let even = former.mean().min(before.mean() + after.mean()) / (before.instances() + after.instances());
     if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {

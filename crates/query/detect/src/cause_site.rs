@@ -15,8 +15,6 @@ pub(crate) struct Site {
     pub(crate) caller: Option<String>,
     /// The function of a library that the own code calls.
     pub(crate) call: Option<String>,
-    /// The function is own code, or own code calls it.
-    pub(crate) has_own_code: bool,
     /// Set if most of the growth is work of the runtime.
     pub(crate) work: Option<RuntimeWork>,
     /// The share of the second side that is within the function, in code that the first side lacks.
@@ -30,7 +28,6 @@ impl Site {
         let parent =
             site.parent.filter(|parent| needs_caller && itself.and(is_own_code(trees.after, parent)).is_none());
         Site {
-            has_own_code: itself == Some(true) || site.caller.is_some(),
             caller: site.caller.or(parent).map(|name| name.to_string()),
             call: site.call.map(|name| name.to_string()),
             work: site.work,

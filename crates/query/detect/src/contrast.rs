@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use flamestore_compare::{
-    CauseStacks, Comparer, Explanation, Located, MAX_CALLER_SHARE, Setting, Side, Sides, StackSet,
+    CauseStacks, Comparer, Explanation, Located, MAX_CALLER_SHARE, Setting, Side, Sides, StackSet, may_be_missed,
 };
 use flamestore_flamegraph::Tree;
 use flamestore_model::QuantityKind;
@@ -38,6 +38,8 @@ const SMALL_CHANGE: f64 = 0.02;
 const MIN_DEVIATION_IF_SMALL: f64 = 0.03;
 /// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
 pub(crate) const LOWER_LOAD: f64 = 0.85;
+/// Below this part of its former cost, an instance mostly has such work, and a slower machine would make that a large cause.
+const MUCH_LOWER_COST: f64 = 0.5;
 /// An earlier load counts as equally low up to this factor.
 const SAME_LOAD: f64 = 1.05;
 /// A side with fewer samples is not compared.
@@ -115,16 +117,6 @@ pub(crate) struct Contrast {
     pub(crate) moved: Vec<(Key, Option<Key>)>,
     /// The ratio between the sides of what the unchanged stacks cost in an instance.
     pub(crate) load_ratio: f64,
-    wanted: Wanted,
-}
-
-/// The causes that a contrast tests. If the load of an instance falls, work in the background gets a larger share too.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Wanted {
-    /// Those that a lower load cannot explain.
-    Certain,
-    /// Those whose cost has fallen with the load, but less than that of the other stacks.
-    AtLowerLoad,
 }
 
 /// Whether a search for causes knows the own code.
@@ -239,7 +231,6 @@ impl Contrast {
         grid: &Grid,
         mut windows: Sides<Window>,
         warmer: Vec<Window>,
-        wanted: Wanted,
     ) -> Result<Contrast, H::Error> {
         let mut sides = reader.sides([&windows.before.scope, &windows.after.scope]).await?;
         for window in warmer {
@@ -253,7 +244,7 @@ impl Contrast {
         let [(left, left_cell), (right, right_cell)] = sides;
         let trees = Sides { before: &left, after: &right };
         let cells = Sides { before: left_cell, after: right_cell };
-        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new(), load_ratio: 1.0, wanted };
+        let mut this = Contrast { windows, cells, suspects: Vec::new(), moved: Vec::new(), load_ratio: 1.0 };
         if !this.has_samples() {
             return Ok(this);
         }
@@ -383,8 +374,6 @@ impl Contrast {
         let mut rewritten: Vec<Trial> = rewritten.filter(Trial::stands).collect();
         rewritten.sort_by(|a, b| b.suspect.change.total_cmp(&a.suspect.change));
         let fallbacks = fallbacks.chain(rewritten.into_iter().take(MAX_FALLBACKS));
-        // At a lower load, each caller of work in the background has grown.
-        let fallbacks = fallbacks.filter(|_| self.wanted == Wanted::Certain);
         let lag_ms = (self.windows.after.load.centre_ms - self.windows.before.load.centre_ms).abs();
         for mut trial in candidates.into_iter().filter(Trial::stands).take(MAX_CAUSES).chain(fallbacks) {
             trial.variance = grid.trace(&trial.suspect.keys).variance_beside(lag_ms, self.windows.after.scope.from_ms);
@@ -446,7 +435,7 @@ impl Contrast {
         growth >= suspect.change / 2.0 && old.score(grown, scatter / MIN_CALLER_SCORE.powi(2)) >= MIN_CALLER_SCORE
     }
 
-    /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if it is not [wanted](Wanted).
+    /// Returns `None` if a cause is too small, if its function did not grow as a whole, or if only the load fell.
     fn trial(&self, cause: &CauseStacks, scale: f64, grid: &Grid) -> Option<Trial> {
         let totals = self.cells.as_ref().map(|cell| cell.total);
         let change = (cause.values.after / scale - cause.values.before) / totals.before;
@@ -456,7 +445,7 @@ impl Contrast {
         };
         let function = function_of(cause);
         let keys = keys_of(cause);
-        if change < MIN_CHANGE || part_in(&function) < 0.5 {
+        if change < MIN_CHANGE || part_in(&function) < 0.5 || may_be_missed(&cause.names.after, change) {
             return None;
         }
         // The stored stacks differ from those of the cause if a function between was inlined.
@@ -481,14 +470,11 @@ impl Contrast {
         };
         let load = self.load_ratio_at(scale);
         let cost_ratio = cause.values.after / scale * load / cause.values.before;
-        let may_be_background = load < LOWER_LOAD
-            && cost_ratio < 1.0 / LOWER_LOAD
-            && !self.kept_share(&suspect, grid, load * self.windows.before.load.per_instance());
-        let is_wanted = match self.wanted {
-            Wanted::Certain => !may_be_background,
-            Wanted::AtLowerLoad => may_be_background && cost_ratio < LOWER_LOAD,
-        };
-        let is_slower = suspect.rise() > 0.0 && is_wanted;
+        let has_kept_cost = (load < LOWER_LOAD && cost_ratio < 1.0 / LOWER_LOAD)
+            || (self.cost_ratio() < MUCH_LOWER_COST && cost_ratio < GROSS_RATIO);
+        let is_background =
+            has_kept_cost && !self.kept_share(&suspect, grid, load * self.windows.before.load.per_instance());
+        let is_slower = suspect.rise() > 0.0 && !is_background;
         let replaced = cause.replaced / totals.before;
         let extent = if replaced > 0.0 { change } else { change * part_in(&function).max(1.0) };
         is_slower.then_some(Trial {
@@ -504,10 +490,14 @@ impl Contrast {
         })
     }
 
+    /// Returns the ratio between the sides of the cost of an instance.
+    pub(crate) fn cost_ratio(&self) -> f64 {
+        self.windows.after.load.per_instance() / self.windows.before.load.per_instance()
+    }
+
     /// `scale` is the ratio between the sums of the unchanged stacks.
     fn load_ratio_at(&self, scale: f64) -> f64 {
-        let costs = self.windows.as_ref().map(|window| window.load.per_instance());
-        scale * self.cells.before.total / self.cells.after.total * costs.after / costs.before
+        scale * self.cells.before.total / self.cells.after.total * self.cost_ratio()
     }
 
     /// Returns whether a suspect had its old share at earlier times with such a low cost of an instance. Its work then

@@ -5,15 +5,15 @@ use flamestore_model::time::MINUTE_MS;
 
 use crate::canary::{self, slower_everywhere};
 use crate::cell::Key;
-use crate::contrast::{Contrast, LOWER_LOAD, Suspect, Wanted};
+use crate::contrast::{Contrast, LOWER_LOAD, Suspect};
 use crate::course::{MIN_DURATION_MS, locate, recovery};
 use crate::detection::{Detected, DetectedKind};
 use crate::fleet::{Fleet, Run};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::{LIKELY_SCORE, Share};
-use crate::window::Windows;
+use crate::statistics::{LIKELY_SCORE, MAX_PART_OF_RISE, Share};
+use crate::window::{SIDE_MS, Windows};
 
 /// Maximum number of deploys that are compared. The latest ones are.
 pub const MAX_DEPLOYS: usize = 150;
@@ -22,8 +22,6 @@ pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
 /// A process is still warming up at this age, so only large changes count.
 const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
 const MIN_EARLY_CHANGE: f64 = 0.04;
-/// The time for which an earlier state of a version is read.
-const LOOK_BACK_MS: i64 = 30 * MINUTE_MS;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
 
@@ -53,10 +51,11 @@ impl Deploy {
 
     pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Detected]) -> Option<LoadChange> {
         let version = fleet.runs[self.new].name()?;
-        let ratio = self.contrast.load_ratio;
-        let is_large = ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(&ratio);
+        let is_large = |ratio: &f64| ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(ratio);
+        // A slower function can make up for a lower load. At a very low one, the unchanged stacks are those of the background.
+        let ratio = [self.contrast.cost_ratio(), self.contrast.load_ratio.min(1.0)].into_iter().find(is_large)?;
         let has_finding = found.iter().any(|one| one.version.as_ref() == Some(&version));
-        (is_large && !has_finding).then_some(LoadChange { version, change: ratio - 1.0 })
+        (self.contrast.has_samples() && !has_finding).then_some(LoadChange { version, change: ratio - 1.0 })
     }
 }
 
@@ -82,30 +81,66 @@ pub(crate) async fn compare<H: History>(
         if is_early && runs[old].until_ms.min(runs[new].until_ms) > runs[new].from_ms + 2 * WARM_AGE_MS {
             continue;
         }
-        let after = windows.at(&runs[new], runs[new].from_ms, 1);
-        // The old version is read at the same time, as far as it still runs.
-        let until_ms = after.scope.until_ms.min(runs[old].until_ms);
-        let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
-        let before = windows.of(&runs[old], from_ms, until_ms);
-        if after.load.covered_ms >= before.load.covered_ms.min(MIN_AGE_MS as f64) {
-            let longest_ms = (after.scope.length() / 3).min(WARM_AGE_MS);
-            let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
-            let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect();
-            let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer, Wanted::Certain).await?;
-            let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
-            for suspect in std::mem::take(&mut deploy.contrast.suspects) {
-                if is_taken_over(reader, windows.fleet, &deploy, &suspect).await? {
-                    deploy.taken_over += suspect.change;
-                } else if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
-                    deploy.contrast.suspects.push(suspect);
-                } else {
-                    deploy.has_other_change = true;
-                }
-            }
-            deploys.push(deploy);
+        let Some(mut deploy) = compare_at(reader, windows, grid, [old, new], runs[new].from_ms).await? else {
+            continue;
+        };
+        if deploy.contrast.suspects.is_empty()
+            && let Some(promoted_ms) = promotion(windows.fleet, &deploy)
+            && let Some(promoted) = compare_at(reader, windows, grid, [old, new], promoted_ms).await?
+        {
+            deploy = promoted;
         }
+        deploys.push(deploy);
     }
     Ok(deploys)
+}
+
+/// Compares a new run from some time on with an old one. Returns `None` if it has too little data.
+async fn compare_at<H: History>(
+    reader: &mut Reader<'_, H>,
+    windows: Windows<'_>,
+    grid: &Grid,
+    [old, new]: [usize; 2],
+    start_ms: i64,
+) -> Result<Option<Deploy>, H::Error> {
+    let runs = &windows.fleet.runs;
+    let after = windows.at(&runs[new], start_ms, 1);
+    // The old version is read at the same time, as far as it still runs.
+    let until_ms = after.scope.until_ms.min(runs[old].until_ms);
+    let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
+    let before = windows.of(&runs[old], from_ms, until_ms);
+    if after.load.covered_ms < before.load.covered_ms.min(MIN_AGE_MS as f64) {
+        return Ok(None);
+    }
+    let longest_ms = (after.scope.length() / 3).min(WARM_AGE_MS);
+    let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
+    let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect();
+    let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer).await?;
+    let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
+    for suspect in std::mem::take(&mut deploy.contrast.suspects) {
+        if is_taken_over(reader, windows.fleet, &deploy, &suspect).await? {
+            deploy.taken_over += suspect.change;
+        } else if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
+            deploy.contrast.suspects.push(suspect);
+        } else {
+            deploy.has_other_change = true;
+        }
+    }
+    Ok(Some(deploy))
+}
+
+/// Returns the time at which the instances of a version got the usual load, if they began with less, as a small canary does.
+/// Until then, work in the background has a larger share, and that of a slower function can be as small as before.
+fn promotion(fleet: &Fleet, deploy: &Deploy) -> Option<i64> {
+    let new = &fleet.runs[deploy.new];
+    let usual = deploy.contrast.windows.before.load.per_instance();
+    let has_usual_load = |time_ms: &i64| {
+        let first = fleet.load(new, *time_ms, time_ms + 1);
+        let later = fleet.load(new, *time_ms, time_ms + MIN_AGE_MS);
+        first.per_instance().min(later.per_instance()) >= LOWER_LOAD * usual
+    };
+    let time_ms = new.points.iter().map(|point| point.time_ms).find(has_usual_load)?;
+    (time_ms >= new.from_ms + MIN_AGE_MS).then_some(time_ms)
 }
 
 /// Returns the regressions that the deploys brought.
@@ -125,31 +160,6 @@ pub(crate) async fn regressions<H: History>(
                 continue;
             }
             found.extend(follow(reader, fleet, grid, &deploys[index..], suspect).await?);
-        }
-    }
-    Ok(found)
-}
-
-/// Returns the own code that may be slower in a version whose instances have less load, such as a small canary. Work with a
-/// fixed part looks the same, so these are only notices.
-pub(crate) async fn notices<H: History>(
-    reader: &mut Reader<'_, H>,
-    fleet: &Fleet,
-    grid: &Grid,
-    deploys: &[Deploy],
-) -> Result<Vec<Detected>, H::Error> {
-    let mut found = Vec::new();
-    for (index, deploy) in deploys.iter().enumerate().filter(|(_, deploy)| deploy.contrast.load_ratio < LOWER_LOAD) {
-        let windows = deploy.contrast.windows.clone();
-        for suspect in Contrast::read(reader, grid, windows, Vec::new(), Wanted::AtLowerLoad).await?.suspects {
-            if suspect.site.has_own_code
-                && suspect.site.work.is_none()
-                && suspect.change >= MIN_EARLY_CHANGE
-                && belongs_to_version(reader, fleet, grid, deploy, &suspect).await?
-                && !is_restored_by_rollback(reader, fleet, deploy, &suspect).await?
-            {
-                found.extend(follow(reader, fleet, grid, &deploys[index..], &suspect).await?);
-            }
         }
     }
     Ok(found)
@@ -206,7 +216,7 @@ async fn is_restored_by_rollback<H: History>(
     let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
         return Ok(false);
     };
-    let cell = reader.cell(&earlier.scope(earlier.until_ms - LOOK_BACK_MS, earlier.until_ms)).await?;
+    let cell = reader.cell(&earlier.scope(earlier.until_ms - SIDE_MS, earlier.until_ms)).await?;
     Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
@@ -221,10 +231,10 @@ async fn is_taken_over<H: History>(
     if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }
-    let former = old.scope(start_ms - LOOK_BACK_MS, start_ms).parts(SLICES);
+    let former = old.scope(start_ms - SIDE_MS, start_ms).parts(SLICES);
     let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
-        [fleet.load(old, start_ms - LOOK_BACK_MS, start_ms), before.load, after.load].map(|load| load.mean());
+        [fleet.load(old, start_ms - SIDE_MS, start_ms), before.load, after.load].map(|load| load.mean());
     let now = deploy.contrast.cells.before.share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > LIKELY_SCORE;
@@ -268,7 +278,7 @@ async fn belongs_to_version<H: History>(
     }
     // The grid hardly shows a canary, so its later hours are read too.
     let later = later.share(&suspect.keys);
-    if later.samples > 0.0 && suspect.progress(later.value) < 0.25 && lacks(later) {
+    if later.samples > 0.0 && suspect.progress(later.value) < MAX_PART_OF_RISE && lacks(later) {
         return Ok(false);
     }
     let is_young = new.until_ms - new.from_ms < MIN_DURATION_MS;

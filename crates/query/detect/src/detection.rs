@@ -11,7 +11,7 @@ use crate::amounts::episodes::{Episodes, Rises};
 use crate::amounts::{self, creep, locks};
 use crate::contrast::{Contrast, MIN_SAMPLES, Suspect};
 use crate::course::MIN_DURATION_MS;
-use crate::deploys::{Deploy, LoadChange};
+use crate::deploys::LoadChange;
 use crate::fleet::Fleet;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
@@ -36,7 +36,7 @@ const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
 pub struct Detection {
     /// The most expensive one is first.
     pub regressions: Vec<Detected>,
-    /// Large changes that are too young, too short or too gradual to be regressions, and changes that load may explain.
+    /// Large changes that are too young, too short or too gradual to be regressions, and steps that load may explain.
     pub notices: Vec<Detected>,
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
@@ -168,12 +168,6 @@ impl Detected {
         self.change >= MIN_COMPILATION && self.regressed.until_ms - self.since_ms >= MAX_WARM_UP_MS
     }
 
-    /// Returns whether two findings have one place, and a time in common.
-    fn overlaps(&self, other: &Detected) -> bool {
-        let starts_within = |a: &Detected, b: &Detected| b.ended_ms.is_none_or(|ended_ms| a.since_ms <= ended_ms);
-        self.place() == other.place() && starts_within(self, other) && starts_within(other, self)
-    }
-
     /// Returns whether a later regression is this one again: the same function, from the same old level.
     fn includes(&self, later: &Detected) -> bool {
         let is_open = self.ended_ms.is_none_or(|ended_ms| later.since_ms <= ended_ms);
@@ -244,13 +238,12 @@ async fn of_waiting<H: History>(
     Ok(Detection { regressions, sufficiency, has_more_episodes: has_more, ..Detection::default() })
 }
 
-/// Returns the young and the short episodes, a slow creep, and slower code at a lower load, unless they are among some
-/// regressions. Also returns whether more episodes remain.
+/// Returns the young and the short episodes, and a slow creep, unless they are among some regressions. Also returns whether
+/// more episodes remain.
 async fn notices_of_shares<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     grid: &Grid,
-    deploys: &[Deploy],
     from_ms: i64,
     regressions: &[Detected],
 ) -> Result<(Vec<Detected>, bool), H::Error> {
@@ -268,11 +261,6 @@ async fn notices_of_shares<H: History>(
         of_place.map(|other| other.cost).sum::<f64>() < one.cost / 2.0
     });
     found.extend(gradual.into_iter().map(|one| Detected { is_gradual: true, ..one }));
-
-    let mut at_lower_load = deploys::notices(reader, fleet, grid, deploys).await?;
-    at_lower_load.retain(|one| regressions.iter().all(|other| !other.overlaps(one)));
-    found.retain(|one| at_lower_load.iter().all(|other| !other.overlaps(one)));
-    found.extend(at_lower_load);
     Ok((found, rises.has_more))
 }
 
@@ -288,7 +276,7 @@ async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_m
     found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
     // Alerts and gates depend on the regressions, so a failed search for notices must not discard them.
     let (mut notices, has_more_episodes) =
-        notices_of_shares(reader, fleet, &grid, &deploys, from_ms, &found).await.unwrap_or((Vec::new(), true));
+        notices_of_shares(reader, fleet, &grid, from_ms, &found).await.unwrap_or((Vec::new(), true));
     notices.extend(found.extract_if(.., |one| is_step_of_scheduler(one)));
 
     let covered_ms = fleet.load(&fleet.whole, fleet.whole.from_ms, fleet.whole.until_ms).covered_ms;

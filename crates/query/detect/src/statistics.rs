@@ -7,6 +7,8 @@ use flamestore_report::regressions::ShareEstimate;
 pub(crate) const LIKELY_SCORE: f64 = 3.0;
 pub(crate) const CLEAR_SCORE: f64 = 4.0;
 pub(crate) const CERTAIN_SCORE: f64 = 5.0;
+/// A value with less than this part of a rise is at its old level.
+pub(crate) const MAX_PART_OF_RISE: f64 = 0.25;
 /// The quantile at which variances are measured, and its value for χ² with one degree of freedom. It is more precise
 /// than the median, and it still ignores a quarter of the values.
 const QUANTILE: f64 = 0.75;

@@ -4,7 +4,7 @@ use flamestore_compare::Sides;
 use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
 use crate::cell::Key;
-use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect, Wanted};
+use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
 use crate::course::{MIN_DURATION_MS, PRECISION_MS, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
 use crate::detection::Detected;
@@ -75,7 +75,7 @@ pub(crate) async fn regressions<H: History>(
         if compared.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
         }
-        let contrast = Contrast::read(reader, grid, sides, Vec::new(), Wanted::Certain).await?;
+        let contrast = Contrast::read(reader, grid, sides, Vec::new()).await?;
         for suspect in &contrast.suspects {
             found.extend(confirm(reader, windows.fleet, grid, &contrast, suspect).await?);
         }

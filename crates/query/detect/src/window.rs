@@ -8,7 +8,8 @@ use crate::history::HistoryScope;
 
 /// Use the shortest window with this many samples, because drift grows with its length.
 const WANTED_SAMPLES: f64 = 100_000.0;
-const SHORTEST_SIDE_MS: i64 = 30 * MINUTE_MS;
+/// The usual length of a side of a comparison. A window is longer if it has few samples.
+pub(crate) const SIDE_MS: i64 = 30 * MINUTE_MS;
 const LONGEST_SIDE_MS: i64 = 4 * HOUR_MS;
 
 /// One side of a contrast.
@@ -35,17 +36,16 @@ impl<'a> Windows<'a> {
 
     /// Returns a side that begins at a time, or ends there if the direction is -1.
     pub(crate) fn at(&self, run: &Run, time_ms: i64, direction: i64) -> Window {
-        let mut length = SHORTEST_SIDE_MS;
+        let mut length = SIDE_MS;
         loop {
             let other_ms = time_ms + direction * length;
             let window = self.of(run, time_ms.min(other_ms), time_ms.max(other_ms));
             let covered = window.load.covered_ms as i64;
-            let is_enough =
-                (window.load.value >= self.wanted && covered >= SHORTEST_SIDE_MS) || covered >= LONGEST_SIDE_MS;
+            let is_enough = (window.load.value >= self.wanted && covered >= SIDE_MS) || covered >= LONGEST_SIDE_MS;
             if is_enough || !(run.from_ms..run.until_ms).contains(&other_ms) {
                 return window;
             }
-            length += (length / SHORTEST_SIDE_MS / 4).max(1) * SHORTEST_SIDE_MS / 2;
+            length += (length / SIDE_MS / 4).max(1) * SIDE_MS / 2;
         }
     }
 

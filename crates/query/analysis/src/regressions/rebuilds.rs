@@ -56,6 +56,7 @@ impl StoredHistory<'_> {
             if matches!(detection.sufficiency, Sufficiency::Enough) {
                 detection.sufficiency = of_images.sufficiency;
             }
+            detection.load_change = of_images.load_change.or(detection.load_change);
         }
         for found in &detection.regressions {
             described.push((found.clone(), self.describe(found, &detection.regressions).await?));

@@ -5,8 +5,8 @@ use crate::noise::{LARGE_CHANGE, Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
-/// A function with a smaller part of a change is not recorded for it.
-pub(super) const MIN_PART: f64 = 0.1;
+/// A function with this part of a change is recorded for it, and follows it even if its own change is within noise.
+pub(crate) const MIN_PART: f64 = 0.1;
 /// The other stacks of a caller were replaced if their smaller side has at most this part of the larger one. A change of the
 /// request mix rarely does that.
 const MAX_REMAINING: f64 = 0.75;

@@ -7,13 +7,15 @@ use std::sync::Arc;
 
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
-use super::{BACK, Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
+use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
 use crate::cell::{Cell, Key};
 use crate::fleet::{Fleet, Run, usual_length};
 use crate::grid::{Grid, daily_reach_ms, divide};
 use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
 use crate::reader::Reader;
+use crate::statistics::MAX_PART_OF_RISE;
 use crate::steps::MAX_COMPARED;
+use crate::window::SIDE_MS;
 
 /// Longer waiting adds at least this many threads to an instance.
 const MIN_THREADS: f64 = 0.1;
@@ -29,8 +31,6 @@ const MAX_PARTS: i64 = 30;
 const EARLIER_MS: i64 = 10 * MINUTE_MS;
 /// A rise within this time after the start of a version belongs to it.
 const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
-/// The first part of an episode that is compared with the time before it.
-const COMPARED_MS: i64 = 30 * MINUTE_MS;
 
 type TimedCell = (HistoryScope, Arc<Cell>);
 
@@ -140,7 +140,9 @@ impl<'a> Episodes<'a> {
 
     fn has_ended_before(&self, suspect: &Suspect, time_ms: i64) -> bool {
         let mut later = self.grid.cells[suspect.cell..].iter().take_while(|(scope, _)| scope.until_ms <= time_ms);
-        later.any(|cell| self.value(cell, suspect.key) < suspect.usual + BACK * (suspect.value - suspect.usual))
+        later.any(|cell| {
+            self.value(cell, suspect.key) < suspect.usual + MAX_PART_OF_RISE * (suspect.value - suspect.usual)
+        })
     }
 
     /// Returns whether the function has also risen a day earlier or later, or twice before.
@@ -184,8 +186,9 @@ impl<'a> Episodes<'a> {
         let mut starts = (2..parts.len()).filter(|at| (earliest_ms..latest_ms).contains(&parts[*at].0.from_ms));
         let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
         let since_ms = parts[at].0.from_ms;
-        let ended_ms = self.end(reader, suspect, since_ms + self.lasting_ms, usual + BACK * (level - usual)).await?;
-        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + COMPARED_MS);
+        let ended_ms =
+            self.end(reader, suspect, since_ms + self.lasting_ms, usual + MAX_PART_OF_RISE * (level - usual)).await?;
+        let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SIDE_MS);
         let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
         let baseline_ms = parts[at - 1].0.from_ms;

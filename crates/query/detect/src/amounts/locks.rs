@@ -5,9 +5,10 @@
 
 use flamestore_model::time::{DAY_MS, HOUR_MS};
 
-use super::{BACK, Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
+use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
 use crate::fleet::{Fleet, Run};
 use crate::history::{LoadPoint, ValueMeaning, highest};
+use crate::statistics::MAX_PART_OF_RISE;
 use crate::statistics::quantile;
 use crate::steps::MAX_COMPARED;
 
@@ -72,8 +73,9 @@ fn rises_of<'a>(fleet: &'a Fleet, run: &'a Run, measure: ValueMeaning) -> Vec<Ri
         let is_daily = replaced.is_none() && level(yesterday, 0.75) >= (usual + total) / 2.0;
         if !is_daily {
             let after = run.scope(time_ms, time_ms + lasting);
-            let ended_ms = end_of(fleet, after.until_ms, usual + BACK * (total - usual));
-            let demand = Demand { factor: MIN_WAIT_FACTOR, added: min_amount(measure).max(BACK * (total - usual)) };
+            let ended_ms = end_of(fleet, after.until_ms, usual + MAX_PART_OF_RISE * (total - usual));
+            let demand =
+                Demand { factor: MIN_WAIT_FACTOR, added: min_amount(measure).max(MAX_PART_OF_RISE * (total - usual)) };
             rises.push(Rise { run, replaced, before, since_ms: after.from_ms, after, ended_ms, demand });
         }
     }

@@ -326,7 +326,7 @@ fn a_lower_load_hides_no_regression_and_makes_none_of_background_work() {
     assert_eq!((found.function, found.version.as_deref()), (name, Some("1.1")));
 }
 
-/// Returns a canary of one pod with a part of the usual load, and the name of an own function with 6 % of the cost.
+/// Returns a canary of one pod with a part of the usual load, and the name of a function with 6 % of the cost.
 /// In the canary, that function needs `factor` times as long for a request. All pods have a job with a fixed cost.
 fn canary(load: f64, factor: f64) -> (Service, String) {
     let program = &ORIGINALS[2].program;
@@ -339,34 +339,45 @@ fn canary(load: f64, factor: f64) -> (Service, String) {
         plan.roll_out(1, 2 * HOUR, 0, 0..1);
     });
     service.machines[FIRST_NEW].0 = load;
-    let name = program.names[function].clone();
-    (Service { own_function: Some(name.clone()), ..service }, name)
+    (service, program.names[function].clone())
 }
 
 #[test]
-fn a_slower_function_in_a_small_canary_is_a_notice_and_its_background_is_none() {
-    for load in [0.1, 0.25] {
-        let (service, name) = canary(load, 3.0);
-        let found = service.detect(2 * HOUR..2 * HOUR + 20);
-        assert_eq!(found.regressions, []);
-        let [notice] = &found.notices[..] else { panic!("{load}: {:#?}", found.notices) };
-        assert_eq!((notice.place(), notice.version.as_deref(), notice.ended_ms), (&*name, Some("1.1"), None));
-
-        let harmless = canary(load, 1.0).0.detect(2 * HOUR..2 * HOUR + 20);
-        assert_eq!((harmless.regressions, harmless.notices), (vec![], vec![]));
-        assert!((harmless.load_change.unwrap().change - (load - 1.0)).abs() < 0.03);
+fn a_lower_load_is_said_also_if_the_background_dominates_or_a_slower_function_makes_up_for_it() {
+    for (load, factor) in [(0.01, 1.0), (0.25, 1.0), (0.25, 3.0), (0.8, 1.4)] {
+        let found = canary(load, factor).0.detect(2 * HOUR..2 * HOUR + 20);
+        assert_eq!((found.regressions, found.notices), (vec![], vec![]), "{load}");
+        assert!((found.load_change.unwrap().change - (load - 1.0)).abs() < 0.07, "{load}");
     }
 }
 
 #[test]
-fn a_lower_load_is_said_also_if_a_slower_function_makes_up_for_it() {
-    // The function adds 12 % to a load of 80 %, and has 2.4 times its cost.
-    let (service, name) = canary(0.8, 3.0);
-    assert_eq!(only(&service, 2 * HOUR..2 * HOUR + 20).function, name);
-    // It has kept its cost, as work in the background would.
-    let found = canary(0.5, 2.0).0.detect(2 * HOUR..2 * HOUR + 20);
-    assert_eq!((found.regressions, found.notices), (vec![], vec![]));
-    assert!((found.load_change.unwrap().change + 0.5).abs() < 0.03);
+fn a_fixed_job_on_the_slower_machine_of_a_small_canary_is_no_regression() {
+    let found = |factor: f64| {
+        let (mut service, _) = canary(0.1, 1.0);
+        let job = service.extras[1].clone();
+        let costs = job.costs.iter().map(|(stack, cost)| (*stack, cost * (factor - 1.0))).collect();
+        service.extras.push(Extra { costs, builds: 1..2, ..job });
+        service.detect(2 * HOUR..2 * HOUR + 20).regressions.len()
+    };
+    assert_eq!([1.3, 3.0].map(found), [0, 1]);
+}
+
+#[test]
+fn a_small_canary_is_judged_when_it_gets_the_usual_load() {
+    let promoted = |factor: f64| {
+        let (mut service, name) = canary(0.01, factor);
+        // Another pod replaces the canary after 15 minutes.
+        let pod = service.pods.iter_mut().find(|pod| pod.build == 1).unwrap();
+        let life = 2 * HOUR + 15..std::mem::replace(&mut pod.life.end, 2 * HOUR + 15);
+        service.pods.push(Pod { build: 1, life, machine: 0 });
+        (service.detect(2 * HOUR..3 * HOUR), name)
+    };
+    let (slower, name) = promoted(2.0);
+    let [found] = &slower.regressions[..] else { panic!("{slower:#?}") };
+    assert_eq!((&found.function, found.version.as_deref(), found.since_ms), (&name, Some("1.1"), ms(2 * HOUR)));
+    let (equal, _) = promoted(1.0);
+    assert_eq!((equal.regressions, equal.load_change), (vec![], None));
 }
 
 #[test]
