@@ -272,9 +272,10 @@ export interface ComparisonRow {
  * `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead.
  * `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
  * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
+ * `unsampled`: More time of the right side [has no stack](recording.md#frames-in-brackets), which is no cause.
  * `unknown`: A warning of a later version.
  */
-export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unknown';
+export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'unknown';
 
 /**
  * `changed`: Some function is slower or faster.
