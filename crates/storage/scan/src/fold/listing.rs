@@ -80,7 +80,7 @@ impl RowScan<'_> {
                 Ok(listed.unwrap_or_default())
             })
         });
-        futures::stream::iter(tasks).buffered(self.context.max_parallel_blocks.max(1)).boxed()
+        futures::stream::iter(tasks).buffered(self.max_parallel().max(1)).boxed()
     }
 }
 

@@ -49,6 +49,11 @@ struct Fetch<T> {
 }
 
 impl RowScan<'_> {
+    /// Returns the number of blocks or fetches that are read at a time. Without samples they are small, and mostly wait for the bucket.
+    pub(super) fn max_parallel(&self) -> usize {
+        self.context.max_parallel_blocks * if self.query.reads_samples() { 1 } else { 2 }
+    }
+
     /// Passes the rows of each run up to about `until_nanos` to the sink, or as many as one fetch takes. Returns the rest.
     /// The runs must be sorted by block and row.
     pub(crate) async fn read<S: RowSink>(
@@ -62,7 +67,7 @@ impl RowScan<'_> {
         let rows_in_memory = (self.context.bounds.max_bytes / row_bytes) as u64;
         let max_rows = (rows_in_memory / MIN_PARALLEL).clamp(MAX_FETCHED_ROWS / 16, MAX_FETCHED_ROWS);
         let fitting = (rows_in_memory / max_rows).max(MIN_PARALLEL) as usize;
-        let parallel = self.context.max_parallel_blocks.clamp(1, fitting);
+        let parallel = self.max_parallel().clamp(1, fitting);
         let fetches = divide(runs, until_nanos, max_rows);
         let _memory = self
             .context
