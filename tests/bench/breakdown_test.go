@@ -8,32 +8,21 @@ import (
 )
 
 func TestABreakdownNeedsEachRowAndACompleteAnswer(t *testing.T) {
-	const a = `{"labels": [{"value": "a"}], "summary": {"sum": 1000, "amount": 1000.5}}`
-	const b = `{"labels": [{"value": "b"}], "summary": {"sum": 3000, "amount": 3000}}`
+	const a = `{"labels": [{"value": "a"}], "points": [{"value": 400}, {"value": 600}]}`
+	const b = `{"labels": [{"value": "b"}], "points": [{"value": 3000}]}`
 	s := &server{bench: &bench{out: io.Discard}}
-	r := reply{query: query{method: quantities, groupBy: "pod"}, response: response{raw: []byte(`{"groups": [` + a + "," + b + "]}")}}
+	r := reply{query: query{method: timeSeries, groupBy: "pod"}, response: response{raw: []byte(`{"series": [` + a + "," + b + "]}")}}
 	right := breakdown{"a": 1000, "b": 3000}
-	if !s.verifyBreakdown(r, right, right) {
+	if !s.verifyBreakdown(r, right) {
 		t.Error("the right answer is refused")
 	}
 	for _, wrong := range []breakdown{{"a": 3000, "b": 1000}, {"a": 1000}, {"a": 1000, "b": 3000, "c": 1}, {"a": 1000, "b": 3010}} {
-		if s.verifyBreakdown(r, wrong, right) || s.verifyBreakdown(r, right, wrong) {
+		if s.verifyBreakdown(r, wrong) {
 			t.Errorf("the answer is accepted for %v", wrong)
 		}
 	}
-	if r.header = (http.Header{"X-Flamestore-Missing": {"a block"}}); s.verifyBreakdown(r, right, right) {
+	if r.header = (http.Header{"X-Flamestore-Missing": {"a block"}}); s.verifyBreakdown(r, right) {
 		t.Error("a partial answer is accepted")
-	}
-}
-
-func TestAnEmptyAnswerIsWrongForEachQueryOfTheLargeService(t *testing.T) {
-	s := &server{bench: &bench{out: io.Discard}}
-	l := &largeService{Pods: 2, Endpoints: 3, End: testEnd}
-	l.drawPool()
-	for _, q := range l.queries() {
-		if sums, amounts := l.expected(q); s.verifyBreakdown(reply{query: q, response: response{raw: []byte("{}")}}, sums, amounts) {
-			t.Errorf("%s: accepted", q.name)
-		}
 	}
 }
 

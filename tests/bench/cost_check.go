@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// amountTolerance allows for rounding, and for the ends of a range, where a summary counts a profile whole.
+const amountTolerance = 0.001
+
 // A costCheck compares costs, timelines and weighted graphs with what was pushed.
 type costCheck struct {
 	// cores returns the mean CPU in a range, and its part in the function.

@@ -1,13 +1,13 @@
 package main
 
 import (
-	"cmp"
 	"fmt"
 	"runtime"
-	"slices"
-	"strings"
 	"time"
 )
+
+// busyEvents are those of a CPU profile of 15 s, which is two thirds of a core.
+const busyEvents = 1000
 
 // A size describes a data set. In each tick, each pod pushes five kinds of profiles.
 type size struct{ services, pods, ticks int }
@@ -23,52 +23,28 @@ var sizes = map[string]size{
 type dataset struct {
 	services   []string
 	start, end time.Time
-	uploads    []upload // ordered by time
+	uploads    []upload // ordered by tick
 }
 
-// generate returns the same bytes for the same corpus, size and seed.
+// generate returns the same bytes for the same corpus, size and seed. The services are those of the real fleet.
 func generate(c corpus, size size, seed uint64, end time.Time) *dataset {
 	d := &dataset{start: end.Add(-time.Duration(size.ticks) * usualInterval), end: end}
-	var streams []*stream
-	programs := c.programs()
-	for i := range size.services {
-		program, round := programs[i%len(programs)], i/len(programs)
-		service := program
-		if round > 0 {
-			service = fmt.Sprint(program, "-", round+1)
-		}
-		d.services = append(d.services, service)
-		for k := range streamKinds {
-			captured := c.profile(program, streamKinds[k].file)
-			if round > 0 {
-				renameModules(captured, service)
-			}
-			template := newTemplate(captured, k)
-			for p := range size.pods {
-				set, suffix := randomFor(seed, service, "rs").Uint32(), randomFor(seed, service, fmt.Sprint(p), "name").Uint32()
-				pod := fmt.Sprintf("%s-%08x-%05x", service, set, suffix&0xfffff)
-				streams = append(streams, newStream(template, seed, service, pod, fmt.Sprintf("v1.%d.%d", i, p%2)))
-			}
+	var pods []pod
+	for service := range uint64(size.services) {
+		d.services = append(d.services, realServiceName(service))
+		for slot := range uint64(size.pods) {
+			pods = append(pods, pod{service: service, slot: slot, deploy: lastDeploy})
 		}
 	}
-	slices.Sort(d.services)
-	slices.SortStableFunc(streams, func(a, b *stream) int { return cmp.Compare(a.offset, b.offset) })
-	d.uploads = make([]upload, size.ticks*len(streams))
+	fleet, kinds := newRealFleet(c, seed), (&shape{real: true}).kinds()
+	d.uploads = make([]upload, size.ticks*len(pods)*len(kinds))
 	parallel(runtime.GOMAXPROCS(0), upTo(len(d.uploads)), func(i int) {
-		tick, s := i/len(streams), streams[i%len(streams)]
-		at := d.start.Add(time.Duration(tick)*usualInterval + s.offset)
-		d.uploads[i] = upload{series: s.series, pprof: encode(s.profile(tick), variation{}), at: at}
+		number := i / len(kinds)
+		tick, p := number/len(pods), pods[number%len(pods)]
+		start := d.start.Add(time.Duration(tick)*usualInterval + offset(p.service, p.slot))
+		d.uploads[i] = fleet.upload(recording{pod: p, start: start, duration: usualInterval, events: busyEvents}, kinds[i%len(kinds)])
 	})
 	return d
-}
-
-// renameModules gives a service that reuses a program its own application code. Libraries stay the same.
-func renameModules(p *profile, service string) {
-	own := "github.com/acme/" + service
-	r := strings.NewReplacer("cmd/compile/internal", own, "github.com/grafana/pyroscope", own, "github.com/parca-dev/parca", own)
-	for i, f := range p.functions {
-		p.functions[i] = function{r.Replace(f.name), r.Replace(f.systemName), r.Replace(f.file), f.startLine}
-	}
 }
 
 func (d *dataset) String() string {

@@ -159,7 +159,7 @@ func (d *discovery) verify() {
 		q := query{name: kind.name, method: timeSeries, profileType: kind.profileType, groupBy: "pod", step: time.Minute, asJSON: true,
 			start: d.begin.Truncate(time.Minute), end: b.clock.now().Truncate(time.Minute).Add(time.Minute)}
 		verdict := "as served"
-		if !s.verifyBreakdown(s.ask(q), owed, nil) {
+		if !s.verifyBreakdown(s.ask(q), owed) {
 			verdict = "WRONG"
 		}
 		b.say("%s", tableRow(kind.name, figure(float64(all.count)), figure(float64(all.bytes)/1e3/float64(all.count)), figure(all.longestGap.Seconds()), verdict))

@@ -90,7 +90,7 @@ func verifyExports(s *server, stage string, start, end time.Time) {
 	byPod := query{name: "CPU time by pod, " + stage, method: timeSeries, groupBy: ebpfPodLabel, start: start, end: end.Add(time.Minute), step: time.Minute, asJSON: true}
 	var r reply
 	spent := s.measure(func() { r = s.ask(byPod) })
-	if s.verifyBreakdown(r, sent, nil) {
+	if s.verifyBreakdown(r, sent) {
 		s.bench.say("%s: all %.0f samples of %d pods are stored; %v", byPod.name, sent.total()/float64(ebpfPeriod), len(sent), spent)
 	}
 	graph := query{name: "flame graph of all services, " + stage, method: flameGraph, start: start, end: end}

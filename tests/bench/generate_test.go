@@ -24,8 +24,8 @@ func inflate(t *testing.T, u upload) []byte {
 func examples() map[string][]upload {
 	corpus := openCorpus("")
 	all := map[string][]upload{
-		"dataset": generate(corpus, size{4, 1, 1}, 1, testEnd).uploads,
-		"month":   {newSyntheticService("service-0", 1).upload(0, 0, 250, testEnd)},
+		"dataset":  generate(corpus, size{4, 1, 1}, 1, testEnd).uploads,
+		"invented": {newSyntheticService("service-0", 1).upload(0, 0, 250, testEnd)},
 	}
 	for name, shape := range shapes(1, false) {
 		f := newFleet(shape, corpus, 1, testEnd)
@@ -56,7 +56,7 @@ func TestPushedProfilesHaveTheRecordedTimeAndTotal(t *testing.T) {
 
 // Figures of different days are comparable only while the data stays the same.
 func TestGeneratedDataDoesNotChange(t *testing.T) {
-	const want = "86f1c308b5743482"
+	const want = "e27e43f3701252c2"
 	all, hash := examples(), sha256.New()
 	for _, name := range slices.Sorted(maps.Keys(all)) {
 		for _, u := range all[name] {

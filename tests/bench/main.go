@@ -23,17 +23,13 @@ var scenarios = []scenario{
 	{"query", "CPU and latency of queries, from heads and from blocks", declareQuery},
 	{"fleet", "push, query, replay and compaction with one of seven shapes of fleets", declareFleet},
 	{"steady", "a fleet that pushes in real time, while a user queries", declareSteady},
-	{"month", "a month of profiles, queried over 1, 7 and 30 days", declareMonth},
 	{"history", "weeks of a real fleet: its summaries, and what cold queries read from S3", declareHistory},
-	{"recent", "costs of the last hour of 1,000 real services, and of an hour a week ago", declareRecent},
 	{"life", "CPU of a profile of a real fleet, from its push to its last merge", declareLife},
 	{"scale", "how concurrent queries spread over queriers and store-gateways", declareScale},
 	{"faults", "pushes and queries while one process of each role is killed, paused or cut off from the bucket; overload", declareFaults},
 	{"tenants", "requests to the bucket, blocks, memory and the time of a stop for 500 small tenants", declareTenants},
-	{"analysis", "CPU of comparisons, analyses and exports, against another build", declareAnalysis},
 	{"regressions", "CPU of the search for regressions, against that of the pushes", declareRegressions},
 	{"rollout", "the time until a slower version is reported, in real time", declareRollout},
-	{"symbols", "the conversion of debug information, and queries with addresses against names", declareSymbols},
 	{"truth", "CPU time of real applications: by the kernel, by their SDKs, and as the server shows it", declareTruth},
 	{"stage", "records real applications with staged faults, for the scorecard", declareStage},
 	{"scorecard", "findings, comparisons and gates for recorded incidents and harmless events", declareScorecard},
@@ -41,7 +37,6 @@ var scenarios = []scenario{
 	{"discovery", "one distributor that follows 20,000 pods and scrapes 1,000, in 512 MiB", declareDiscovery},
 	{"ebpf", "the exports of the eBPF profilers of 50 nodes, in 1 GiB", declareEBPF},
 	{"questions", "cold pages of the web UI and of Grafana with profiles of real size: bytes, round trips and the wait", declareQuestions},
-	{"large-service", "a day of one service with 8,000 series: compaction, summaries and queries in 1 GiB", declareLargeService},
 }
 
 func main() {

@@ -51,7 +51,6 @@ func TestWrongUsageIsExplained(t *testing.T) {
 	checkRun(t, "steady -binary x -pods 0", 2, "positive")
 	checkRun(t, "history -binary x -every 7m", 1, "divide an hour")
 	checkRun(t, "discovery -binary x -pods 5", 1, "at most -pods")
-	checkRun(t, "large-service -binary x -ingesters 2", 1, "takes none of")
 	checkRun(t, "questions -binary x -samples 5", 1, "at least 20")
 	checkRun(t, "faults -binary x -roles querier,typo", 2, `unknown role "typo"`)
 	checkRun(t, "faults -binary x -overload typo", 1, "first, only or none")
@@ -63,7 +62,6 @@ func TestAServerThatLosesProfilesFailsTheRun(t *testing.T) {
 	url := " -url " + fakeServer(t, http.StatusOK, "{}")
 	checkRun(t, "query -size tiny -ticks 1 -n 1"+url, 1, "WRONG flame graph, all services: got 0", "cannot be restarted")
 	checkRun(t, "fleet -shape spans -ticks 1"+url, 1, "WRONG span: got 0", "lacks Flamestore's API")
-	checkRun(t, "month -every 24h -services 1 -pods 1 -samples 5"+url, 1, "WRONG pprof: got 0", "CPU and memory")
 }
 
 func TestSteadyCountsItsPushes(t *testing.T) {

@@ -42,10 +42,6 @@ func (m metrics) bucketRequests(operation string) float64 {
 	return m.sumWhere("objstore_bucket_operations_total", `operation="`+operation)
 }
 
-func (m metrics) bucketBytes(operation string) float64 {
-	return m.sumWhere("objstore_bucket_operation_transferred_bytes_sum", `operation="`+operation)
-}
-
 // receivedMiB is the size of all received profiles as uncompressed pprof.
 func (m metrics) receivedMiB() float64 {
 	return m.sum("pyroscope_distributor_received_decompressed_bytes_sum") / (1 << 20)

@@ -56,7 +56,7 @@ type query struct {
 	span       uint64
 	maxNodes   int64
 	limit      int64         // of the groups of a time series, or of the rows of costs
-	weighted   bool          // only sent as JSON
+	weighted   bool          // only describes a recorded request
 	earlier    time.Duration // a comparison is with the range so much earlier, and not of the halves; costs are compared too
 	round      bool          // costs may move their range to the borders of summaries
 	byServices bool          // a list of series has only the service and the profile type
@@ -162,9 +162,6 @@ func (q query) parameters() parameters {
 	if q.function != "" {
 		filter := parameters{{"includeFunctionNames", 1, []string{q.function}}}
 		all = append(all, parameter{"stackTraceSelector", 8, parameters{{"frameFilter", 3, filter}}})
-	}
-	if q.weighted {
-		all = append(all, parameter{"weighted", 0, true})
 	}
 	if q.limit > 0 {
 		all = append(all, parameter{"limit", 9, q.limit})

@@ -96,7 +96,8 @@ func (a *asker) ask(q question) expense {
 	all, main := a.play(q)
 	again := "-"
 	if !a.oneByOne && a.bucket.onRound == nil {
-		again = a.wait(first(a.play(q.minuteEarlier())))
+		earlier, _ := a.play(q.minuteEarlier())
+		again = a.wait(earlier)
 	}
 	a.server.stop(syscall.SIGKILL)
 	a.print(q.name, all, a.wait(main), again)

@@ -9,6 +9,8 @@ import (
 // usualInterval is the time between two uploads of an agent.
 const usualInterval = 15 * time.Second
 
+const day = 24 * time.Hour
+
 // A shape describes a fleet.
 type shape struct {
 	services, pods, ticks int
