@@ -133,9 +133,16 @@ test('an ended session leads to the login and back to the view, also for another
   await logIn(page, 'leaver');
   await expect(page.locator('[data-total]')).toBeVisible();
   await loaded(page);
+  // Any request would find that the session has ended, and take the button away before the click.
+  let release = () => {};
+  const clicked = new Promise<void>((resolve) => {
+    release = resolve;
+  });
+  await page.route('**/*', (route) => clicked.then(() => route.fallback()));
   writeCredentials(server.file, 'leaver');
   await expect.poll(async () => (await (await page.request.get('api/v1/session')).json()).name).toBeNull();
   await page.getByRole('button', { name: /^Refresh/ }).click();
+  release();
   await expect(page.getByRole('form', { name: 'Log in' }).getByRole('status')).toContainText('Your session has ended');
   await logIn(page, 'ann');
   await expect(page.locator('[data-total]')).toBeVisible();
