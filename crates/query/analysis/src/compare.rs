@@ -192,7 +192,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &Comp
         (is_unequal && comparison.change.is_some(), Warning::UnequalSides),
         (comparison.is_truncated, Warning::Truncated),
         (comparison.is_warming_up, Warning::WarmingUp),
-        (comparison.has_more_unsampled, Warning::Unsampled),
+        (comparison.has_unsampled_growth, Warning::Unsampled),
     ];
     let total_ratio = if comparison.is_of_runs { sums[1] / sums[0] } else { right.mean / left.mean };
     let summary = |side: Summary, whole: Amount, profiled: f64| SideSummary {

@@ -79,8 +79,8 @@ pub struct Comparison {
     pub is_of_runs: bool,
     /// Whether more compilation was found, and taken for a warm-up.
     pub is_warming_up: bool,
-    /// Whether more time lacks a stack, and [is no cause](may_be_missed).
-    pub has_more_unsampled: bool,
+    /// Whether a growth is no cause because it [may be missed time](may_be_missed), or may have come from the start-up.
+    pub has_unsampled_growth: bool,
     pub explanation: Explanation,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
@@ -88,8 +88,8 @@ pub struct Comparison {
     /// The values of the keys as they were stored, with all moves.
     sums: Vec<Sides<f64>>,
     profiled: Sides<f64>,
-    /// The time before the profiler had attached, if the sides are recordings.
-    start_up: Option<Sides<f64>>,
+    /// The functions whose change may have moved from or to the start-up.
+    moved_with_start_up: Vec<u32>,
     /// The ratio between the sides for code that did not change.
     scale: f64,
 }
@@ -104,7 +104,6 @@ impl Comparison {
         setting: &Setting,
     ) -> Comparison {
         let profiled = Sides::from(setting.profiled);
-        let start_up = names.iter().position(|name| **name == *START_UP).map(|at| sums[keys.total(at as u32)]);
         let mut this = Comparison {
             change: None,
             noise: 0.0,
@@ -112,14 +111,14 @@ impl Comparison {
             is_truncated: false,
             is_of_runs: false,
             is_warming_up: false,
-            has_more_unsampled: false,
+            has_unsampled_growth: false,
             explanation: Explanation::default(),
             ranked: Vec::new(),
             names,
             keys,
             sums,
             profiled,
-            start_up,
+            moved_with_start_up: Vec::new(),
             scale: 1.0,
         };
         let whole = this.total(ROOT);
@@ -131,12 +130,13 @@ impl Comparison {
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
             let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
             this.find_load(&causes, noise);
+            this.moved_with_start_up = this.find_moves_with_start_up(&causes);
             this.is_warming_up = setting.may_warm_up
                 && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
-            this.has_more_unsampled = causes
+            this.has_unsampled_growth = causes
                 .found
                 .iter()
-                .any(|cause| this.is_missed(cause, causes.scale) && this.change_of(cause.values) > 0.0);
+                .any(|cause| this.is_unsampled(cause, causes.scale) && this.change_of(cause.values) > 0.0);
             this.explanation = Explanation::new(&moves, &causes, &this.names);
             this.ranked = this.classify(&moves, &causes, noise);
         } else {
@@ -386,7 +386,7 @@ impl Comparison {
     /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
     fn stands(&self, cause: &Cause, rest: f64) -> bool {
         let is_warm_up = self.is_warming_up && self.compiles_more(cause);
-        if is_warm_up || self.is_missed(cause, rest) || self.has_moved_with_start_up(cause, rest) {
+        if is_warm_up || self.is_unsampled(cause, rest) {
             return false;
         }
         let is_rest_reference = self.scale == rest;
@@ -399,10 +399,24 @@ impl Comparison {
         may_be_missed(&self.names[cause.function as usize], excess(cause.values, rest) / self.total(ROOT).before)
     }
 
+    fn is_unsampled(&self, cause: &Cause, rest: f64) -> bool {
+        self.is_missed(cause, rest) || self.moved_with_start_up.contains(&cause.function)
+    }
+
     /// The time at which a profiler attaches decides whether it sees the first work, such as imports, or has it as the start-up.
-    fn has_moved_with_start_up(&self, cause: &Cause, rest: f64) -> bool {
-        let part = |start_up: Sides<f64>| -excess(cause.values, rest) / excess(start_up, rest);
-        self.start_up.is_some_and(|start_up| (0.0..=1.0 + ALIKE).contains(&part(start_up)))
+    /// Returns the smallest causes that together fit into the opposite change of the start-up.
+    fn find_moves_with_start_up(&self, causes: &Causes) -> Vec<u32> {
+        let Some(start_up) = self.names.iter().position(|name| **name == *START_UP) else { return Vec::new() };
+        let available = -excess(self.total(start_up as u32), causes.scale);
+        let part = |cause: &Cause| (excess(cause.values, causes.scale) / available, cause.function);
+        let mut parts: Vec<_> = causes.found.iter().map(part).filter(|(part, _)| *part > 0.0).collect();
+        parts.sort_by(|a, b| a.0.total_cmp(&b.0));
+        let mut sum = 0.0;
+        let fitting = parts.into_iter().take_while(|(part, _)| {
+            sum += part;
+            sum <= 1.0 + ALIKE
+        });
+        fitting.map(|(_, function)| function).collect()
     }
 
     fn compiles_more(&self, cause: &Cause) -> bool {

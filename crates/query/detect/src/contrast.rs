@@ -469,9 +469,9 @@ impl Contrast {
             instance_variance: 0.0,
         };
         let load = self.load_ratio_at(scale);
-        let cost_ratio = cause.values.after / scale * load / cause.values.before;
-        let has_kept_cost = (load < LOWER_LOAD && cost_ratio < 1.0 / LOWER_LOAD)
-            || (self.cost_ratio() < MUCH_LOWER_COST && cost_ratio < GROSS_RATIO);
+        let ratio_of_cause = cause.values.after / scale * load / cause.values.before;
+        let has_kept_cost = (load < LOWER_LOAD && ratio_of_cause < 1.0 / LOWER_LOAD)
+            || (self.cost_ratio() < MUCH_LOWER_COST && ratio_of_cause < GROSS_RATIO);
         let is_background =
             has_kept_cost && !self.kept_share(&suspect, grid, load * self.windows.before.load.per_instance());
         let is_slower = suspect.rise() > 0.0 && !is_background;

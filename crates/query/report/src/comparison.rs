@@ -146,7 +146,7 @@ pub enum Warning {
     Truncated,
     /// The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
     WarmingUp,
-    /// More time of the right side [has no stack](recording.md#frames-in-brackets), which is no cause.
+    /// A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
     Unsampled,
     /// A warning of a later version.
     #[serde(other)]

@@ -272,7 +272,7 @@ export interface ComparisonRow {
  * `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead.
  * `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
  * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
- * `unsampled`: More time of the right side [has no stack](recording.md#frames-in-brackets), which is no cause.
+ * `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
  * `unknown`: A warning of a later version.
  */
 export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'unknown';

@@ -138,7 +138,7 @@ export function Verdict({ comparison, growthLink, size }: Props) {
       )}
       {warnings.includes('unsampled') && (
         <span class="incomplete">
-          More time has no stack, as on a busy machine or with more short processes. Only the total counts it.
+          The sides differ in their time without a stack, as on a busy machine. Only the total counts that change.
         </span>
       )}
       {warnings.includes('truncated') && (

@@ -189,14 +189,14 @@ fn time_without_a_stack_is_no_cause_and_hides_none() {
     for frame in ["[not sampled]", "[start-up]"] {
         let missed = format!("{}, {frame} 900", service(1000));
         let equal = compare(SETTING, &service(1000), &missed);
-        assert_eq!((equal.verdict(), equal.has_more_unsampled), (Conclusion::Unchanged, true));
+        assert_eq!((equal.verdict(), equal.has_unsampled_growth), (Conclusion::Unchanged, true));
         // A recorder keeps the total, so the functions lack that time.
         let [whole, lacking] =
             ["m;a 3000, m;b 2000, m;c 1000".to_owned(), format!("m;a 2550, m;b 1700, m;c 850, {frame} 900")];
         assert_eq!(compare(SETTING, &whole, &lacking).verdict(), Conclusion::Unchanged);
         assert_eq!(compare(SETTING, &lacking, &whole).verdict(), Conclusion::Unchanged);
         let fewer = compare(SETTING, &missed, &service(1000));
-        assert_eq!((fewer.verdict(), fewer.has_more_unsampled), (Conclusion::Unchanged, false));
+        assert_eq!((fewer.verdict(), fewer.has_unsampled_growth), (Conclusion::Unchanged, false));
         let slower = compare(SETTING, &service(1000), &format!("{missed}, serve;my.trace;route;my.list;my.sort 600"));
         assert_eq!(findings(&slower), ["my.sort Slower +10.0%"]);
     }
@@ -213,7 +213,15 @@ fn imports_that_the_other_side_has_in_its_start_up_are_no_cause() {
     let before = "my.main;my.work 900, my.main;my.write 100, [start-up];python 100";
     let after =
         |imports: u32| format!("my.main;my.work 900, my.main;my.write 100, [start-up];python 20, load {imports}");
-    assert_eq!(compare(SETTING, before, &after(70)).verdict(), Conclusion::Unchanged);
+    let moved = compare(SETTING, before, &after(70));
+    assert_eq!((moved.verdict(), moved.has_unsampled_growth), (Conclusion::Unchanged, true));
     assert_eq!(compare(SETTING, &after(70), before).verdict(), Conclusion::Unchanged);
     assert_eq!(compare(SETTING, before, &after(300)).rows(None, 1).0[0].name, "load");
+}
+
+#[test]
+fn a_shorter_start_up_excuses_its_time_only_once() {
+    let before = "my.main;my.work 9000, my.main;my.write 1000, [start-up];python 1000";
+    let after = "my.main;my.work 9000, my.main;my.write 1000, my.main;my.sort 800, [start-up];python 200, load 700";
+    assert_eq!(compare(SETTING, before, after).rows(None, 1).0[0].name, "my.sort");
 }

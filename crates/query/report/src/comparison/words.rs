@@ -107,7 +107,7 @@ impl Report {
         }
         if self.warnings.contains(&Warning::Unsampled) {
             caveats.push(
-                "More time has no stack, as on a busy machine or with more short processes. Only the total counts it.",
+                "The sides differ in their time without a stack, as on a busy machine. Only the total counts that change.",
             );
         }
         if self.is_wall_time() {
