@@ -89,6 +89,11 @@ impl<'a> Instance<'a> {
         !self.presence.covered.is_empty() || self.readings.iter().any(|reading| self.contains(reading.time))
     }
 
+    /// Whether it lacks data in the window, and has a profile in the range that the window is a part of.
+    pub(super) fn is_missing(&self) -> bool {
+        !self.presence.missing.is_empty() && self.series().any(|series| series.is_in_range)
+    }
+
     /// Whether a time is in the window.
     pub(crate) fn contains(&self, time: i64) -> bool {
         self.window.contains(time)

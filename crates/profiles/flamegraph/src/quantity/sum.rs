@@ -109,7 +109,7 @@ impl InstanceSum for QuantitySum {
             weights.add(instance, self.options.plans_by.as_deref());
             budget::within(weights.bytes(), self.max_bytes)?;
         }
-        if !instance.is_present() {
+        if !instance.is_present() && !instance.is_missing() {
             return Ok(());
         }
         for note in instance.notes() {

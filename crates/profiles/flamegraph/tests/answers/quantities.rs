@@ -386,6 +386,15 @@ fn a_gap_of_a_busy_pod_is_missing_data_and_adds_nothing() {
 }
 
 #[test]
+fn a_gap_also_counts_in_a_window_that_lies_within_it() {
+    let mut store = Store::default();
+    store.pod("a", every(15, 0, 900), 15, 15);
+    store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
+    let found = store.sum(QuantityKind::Rate, &[360_000, 400_000, 900_000], QuantityOptions::default()).finish();
+    assert_close([found.total.summary.coverage], [(540.0 + 300.0) / (540.0 + 540.0)]);
+}
+
+#[test]
 fn the_same_gap_is_idle_time_if_the_sender_is_silent_when_idle() {
     let mut store = Store::of(PYTHON);
     store.pod("b", every(15, 0, 300).chain(every(15, 600, 900)), 15, 30);
