@@ -327,6 +327,22 @@ fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods
 }
 
 #[test]
+fn a_finding_names_no_node_to_which_a_pod_has_moved() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    // A third of the function is new, and so is a third of the nodes.
+    let stacks = |export: i64| format!("main.serve;main.export {export}\nmain.serve;main.render 9000\n");
+    for (old_node, new_node) in [("a", "a"), ("b", "b"), ("c", "d")] {
+        let labels = |version: u32, node: &str| format!("pod={version}-{node}-#,version={version},node={node}");
+        past.push_each(&client, "shop.cpu", &labels(1, old_node), 120..180, |_| stacks(4000));
+        past.push_each(&client, "shop.cpu", &labels(2, new_node), 180..END, |_| stacks(6000));
+    }
+    let found = &past.get(&client, "regressions", 170..END, "")["regressions"];
+    assert_eq!(fields(found, &["function", "label"]), json!([["main.export", null]]), "{found:#}");
+}
+
+#[test]
 fn a_measure_without_a_search_is_named() {
     let server = start(&[]);
     let past = Past::start();

@@ -19,6 +19,8 @@ use crate::session::Session;
 const MIN_VALUE_PART: f64 = 0.9;
 /// A label value that has more of the other work of its service confines nothing.
 const MAX_PART_OF_SERVICE: f64 = 0.75;
+/// A label value confines nothing if the other values have more than this part of the growth.
+const MAX_GROWTH_ELSEWHERE: f64 = 0.2;
 /// Maximum number of other labels that are tested. Those with the fewest values are.
 const MAX_LABELS: usize = 8;
 /// An instance has the growth if it has this part of the largest one.
@@ -94,6 +96,11 @@ impl Session {
         self.sums_by(query, others.chain([SPAN_NAME]).chain(grown.instance_label)).await
     }
 
+    async fn service(&self, grown: &Grown<'_>, side: Side) -> Result<Sums, Fault> {
+        let query = grown.wanted[side].over(without_end(grown.ranges[side]));
+        self.sums_by(query, grown.other_labels.iter().map(String::as_str)).await
+    }
+
     async fn sums_by(&self, query: TreeQuery, labels: impl Iterator<Item = &str>) -> Result<Sums, Fault> {
         let group_by = Vec::from_iter(BTreeSet::from_iter(labels.map(str::to_owned)));
         let query = Query::Points(TreeQuery { group_by: Some(group_by), joins_points: true, ..query });
@@ -119,12 +126,17 @@ impl Session {
         if candidates.is_empty() {
             return Ok(None);
         }
-        let whole = grown.wanted.after.over(without_end(grown.ranges.after));
-        let service = self.sums_by(whole, grown.other_labels.iter().map(String::as_str)).await?;
-        let other_work = service.total() - function.after.total();
-        let part =
-            |(name, value): &(&str, &str)| (service.of(name, value) - function.after.of(name, value)) / other_work;
+        let (before, after) = futures::try_join!(self.service(grown, Side::Left), self.service(grown, Side::Right))?;
+        let service = Sides { before, after };
+        let other_work = service.after.total() - function.after.total();
+        let part = |(name, value): &(&str, &str)| {
+            (service.after.of(name, value) - function.after.of(name, value)) / other_work
+        };
         candidates.retain(|candidate| other_work > 0.0 && part(candidate) <= MAX_PART_OF_SERVICE);
+        // A new value, such as the node of a new pod, can seem to have the growth although all values have it.
+        let growth = (1.0 - grown.old_part) * function.after.total();
+        candidates
+            .retain(|(name, value)| growth_elsewhere(function, &service, name, value) <= MAX_GROWTH_ELSEWHERE * growth);
         let narrowest = candidates.into_iter().min_by(|a, b| part(a).total_cmp(&part(b)));
         Ok(narrowest.map(|(name, value)| ConfiningLabel { name: name.to_owned(), value: value.to_owned() }))
     }
@@ -156,6 +168,10 @@ impl Sums {
         self.by(label).get(value).copied().unwrap_or(0.0)
     }
 
+    fn without(&self, label: &str, value: &str) -> f64 {
+        self.total() - self.of(label, value)
+    }
+
     /// Returns its cost in the mean of the instances, and in each by its name.
     fn costs<'a>(&self, label: &str, all: &'a Quantities) -> (InstanceCost, Vec<(&'a str, InstanceCost)>) {
         let cost = |whole: &Summary, sum: f64| InstanceCost {
@@ -183,6 +199,13 @@ fn value_with_growth<'a>(Sides { before, after }: &'a Sides<Sums>, label: &str, 
     };
     let (largest, _) = after.by(label).into_iter().filter(has_growth).max_by(|a, b| a.1.total_cmp(&b.1))?;
     (!largest.is_empty()).then_some(largest)
+}
+
+/// Returns how much the function has grown in all other values of the label, relative to their other work.
+fn growth_elsewhere(function: &Sides<Sums>, service: &Sides<Sums>, label: &str, value: &str) -> f64 {
+    let own = |side: Side| function[side].without(label, value);
+    let other_work = |side: Side| service[side].without(label, value) - own(side);
+    own(Side::Right) - own(Side::Left) * other_work(Side::Right) / other_work(Side::Left).max(1.0)
 }
 
 /// Returns none unless the function has doubled in an instance, and most others lack its growth.
