@@ -164,6 +164,9 @@ impl Regression {
             Topic::Slower | Topic::Allocations => ("needs ", "needed "),
         };
         headline += &format!(" {}{}", if has_ended { past } else { present }, size.text.trim_start_matches(present));
+        if self.growth_per_hour.is_some() && self.instances.affected > 1 {
+            headline += " per instance";
+        }
         if let Some(version) = &self.version {
             headline += &format!(" {} {version}", if has_ended { "with" } else { "since" });
         }
@@ -266,6 +269,23 @@ mod tests {
         let mut stored = Regression { summary: "old words".into(), ..slower() };
         stored.renew_sentence();
         assert_eq!(stored.summary, "old words");
+    }
+
+    #[test]
+    fn the_rate_of_a_leak_in_several_instances_is_that_of_one() {
+        let headline = |count| {
+            let leak = Regression {
+                kind: RegressionKind::Growth,
+                growth_per_hour: Some(320.0 * 1_048_576.0),
+                cost_unit: BYTES.into(),
+                version: None,
+                instances: InstanceCount { affected: count, total: count },
+                ..slower()
+            };
+            in_words(leak, None).headline.unwrap()
+        };
+        assert_eq!(headline(1), "checkout grows by 320 MiB an hour");
+        assert_eq!(headline(2), "checkout grows by 320 MiB an hour per instance");
     }
 
     #[test]
