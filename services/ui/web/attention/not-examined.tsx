@@ -10,9 +10,11 @@ const MOST_GAPS = 100;
 const LIMITS_OF_SEARCH =
   'The search can miss a small change, or one in a single instance. It also misses one that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost while each instance got less load. Compare shows those.';
 
-function gapsOfStored({ notJudged, notJudgedNames }: WatchedServices): string[] {
-  if (notJudged === 0) return [];
-  return [`Too new, or too little data to find a change: ${listServices(notJudgedNames, notJudged)}.`];
+function gapsOfStored(services: WatchedServices | undefined): string[] {
+  if (!services?.notJudged) return [];
+  return [
+    `Too new, or too little data to find slower code: ${listServices(services.notJudgedNames, services.notJudged)}.`,
+  ];
 }
 
 function gapsOfReport({ checks, otherChecks, unexaminedTypes }: Report): string[] {
@@ -49,13 +51,12 @@ interface Props {
 }
 
 export function NotExamined({ stored, report, advice }: Props) {
+  // An analysis is of the range that is shown, so its gaps replace those of the continuous search.
   const gaps = [
-    ...(stored?.services ? gapsOfStored(stored.services) : []),
-    ...(report ? gapsOfReport(report) : []),
+    ...(report ? gapsOfReport(report) : gapsOfStored(stored?.services)),
     ...(advice ? gapsOfAdvice(advice) : []),
   ];
   if (gaps.length === 0 && !report) return null;
-  // An analysis is of the range that is shown, so its count replaces that of the continuous search.
   const services = report ? countExamined(report).others : (stored?.services?.notJudged ?? 0);
   return (
     <details class="attention-fold">
