@@ -1247,6 +1247,7 @@ paths:
         |---|---|---|
         | `pyroscope.ingest.sampled` | sampling kept a part of the profiles of a usage group | `{"body": {"source": {"usageGroup", "probability"}}}` |
         | `pyroscope.ingest.throttled` | some profiles were accepted although a quota was reached | `{"body": {"periodType", "periodLimitMb", "limitResetTime", "samplingPeriodSec", "samplingRequests", "usageGroup"}}` |
+        | `flamestore.ingest.refused` | a limit of the rate or of the series, or an overload, had just refused profiles of the service | `{}` |
 
         `usageGroup` is empty if the quota applies to the whole tenant. A point has each distinct annotation once, and at most 32.
       requestBody:

@@ -1,4 +1,4 @@
-//! Tests annotations of sampled profiles, and stripped profiles.
+//! Tests annotations of profiles that were kept while others were not, and stripped profiles.
 
 use std::fs;
 
@@ -122,6 +122,38 @@ fn annotations_survive_a_crash_and_a_flush() {
     let answer = SelectSeriesResponse::decode(&answer.body()[..]).expect("a response");
     let annotation = &answer.series[0].points[0].annotations[0];
     assert_eq!((&annotation.key, annotation.value.is_empty()), (&sampled.0, false));
+}
+
+#[test]
+fn a_service_has_a_mark_after_a_limit_has_refused_one_of_its_profiles() {
+    // The refused push exceeds each of these limits, and the others exceed none.
+    let rate = "  ingestion_rate_mb: 0.00001\n  ingestion_burst_size_mb: 0.05\n  max_profile_size_bytes: 60000\n";
+    for limit in [rate, "  max_global_series_per_tenant: 2\n"] {
+        let (mut server, _dir) = start(limit);
+        let status = |service: &str, pod: &str, age_seconds: u32, padding: u32| {
+            let labels = json!({"service_name": service, "pod": pod});
+            let body = push_of(&json!({"labels": labels, "age_seconds": age_seconds, "padding": padding}));
+            server.client().post(PUSH, "application/proto", &[], &body).expect("an answer").0
+        };
+        assert_eq!([status("batch", "a", 90, 5000), status("shop", "a", 90, 5000)], [200, 200], "{limit}");
+        assert_eq!(status("batch", "b", 75, 55_000), 429, "{limit}");
+        assert_eq!([status("batch", "a", 60, 0), status("shop", "a", 60, 0)], [200, 200], "{limit}");
+
+        for source in ["head", "block"] {
+            let client = server.client();
+            for (service, is_marked) in [("batch", true), ("shop", false)] {
+                let selector = format!("{{service_name=\"{service}\"}}");
+                let answer = client.call("querier.v1.QuerierService/SelectQuantities", &series_request(&selector));
+                assert_eq!(answer.to_string().contains("refused-profiles"), is_marked, "{limit}{source}: {answer}");
+                let expected = is_marked.then(|| ("flamestore.ingest.refused".to_owned(), json!({})));
+                assert_eq!(annotations(&client, &selector), expected.as_slice(), "{limit}{source}");
+            }
+            let costs = client.get("/api/v1/costs?by=service&from=now-1h").expect("costs");
+            assert!(costs.contains("refused-profiles"), "{limit}{source}: {costs}");
+            server.stop();
+            server.start_again();
+        }
+    }
 }
 
 #[test]

@@ -20,6 +20,7 @@ mod rates;
 mod raw;
 mod reading;
 mod receipt;
+mod refusals;
 mod repeats;
 mod ring;
 mod role;

@@ -15,19 +15,32 @@ pub(crate) struct ProfileObserver<'a> {
     metrics: &'a DistributorMetrics,
     tenant: &'a TenantId,
     arrival: Arrival,
-    /// Empty until the labels are known, as are the groups.
+    /// Empty until the labels are known, as are the service and the groups.
     profile_name: String,
+    service: String,
     groups: Vec<&'a str>,
 }
 
 impl<'a> ProfileObserver<'a> {
     pub(crate) fn new(metrics: &'a DistributorMetrics, tenant: &'a TenantId, arrival: Arrival) -> Self {
-        ProfileObserver { metrics, tenant, arrival, profile_name: String::new(), groups: Vec::new() }
+        ProfileObserver {
+            metrics,
+            tenant,
+            arrival,
+            profile_name: String::new(),
+            service: String::new(),
+            groups: Vec::new(),
+        }
     }
 
     pub(crate) fn identify(&mut self, labels: &UploadLabels<'a>) {
         labels.labels.get(names::PROFILE_NAME).unwrap_or_default().clone_into(&mut self.profile_name);
+        labels.labels.get(names::SERVICE_NAME).unwrap_or_default().clone_into(&mut self.service);
         self.groups.clone_from(&labels.groups);
+    }
+
+    pub(crate) fn service(&self) -> &str {
+        &self.service
     }
 
     pub(crate) fn report(&self, report: &ProfileReport) {

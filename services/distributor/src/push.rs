@@ -19,6 +19,7 @@ use crate::metrics::DistributorMetrics;
 use crate::namespaces::{Destination, NamespaceTenants};
 use crate::observe::ProfileObserver;
 use crate::receipt::PushReceipt;
+use crate::refusals::Refusals;
 use crate::ring::IngesterRing;
 
 /// A client is asked to repeat a partly stored push if a rate limit admits the rest within this time. Its queue waits meanwhile.
@@ -38,6 +39,7 @@ pub struct DistributorParts {
 pub struct Distributor {
     parts: DistributorParts,
     pub(crate) gates: Gates,
+    refusals: Refusals,
     pub(crate) ring: IngesterRing,
     pub(crate) namespaces: NamespaceTenants,
 }
@@ -46,7 +48,8 @@ impl Distributor {
     pub fn new(parts: DistributorParts) -> Self {
         let gates = Gates::new(&parts);
         let ring = IngesterRing::new(parts.cluster.clone(), parts.peers.clone());
-        Distributor { parts, gates, ring, namespaces: NamespaceTenants::default() }
+        let refusals = Refusals::new(parts.clock.clone());
+        Distributor { parts, gates, refusals, ring, namespaces: NamespaceTenants::default() }
     }
 
     pub(crate) fn with_namespaces(self, namespaces: NamespaceTenants) -> Self {
@@ -189,21 +192,26 @@ impl Distributor {
             receipt.profiles += u64::from(report.stored.is_some());
             receipt.duplicates += u64::from(report.is_duplicate);
             faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;
-            fault.into_iter().for_each(|fault| faults.add(fault));
+            if let Some(fault) = fault {
+                self.refusals.add(tenant, observer.service(), &fault);
+                faults.add(fault);
+            }
         };
         let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
             let is_imported = profile.arrival == Arrival::Import;
             let mut observer = ProfileObserver::new(metrics, tenant, profile.arrival);
-            let admitted = admission.check().and_then(|()| UploadLabels::of(&profile, &limits)).and_then(|labels| {
+            let admitted = UploadLabels::of(&profile, &limits).and_then(|labels| {
                 observer.identify(&labels);
+                admission.check()?;
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
-                let annotations = match is_imported {
-                    true => Vec::new(),
-                    false => admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?,
-                };
                 let service = labels.get(names::SERVICE_NAME).unwrap_or_default();
+                let mut annotations = Vec::new();
+                if !is_imported {
+                    annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
+                    annotations.extend(self.refusals.annotation(tenant, service));
+                }
                 let series = labels.fingerprint();
                 let content_id =
                     (limits.deduplicate_pushes || is_imported).then(|| ids.next(tenant, series, &profile)).flatten();

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 pub const SAMPLED: &str = "pyroscope.ingest.sampled";
 /// On profiles that passed although a quota was reached.
 pub const THROTTLED: &str = "pyroscope.ingest.throttled";
+/// On profiles that were accepted soon after a limit or an overload had refused others of their service.
+pub const REFUSED: &str = "flamestore.ingest.refused";
 
 /// The most annotations of one profile. The server makes one of each kind.
 pub const MAX_ANNOTATIONS: usize = 8;
@@ -29,6 +31,11 @@ impl Annotation {
         let (_, rest) = self.value.rsplit_once("\"probability\":").filter(|_| &*self.key == SAMPLED)?;
         let share: f64 = rest.split([',', '}']).next()?.trim().parse().ok()?;
         (share > 0.0 && share <= 1.0).then_some(share)
+    }
+
+    /// Whether other profiles were refused, for which no estimate makes up.
+    pub fn tells_of_refusals(&self) -> bool {
+        matches!(&*self.key, THROTTLED | REFUSED)
     }
 
     /// Bytes of text held.

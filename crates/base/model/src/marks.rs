@@ -123,8 +123,16 @@ impl Mark {
         names_type: false,
         text: "Some profiles count as CPU time, but may be wall time, which includes waiting. Name their type: cpu or wall.",
     };
+    pub const REFUSED_PROFILES: Mark = Mark {
+        bit: 14,
+        id: "refused-profiles",
+        title: "Refused profiles",
+        names_type: false,
+        text: "A limit or an overload has refused some profiles. Unless their sender has repeated them, the figures are \
+               too low.",
+    };
 
-    pub const ALL: [Mark; 14] = [
+    pub const ALL: [Mark; 15] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -139,6 +147,7 @@ impl Mark {
         Mark::TWO_PROFILERS,
         Mark::UNEQUAL_TIMES,
         Mark::POSSIBLE_PAUSES,
+        Mark::REFUSED_PROFILES,
     ];
 
     pub fn with_id(id: &str) -> Option<Mark> {

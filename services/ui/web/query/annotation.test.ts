@@ -12,5 +12,6 @@ test('annotations are sentences, and unknown ones keep their key', () => {
   expect(describeAnnotation({ key: 'pyroscope.ingest.throttled', value: throttled })).toBe(
     'Throttled: the quota of 7 MB a day is used up; 3 pushes every 60 s are kept.',
   );
+  expect(describeAnnotation({ key: 'flamestore.ingest.refused', value: '{}' })).toMatch(/^Refused: /);
   expect(describeAnnotation({ key: 'deploy', value: 'no JSON' })).toBe('deploy');
 });

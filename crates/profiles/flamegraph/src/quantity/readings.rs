@@ -9,7 +9,7 @@ use flamestore_model::senders::{LONGEST_PROFILE_NANOS, MAX_DURATION_NANOS, Timin
 use flamestore_model::time::SECOND_NANOS;
 use flamestore_model::{Labels, SeriesPoints};
 use foldhash::fast::RandomState;
-use hashbrown::HashMap;
+use hashbrown::{HashMap, HashSet};
 
 use super::QuantityKind;
 use super::extent::NanosRange;
@@ -107,7 +107,8 @@ pub(super) fn of_instance(
             durations.push(simultaneous.iter().map(|profile| profiles[*profile as usize].duration).fold(0, i64::max));
         }
     }
-    let rules = Rules { profiles, kind, timing, present, durations, kept_shares: kept_shares(rows) };
+    let (kept_shares, after_refusals) = (kept_shares(rows), times_after_refusals(rows));
+    let rules = Rules { profiles, kind, timing, present, durations, kept_shares, after_refusals };
     let mut readings = Vec::with_capacity(order.len());
     for (at, simultaneous) in order.chunk_by(|a, b| time_of(a) == time_of(b)).enumerate() {
         let selected = simultaneous.iter().filter(|profile| holders[**profile as usize] == Holders::Selected);
@@ -174,6 +175,8 @@ struct Rules<'a> {
     durations: Vec<i64>,
     /// By profile, unless it is 1.
     kept_shares: HashMap<u32, f64, RandomState>,
+    /// The times of the profiles that were accepted while others were refused.
+    after_refusals: HashSet<i64, RandomState>,
 }
 
 impl Rules<'_> {
@@ -214,6 +217,9 @@ impl Rules<'_> {
 
     fn marks(&self, schedule: Schedule<'_>, duration: Option<i64>, length: i64) -> Marks {
         let mut marks = Marks::default();
+        if self.after_refusals.contains(&schedule.times[schedule.at]) {
+            marks.insert(Mark::REFUSED_PROFILES);
+        }
         if self.kind == QuantityKind::Level {
             return marks;
         }
@@ -306,6 +312,11 @@ fn kept_shares(rows: &InstanceRows) -> HashMap<u32, f64, RandomState> {
         }
     }
     shares
+}
+
+fn times_after_refusals(rows: &InstanceRows) -> HashSet<i64, RandomState> {
+    let notes = rows.selected().flat_map(|series| &series.notes);
+    notes.filter(|note| note.annotation.tells_of_refusals()).map(|note| note.time_nanos).collect()
 }
 
 /// Profiles of one instance at one time are processes with equal labels if they are in one series, and otherwise threads.
