@@ -4,7 +4,7 @@ use super::read;
 
 const PERFORMANCE: &str = "docs/operations/performance.md";
 const SIZING: &str = "docs/operations/cluster.md";
-const BENCHMARK: &str = "### At an ordinary rate, with compacted blocks";
+const BENCHMARK: &str = "## Beside Pyroscope";
 
 /// The title of each row of the README's table, that of its row in the benchmark, and which figure of a cell it has.
 const ROWS: [(&str, &str, usize); 4] = [
@@ -20,11 +20,11 @@ const ROWS: [(&str, &str, usize); 4] = [
 
 /// The words with a figure in the text around the table, each with the page that has the same words.
 const QUOTES: [(&str, &str); 5] = [
-    ("version 0.4.0", PERFORMANCE),
+    ("version 0.6.0", PERFORMANCE),
     ("Pyroscope 1.18.2", PERFORMANCE),
-    ("about 20 kB", PERFORMANCE),
+    ("about 21 kB", PERFORMANCE),
     ("at 100 a second", PERFORMANCE),
-    ("100 services with 300 pods need 2 cores, 2 GiB of memory and 7 GB of storage a day", SIZING),
+    ("100 services with 300 pods need 2 cores, 2 GiB of memory and 8 GB of storage a day", SIZING),
 ];
 
 /// Returns the text between a heading and the next one.
