@@ -327,19 +327,39 @@ fn a_finding_names_the_tenant_that_has_its_change_and_no_label_that_all_new_pods
 }
 
 #[test]
-fn a_finding_names_no_node_to_which_a_pod_has_moved() {
+fn a_finding_names_the_endpoint_that_has_its_change() {
     let server = start(&[]);
     let past = Past::start();
     let client = server.client();
-    // A third of the function is new, and so is a third of the nodes.
     let stacks = |export: i64| format!("main.serve;main.export {export}\nmain.serve;main.render 9000\n");
-    for (old_node, new_node) in [("a", "a"), ("b", "b"), ("c", "d")] {
-        let labels = |version: u32, node: &str| format!("pod={version}-{node}-#,version={version},node={node}");
-        past.push_each(&client, "shop.cpu", &labels(1, old_node), 120..180, |_| stacks(4000));
-        past.push_each(&client, "shop.cpu", &labels(2, new_node), 180..END, |_| stacks(6000));
+    for (endpoint, export) in [("cart", 1000), ("report", 4000), ("search", 1000)] {
+        let labels = |version: u32| format!("pod={version}-#,version={version},span_name={endpoint}");
+        past.push_each(&client, "shop.cpu", &labels(1), 120..180, |_| stacks(1000));
+        past.push_each(&client, "shop.cpu", &labels(2), 180..END, |_| stacks(export));
     }
     let found = &past.get(&client, "regressions", 170..END, "")["regressions"];
-    assert_eq!(fields(found, &["function", "label"]), json!([["main.export", null]]), "{found:#}");
+    assert_eq!(fields(found, &["function", "endpoint"]), json!([["main.export", "report"]]), "{found:#}");
+}
+
+#[test]
+fn a_finding_names_no_renamed_endpoint_and_no_node_to_which_a_pod_has_moved() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    let push = |name: &str, labels: String, minutes, export: i64, render: i64| {
+        let stacks = format!("main.serve;main.export {export}\nmain.serve;main.render {render}\n");
+        past.push_each(&client, name, &labels, minutes, |_| stacks.clone());
+    };
+    // A third of the function is new, and so is a third of the values. The renamed endpoint has little other work.
+    for (old, new, render) in [("a", "a", 9000), ("b", "b", 9000), ("c", "d", 1000)] {
+        push("moved.cpu", format!("pod=1-{old}-#,version=1,node={old}"), 120..180, 4000, 9000);
+        push("moved.cpu", format!("pod=2-{new}-#,version=2,node={new}"), 180..END, 6000, 9000);
+        push("renamed.cpu", format!("pod=1-#,version=1,span_name={old}"), 120..180, 4000, render);
+        push("renamed.cpu", format!("pod=2-#,version=2,span_name={new}"), 180..END, 6000, render);
+    }
+    let found = &past.get(&client, "regressions", 170..END, "")["regressions"];
+    let expected = json!([["main.export", null, null], ["main.export", null, null]]);
+    assert_eq!(fields(found, &["function", "label", "endpoint"]), expected, "{found:#}");
 }
 
 #[test]

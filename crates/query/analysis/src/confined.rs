@@ -19,7 +19,7 @@ use crate::session::Session;
 const MIN_VALUE_PART: f64 = 0.9;
 /// A label value that has more of the other work of its service confines nothing.
 const MAX_PART_OF_SERVICE: f64 = 0.75;
-/// A label value confines nothing if the other values have more than this part of the growth.
+/// An endpoint or another label value confines nothing if the other values have more than this part of the growth.
 const MAX_GROWTH_ELSEWHERE: f64 = 0.2;
 /// Maximum number of other labels that are tested. Those with the fewest values are.
 const MAX_LABELS: usize = 8;
@@ -51,6 +51,13 @@ pub(crate) struct Confined {
     pub(crate) label: Option<ConfiningLabel>,
 }
 
+/// The value of a label that has the growth.
+struct GrownValue {
+    value: String,
+    /// Its part of the work outside the function.
+    part_of_service: f64,
+}
+
 /// The values of some stacks on one side, by some labels.
 struct Sums(BTreeMap<Labels, f64>);
 
@@ -62,7 +69,7 @@ struct InstanceCost {
 }
 
 impl Session {
-    /// Reads the function once on each side. Finds nothing if a limit forbids that.
+    /// Reads the function on each side, and the service if a label value may have the growth. Leaves out what a limit forbids.
     pub(crate) async fn confine(&self, grown: &Grown<'_>) -> Result<Confined, Fault> {
         if !grown.has_endpoints && grown.instance_label.is_none() && grown.other_labels.is_empty() {
             return Ok(Confined::default());
@@ -83,9 +90,11 @@ impl Session {
             let instances = all.map(|(before, after)| instances(&function, Sides { before, after }, grown));
             let instances = instances.unwrap_or_default();
             // The labels of a few instances, such as their node, would only repeat their names.
-            let label = if instances.is_empty() { self.confining_label(grown, &function).await? } else { None };
-            let endpoint = value_with_growth(&function, SPAN_NAME, grown.old_part).map(str::to_owned);
-            Ok::<_, Fault>(Confined { endpoint, instances, label })
+            let labels = if instances.is_empty() { grown.other_labels } else { &[] };
+            let values = self.values_with_growth(grown, &function, labels).await;
+            let mut values = unless_refused("labels of a service", values)?;
+            let endpoint = values.remove(SPAN_NAME).map(|endpoint| endpoint.value);
+            Ok::<_, Fault>(Confined { endpoint, instances, label: narrowest(values) })
         };
         unless_refused("labels of a function", Box::pin(read).await)
     }
@@ -94,11 +103,6 @@ impl Session {
         let query = containing(grown.wanted[side].over(without_end(grown.ranges[side])), grown.function)?;
         let others = grown.other_labels.iter().map(String::as_str);
         self.sums_by(query, others.chain([SPAN_NAME]).chain(grown.instance_label)).await
-    }
-
-    async fn service(&self, grown: &Grown<'_>, side: Side) -> Result<Sums, Fault> {
-        let query = grown.wanted[side].over(without_end(grown.ranges[side]));
-        self.sums_by(query, grown.other_labels.iter().map(String::as_str)).await
     }
 
     async fn sums_by(&self, query: TreeQuery, labels: impl Iterator<Item = &str>) -> Result<Sums, Fault> {
@@ -113,32 +117,34 @@ impl Session {
         sums.await.map(Sums)
     }
 
-    /// Of the label values that have the growth, returns the one with the least of the other work.
-    async fn confining_label(
+    /// Returns the endpoint and the values of `labels` that have the growth, by the name of their label.
+    async fn values_with_growth<'a>(
         &self,
         grown: &Grown<'_>,
         function: &Sides<Sums>,
-    ) -> Result<Option<ConfiningLabel>, Fault> {
-        let mut candidates = Vec::new();
-        for name in grown.other_labels {
-            candidates.extend(value_with_growth(function, name, grown.old_part).map(|value| (&**name, value)));
-        }
+        labels: &'a [String],
+    ) -> Result<BTreeMap<&'a str, GrownValue>, Fault> {
+        let names = labels.iter().map(String::as_str).chain([SPAN_NAME]);
+        let mut candidates =
+            BTreeMap::from_iter(names.filter_map(|name| Some((name, candidate(function, name, grown.old_part)?))));
         if candidates.is_empty() {
-            return Ok(None);
+            return Ok(BTreeMap::new());
         }
-        let (before, after) = futures::try_join!(self.service(grown, Side::Left), self.service(grown, Side::Right))?;
-        let service = Sides { before, after };
-        let other_work = service.after.total() - function.after.total();
-        let part = |(name, value): &(&str, &str)| {
-            (service.after.of(name, value) - function.after.of(name, value)) / other_work
+        let service = |side: Side| {
+            self.sums_by(grown.wanted[side].over(without_end(grown.ranges[side])), candidates.keys().copied())
         };
-        candidates.retain(|candidate| other_work > 0.0 && part(candidate) <= MAX_PART_OF_SERVICE);
-        // A new value, such as the node of a new pod, can seem to have the growth although all values have it.
-        let growth = (1.0 - grown.old_part) * function.after.total();
-        candidates
-            .retain(|(name, value)| growth_elsewhere(function, &service, name, value) <= MAX_GROWTH_ELSEWHERE * growth);
-        let narrowest = candidates.into_iter().min_by(|a, b| part(a).total_cmp(&part(b)));
-        Ok(narrowest.map(|(name, value)| ConfiningLabel { name: name.to_owned(), value: value.to_owned() }))
+        let (before, after) = futures::try_join!(service(Side::Left), service(Side::Right))?;
+        let service = Sides { before, after };
+        // A new value, such as a renamed endpoint or the node of a new pod, can be a candidate although all have grown.
+        let max_elsewhere = MAX_GROWTH_ELSEWHERE * (1.0 - grown.old_part) * function.after.total();
+        candidates.retain(|name, value| growth_elsewhere(function, &service, name, value) <= max_elsewhere);
+        let other_work = service.after.total() - function.after.total();
+        let values = candidates.into_iter().map(|(name, value)| {
+            let its_work = service.after.of(name, value) - function.after.of(name, value);
+            let part_of_service = if other_work > 0.0 { its_work / other_work } else { 1.0 };
+            (name, GrownValue { value: value.to_owned(), part_of_service })
+        });
+        Ok(values.collect())
     }
 
     async fn unread_instances(&self, grown: &Grown<'_>, side: Side) -> Result<Option<Quantities>, Fault> {
@@ -168,8 +174,8 @@ impl Sums {
         self.by(label).get(value).copied().unwrap_or(0.0)
     }
 
-    fn without(&self, label: &str, value: &str) -> f64 {
-        self.total() - self.of(label, value)
+    fn of_all(&self, label: &str, values: &BTreeSet<&str>) -> f64 {
+        self.by(label).into_iter().filter(|(value, _)| values.contains(value)).map(|(_, sum)| sum).sum()
     }
 
     /// Returns its cost in the mean of the instances, and in each by its name.
@@ -187,8 +193,8 @@ impl Sums {
     }
 }
 
-/// Returns the value of a label that has the growth of the function.
-fn value_with_growth<'a>(Sides { before, after }: &'a Sides<Sums>, label: &str, old_part: f64) -> Option<&'a str> {
+/// Returns the value of a label whose part of the function has risen by as much as the growth.
+fn candidate<'a>(Sides { before, after }: &'a Sides<Sums>, label: &str, old_part: f64) -> Option<&'a str> {
     let old_sums = before.by(label);
     let [old_total, new_total] = [before, after].map(|sums| sums.total().max(1.0));
     let has_growth = |(value, sum): &(&str, f64)| {
@@ -201,11 +207,24 @@ fn value_with_growth<'a>(Sides { before, after }: &'a Sides<Sums>, label: &str, 
     (!largest.is_empty()).then_some(largest)
 }
 
-/// Returns how much the function has grown in all other values of the label, relative to their other work.
+/// Returns how much the function has grown in the other values of the label, relative to their other work.
 fn growth_elsewhere(function: &Sides<Sums>, service: &Sides<Sums>, label: &str, value: &str) -> f64 {
-    let own = |side: Side| function[side].without(label, value);
-    let other_work = |side: Side| service[side].without(label, value) - own(side);
-    own(Side::Right) - own(Side::Left) * other_work(Side::Right) / other_work(Side::Left).max(1.0)
+    let growth = |values: BTreeSet<&str>| {
+        let own = |side: Side| function[side].of_all(label, &values);
+        let other_work = |side: Side| (service[side].of_all(label, &values) - own(side)).max(1.0);
+        own(Side::Right) - own(Side::Left) * other_work(Side::Right) / other_work(Side::Left)
+    };
+    let others = |side: Side| BTreeSet::from_iter(service[side].by(label).into_keys().filter(|other| *other != value));
+    let (before, after) = (others(Side::Left), others(Side::Right));
+    // A value that is gone can hide the growth of those that remain, but after a deploy none may remain.
+    growth(&before & &after).max(growth(&before | &after))
+}
+
+/// Returns the value with the least of the other work.
+fn narrowest(values: BTreeMap<&str, GrownValue>) -> Option<ConfiningLabel> {
+    let narrow = values.into_iter().filter(|(_, grown)| grown.part_of_service <= MAX_PART_OF_SERVICE);
+    let (name, grown) = narrow.min_by(|a, b| a.1.part_of_service.total_cmp(&b.1.part_of_service))?;
+    Some(ConfiningLabel { name: name.to_owned(), value: grown.value })
 }
 
 /// Returns none unless the function has doubled in an instance, and most others lack its growth.
