@@ -183,6 +183,8 @@ fn overload_is_reported_as_unavailable_in_every_protocol() {
     fs::remove_file(server.bucket()).expect("the file is removed");
     fs::create_dir(server.bucket()).expect("the bucket is restored");
     until("a successful push", || (push(400).status == 200).then_some(()).ok_or_else(|| server.log()));
+    let costs = client.get("/api/v1/costs?by=service&from=now-1h").expect("costs");
+    assert!(costs.contains("refused-profiles"), "{costs}");
 }
 
 /// Starts an upload that stops after half of a large body.

@@ -43,6 +43,10 @@ impl<'a> ProfileObserver<'a> {
         &self.service
     }
 
+    pub(crate) fn is_imported(&self) -> bool {
+        self.arrival == Arrival::Import
+    }
+
     pub(crate) fn report(&self, report: &ProfileReport) {
         let (metrics, tenant) = (self.metrics, self.tenant.as_str());
         if let Some(sizes) = report.received {

@@ -4,11 +4,10 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use flamestore_clock::{Clock, Rng};
-use flamestore_formats::{Arrival, Notes, RawProfile};
+use flamestore_formats::{Notes, RawProfile};
 use flamestore_ingest::{Reception, Upload, UploadLabels, UploadResult, plausible_bytes};
 use flamestore_limits::{HumanDuration, Overrides};
 use flamestore_memory::RequestBudget;
-use flamestore_model::labels::names;
 use flamestore_model::{Discard, Fault, FaultId, Kind, TenantId};
 use flamestore_remote::Peers;
 use flamestore_ring::Cluster;
@@ -193,30 +192,32 @@ impl Distributor {
             receipt.duplicates += u64::from(report.is_duplicate);
             faults.forbids_retry |= report.stored.is_some() && !report.is_idempotent;
             if let Some(fault) = fault {
-                self.refusals.add(tenant, observer.service(), &fault);
+                // An import repeats what is refused, and says nothing about the profiles that arrive now.
+                if !observer.is_imported() {
+                    self.refusals.add(tenant, observer.service(), &fault);
+                }
                 faults.add(fault);
             }
         };
         let (mut placed, mut observers, mut ids) = (Vec::new(), Vec::new(), ContentIds::default());
         for (index, profile) in (0..).zip(uploads) {
             let (bytes, declared) = (profile.pprof.len(), plausible_bytes(&profile.pprof, &limits));
-            let is_imported = profile.arrival == Arrival::Import;
             let mut observer = ProfileObserver::new(metrics, tenant, profile.arrival);
+            let is_imported = observer.is_imported();
             let admitted = UploadLabels::of(&profile, &limits).and_then(|labels| {
                 observer.identify(&labels);
                 admission.check()?;
                 let (UploadLabels { labels, groups }, reception) = (labels, Reception::now(&**clock, &**rng));
-                let service = labels.get(names::SERVICE_NAME).unwrap_or_default();
                 let mut annotations = Vec::new();
                 if !is_imported {
                     annotations = admission.admit(&groups, reception.nanos, declared, labels.text_bytes())?;
-                    annotations.extend(self.refusals.annotation(tenant, service));
+                    annotations.extend(self.refusals.annotation(tenant, observer.service()));
                 }
                 let series = labels.fingerprint();
                 let content_id =
                     (limits.deduplicate_pushes || is_imported).then(|| ids.next(tenant, series, &profile)).flatten();
                 let upload = Upload { index, profile, reception, annotations, content_id };
-                Ok(self.ring.place(tenant, service, series, upload))
+                Ok(self.ring.place(tenant, observer.service(), series, upload))
             });
             match admitted {
                 Ok(upload) => {

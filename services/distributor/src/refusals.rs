@@ -13,39 +13,48 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Profiles are annotated for this time after a refusal. It is twice the longest usual interval of an SDK.
 const REMEMBER_FOR: Duration = Duration::from_secs(120);
+const LOG_INTERVAL: Duration = Duration::from_secs(600);
 const MAX_SERVICES: usize = 16_384;
 const MAX_LOGGED_CHARS: usize = 200;
 
 pub(crate) struct Refusals {
     clock: Arc<dyn Clock>,
-    /// The monotonic time of the last refusal, by the tenant and the hash of the service.
-    last_nanos: Cache<(TenantId, u64), u64>,
+    /// By the tenant and the hash of the service.
+    last: Cache<(TenantId, u64), Last>,
+}
+
+/// The monotonic times of the last refusal of a service, and of the last one that was logged.
+#[derive(Clone, Copy)]
+struct Last {
+    refused_nanos: u64,
+    logged_nanos: u64,
 }
 
 impl Refusals {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        Refusals { clock, last_nanos: Cache::new(MAX_SERVICES) }
+        Refusals { clock, last: Cache::new(MAX_SERVICES) }
     }
 
-    /// Ignores invalid profiles, and quotas, which have their own annotation. Logs the first of a run of refusals.
+    /// Ignores invalid profiles, and quotas, which have their own annotation.
     pub(crate) fn add(&self, tenant: &TenantId, service: &str, fault: &Fault) {
-        if !matches!(fault.id, FaultId::RateLimited | FaultId::TooManySeries | FaultId::Overloaded) {
+        use FaultId::{LogBusy, LogFull, MemoryFull, Overloaded, RateLimited, TooManySeries};
+        if !matches!(fault.id, RateLimited | TooManySeries | Overloaded | MemoryFull | LogBusy | LogFull) {
             return;
         }
-        if !self.has_recent(tenant, service) {
+        let (key, now_nanos) = (key(tenant, service), self.clock.monotonic_nanos());
+        let logged = self.last.get(&key).map(|last| last.logged_nanos);
+        let logged_nanos = logged.filter(|nanos| self.clock.since(*nanos) < LOG_INTERVAL).unwrap_or_else(|| {
             let service: String = service.chars().take(MAX_LOGGED_CHARS).collect();
             tracing::warn!(%tenant, ?service, %fault, "profiles of a service are refused");
-        }
-        self.last_nanos.insert(key(tenant, service), self.clock.monotonic_nanos());
+            now_nanos
+        });
+        self.last.insert(key, Last { refused_nanos: now_nanos, logged_nanos });
     }
 
     /// Returns the annotation for a profile that is accepted now, if it needs one.
     pub(crate) fn annotation(&self, tenant: &TenantId, service: &str) -> Option<Annotation> {
-        self.has_recent(tenant, service).then(annotations::refused)
-    }
-
-    fn has_recent(&self, tenant: &TenantId, service: &str) -> bool {
-        self.last_nanos.get(&key(tenant, service)).is_some_and(|nanos| self.clock.since(nanos) <= REMEMBER_FOR)
+        let last = self.last.get(&key(tenant, service))?;
+        (self.clock.since(last.refused_nanos) <= REMEMBER_FOR).then(annotations::refused)
     }
 }
 
