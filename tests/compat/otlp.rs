@@ -91,7 +91,7 @@ fn every_released_version_of_otlp_is_supported() {
 }
 
 #[test]
-#[ignore = "needs Go and the real time"]
+#[ignore = "long: compiles the Collector's packages; needs Go"]
 fn exports_of_the_collector_keep_their_spans() {
     if !tools::have("go", "go", &["version"]) {
         return;

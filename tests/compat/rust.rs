@@ -30,25 +30,15 @@ pub(super) fn workload(url: &str) -> Option<Command> {
     Some(command)
 }
 
-fn check_sdk(expect: Expect) {
+#[test]
+#[ignore = "measures the Rust SDK"]
+fn the_rust_sdk_sends_the_time_of_its_workload_with_tags() {
     let server = Server::start(&[]);
     let Some(mut command) = workload(server.client().url()) else { return };
     let did = work(&mut command);
 
     let tagged = r#"{service_name="compat.rust", version="1.4", phase="spin"}"#;
-    expect.check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
+    Expect::Amounts.check(&server, CPU, tagged, "spin_for_flamestore", running(&did));
     let untagged = flame(&server, CPU, r#"{service_name="compat.rust", phase=""}"#);
     assert!(!untagged.totals.keys().any(|name| name.contains("spin_for_flamestore")), "{untagged:?}");
-}
-
-#[test]
-#[ignore = "needs a build of the SDK and the real time"]
-fn the_rust_sdk_sends_cpu_and_tags() {
-    check_sdk(Expect::Functions);
-}
-
-#[test]
-#[ignore = "measures the Rust SDK"]
-fn the_rust_sdk_sends_the_time_of_its_workload() {
-    check_sdk(Expect::Amounts);
 }
