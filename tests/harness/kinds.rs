@@ -134,15 +134,9 @@ impl Kind {
             _ => serde_json::from_str(&text).expect("JSON"),
         };
         round(&mut answer);
-        // Version 0.2 names no caller and no group, so its sentence differs too.
-        for regression in answer.get_mut("regressions").and_then(Value::as_array_mut).into_iter().flatten() {
-            regression
-                .as_object_mut()
-                .expect("a regression")
-                .retain(|key, _| !["caller", "group", "summary"].contains(&&**key));
-        }
         if std::env::var_os("FLAMESTORE_OTHER_RELEASE").is_some() {
             remove_newer_fields(&mut answer);
+            remove_words(&mut answer);
             if self.name == "comparison" {
                 remove_amounts(&mut answer);
             }
@@ -173,6 +167,14 @@ fn remove_newer_fields(value: &mut Value) {
             fields.values_mut().for_each(remove_newer_fields);
         }
         _ => {}
+    }
+}
+
+/// Version 0.2 names no caller and no group of a regression, so its summary differs too. 0.5 has no other words for it.
+fn remove_words(answer: &mut Value) {
+    const WORDS: [&str; 8] = ["caller", "group", "summary", "topic", "headline", "size", "cause", "remedy"];
+    for regression in answer.get_mut("regressions").and_then(Value::as_array_mut).into_iter().flatten() {
+        regression.as_object_mut().expect("a regression").retain(|key, _| !WORDS.contains(&&**key));
     }
 }
 
