@@ -60,6 +60,8 @@ impl Member {
         environment: &[(&str, &str)],
         others: &[Member],
     ) -> Member {
+        // Members retry the addresses of dead ones. Without a label, they would join a test that has got such a port.
+        flags.insert(0, format!("-memberlist.cluster-label=test-{}", std::process::id()));
         flags.push("-memberlist.bind-addr=127.0.0.1".into());
         flags.push("-memberlist.bind-port=0".into());
         flags.push(format!("-memberlist.nodename={name}"));
