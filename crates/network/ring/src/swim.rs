@@ -34,7 +34,7 @@ use crate::address;
 use crate::gossip::Gossip;
 use crate::member::Member;
 use crate::table::{Entry, Table};
-use delegate::{Messages, TableDelegate};
+use delegate::{Messages, TableDelegate, encode};
 use envelope::Envelope;
 use heartbeats::Heartbeats;
 use join::Joining;
@@ -64,6 +64,7 @@ struct Shared {
     table: Arc<Table>,
     messages: Arc<Messages>,
     clock: Arc<dyn Clock>,
+    heartbeat_timeout: Duration,
     me: Mutex<Option<Member>>,
 }
 
@@ -85,8 +86,15 @@ impl SwimGossip {
         let delegate = TableDelegate::new(table.clone(), messages.clone());
         let protocol = start_protocol(settings, ring, Arc::new(Envelope::new(secret)), rng, delegate).await?;
         let node = protocol.nodes().await.local_id().clone();
-        let shared =
-            Arc::new(Shared { protocol, failure: SetOnce::new(), table, messages, clock, me: Mutex::default() });
+        let shared = Arc::new(Shared {
+            protocol,
+            failure: SetOnce::new(),
+            table,
+            messages,
+            clock,
+            heartbeat_timeout: ring.heartbeat_timeout,
+            me: Mutex::default(),
+        });
         if settings.abort_if_join_fails
             && !settings.join_members.is_empty()
             && let Err(fault) = joining.join_first(&shared).await
@@ -150,13 +158,13 @@ impl Gossip for SwimGossip {
     async fn publish(&self, me: Member) {
         *self.shared.me.lock() = Some(me);
         if let Some(entry) = self.shared.record_heartbeat() {
-            self.shared.messages.broadcast(&entry);
+            self.shared.announce(&entry).await;
         }
     }
 
     async fn forget(&self, id: &str) {
         if let Some(entry) = self.shared.table.forget(id) {
-            self.shared.messages.broadcast(&entry);
+            self.shared.announce(&entry).await;
         }
     }
 
@@ -173,6 +181,7 @@ impl Gossip for SwimGossip {
     }
 
     async fn leave(&self) {
+        // No task is aborted while it replaces the instance.
         let nodes = self.shared.protocol.nodes().await;
         self.tasks.lock().drain(..).for_each(|task| task.abort());
         // This stops the heartbeats. Another one would add this process to the tables again.
@@ -198,6 +207,26 @@ impl Shared {
     fn record_heartbeat(&self) -> Option<Entry> {
         let me = self.me.lock();
         Some(self.table.record_heartbeat(me.clone()?, self.protocol.address().to_string()))
+    }
+
+    /// A broadcast goes to random nodes, and so can miss one. That would keep the old record until the next heartbeat.
+    async fn announce(&self, entry: &Entry) {
+        self.messages.broadcast(entry);
+        self.send_to_all(entry).await;
+    }
+
+    async fn send_to_all(&self, entry: &Entry) {
+        let Some(record) = encode(entry) else { return };
+        // `memberlist` can take a slow node for dead, and a starting one has no record yet.
+        let mut addresses = self.protocol.online_addresses().await;
+        addresses.extend(self.table.gossip_addresses(..self.heartbeat_timeout));
+        addresses.remove(&self.protocol.address());
+        let nodes = self.protocol.nodes().await;
+        for address in addresses {
+            if let Err(error) = nodes.send(&address, record.clone()).await {
+                tracing::debug!(%address, %error, "cannot send a member record");
+            }
+        }
     }
 }
 

@@ -182,6 +182,31 @@ async fn a_crashed_member_can_return_immediately() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_change_and_a_departure_reach_more_nodes_than_a_broadcast() {
+    // Each node passes a broadcast on to one other node, and no heartbeat or exchange of tables follows.
+    let flags = [
+        "-memberlist.retransmit-factor=1",
+        "-memberlist.pullpush-interval=24h",
+        "-memberlist.rejoin-interval=24h",
+        "-ingester.heartbeat-period=1h",
+        "-ring.heartbeat-timeout=24h",
+    ];
+    let (mut others, mut addresses) = (Vec::new(), Vec::new());
+    for _ in 0..8 {
+        let node = start(&config("one", &[], &flags)).await.unwrap();
+        addresses.push(node.address().to_string());
+        others.push(node);
+    }
+    let a = start(&config("one", &addresses, &flags)).await.unwrap();
+    until("all nodes are joined", 9, async || a.online().await).await;
+    let knowing = async || others.iter().filter(|node| ids(node.members()) == "a").count();
+    a.publish(member("a", 1)).await;
+    until("all know the member", 8, knowing).await;
+    a.leave().await;
+    until("all have removed it", 0, knowing).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clusters_with_different_labels_do_not_join() {
     let a = join("a", &[]).await;
     let strict = ["-memberlist.abort-if-join-fails=true", "-memberlist.max-join-retries=2"];
@@ -271,7 +296,7 @@ async fn the_records_of_a_hundred_members_arrive_in_datagrams_that_fit_the_mtu()
     let _b = start_advertising("127.0.0.1", socket.local_addr().unwrap().port(), &[a.address().to_string()]).await;
     let mut missing: BTreeSet<String> = (100..200).map(|n| format!("ingester-{n}")).collect();
     for id in &missing {
-        a.publish(member(id, 1)).await;
+        a.recall(member(id, 1));
     }
     let mut datagram = vec![0; 1 << 16];
     while !missing.is_empty() {

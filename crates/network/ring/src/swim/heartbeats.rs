@@ -12,7 +12,6 @@ use flamestore_tasks::Periodic;
 use memberlist::proto::MaybeResolvedAddress;
 
 use super::Shared;
-use super::delegate::encode;
 
 /// Overloaded nodes miss heartbeats too, and frequent fetches would keep them overloaded.
 const FETCHES_PER_TIMEOUT: u32 = 4;
@@ -22,24 +21,20 @@ const MIN_MISSED_PERIODS: u32 = 2;
 pub(super) struct Heartbeats {
     shared: Arc<Shared>,
     period: Duration,
-    timeout: Duration,
     gone_timeout: Duration,
 }
 
 impl Heartbeats {
     pub(super) fn new(shared: Arc<Shared>, settings: &Settings, ring: &RingSettings) -> Self {
-        Heartbeats {
-            shared,
-            period: ring.heartbeat_period,
-            timeout: ring.heartbeat_timeout,
-            gone_timeout: settings.left_members_timeout,
-        }
+        Heartbeats { shared, period: ring.heartbeat_period, gone_timeout: settings.left_members_timeout }
     }
 
     pub(super) async fn run(self) {
         let beat = || async {
-            self.send().await;
-            self.shared.table.clean(self.timeout, self.gone_timeout);
+            if let Some(entry) = self.shared.record_heartbeat() {
+                self.shared.send_to_all(&entry).await;
+            }
+            self.shared.table.clean(self.shared.heartbeat_timeout, self.gone_timeout);
         };
         let beats = Periodic::pausing(self.period).after(self.period).run(beat);
         let fetches = Periodic::pausing(self.fetch_interval()).run(|| self.fetch_missed());
@@ -48,21 +43,7 @@ impl Heartbeats {
 
     /// Also the silence of a member that causes a fetch.
     fn fetch_interval(&self) -> Duration {
-        (self.timeout / FETCHES_PER_TIMEOUT).max(self.period.saturating_mul(MIN_MISSED_PERIODS))
-    }
-
-    async fn send(&self) {
-        // `memberlist` can take a slow node for dead, and a starting one has no record yet.
-        let mut addresses = self.shared.protocol.online_addresses().await;
-        addresses.extend(self.shared.table.gossip_addresses(..self.timeout));
-        addresses.remove(&self.shared.protocol.address());
-        let nodes = self.shared.protocol.nodes().await;
-        let Some(record) = self.shared.record_heartbeat().as_ref().and_then(encode) else { return };
-        for address in addresses {
-            if let Err(error) = nodes.send(&address, record.clone()).await {
-                tracing::debug!(%address, %error, "cannot send a heartbeat");
-            }
-        }
+        (self.shared.heartbeat_timeout / FETCHES_PER_TIMEOUT).max(self.period.saturating_mul(MIN_MISSED_PERIODS))
     }
 
     async fn fetch_missed(&self) {
