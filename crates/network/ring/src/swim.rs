@@ -1,8 +1,8 @@
 //! Implements [`Gossip`] with the `memberlist` crate. Only this module uses that crate.
 //!
 //! `memberlist` finds processes and detects failed ones. It also transports the member table: changed records as
-//! broadcasts, and the whole table when two nodes synchronise. The name of a node has a random suffix, because
-//! `memberlist` rejects a known name with a new address for some time, for example after a restart.
+//! broadcasts and direct messages, and the whole table when two nodes synchronise. The name of a node has a random suffix,
+//! because `memberlist` rejects a known name with a new address for some time, for example after a restart.
 
 mod delegate;
 mod envelope;
@@ -181,7 +181,7 @@ impl Gossip for SwimGossip {
     }
 
     async fn leave(&self) {
-        // No task is aborted while it replaces the instance.
+        // With the guard, no task is aborted while it replaces the instance. One that waits to do so would block `forget`.
         let nodes = self.shared.protocol.nodes().await;
         self.tasks.lock().drain(..).for_each(|task| task.abort());
         // This stops the heartbeats. Another one would add this process to the tables again.
