@@ -15,7 +15,7 @@ mod screen;
 mod subjects;
 mod workloads;
 
-use flamestore_detect::{BASELINE_MS, LoadChange, MAX_DEPLOYS, RateMethod, Sufficiency};
+use flamestore_detect::{BASELINE_MS, LoadChange, MAX_DEPLOYS, Method, Sufficiency};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport};
@@ -62,7 +62,7 @@ pub struct DeploysRequest {
 fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<String> {
     let load_change = described.load_change.as_ref().filter(|_| !history.subject.is_further_measure).map(load_words);
     let mut limits = Vec::from_iter(load_change.as_deref());
-    if described.found.iter().any(|(detected, _)| detected.assumes_restart) {
+    if described.found.iter().any(|(finding, _)| finding.leak().is_some_and(|leak| leak.assumes_restart)) {
         limits.push("sudden falls count as restarts, so an emptied cache looks like a leak");
     }
     if described.has_more_episodes {
@@ -74,7 +74,7 @@ fn limits_of(history: &StoredHistory<'_>, described: &Described) -> Option<Strin
     if history.versions > MAX_DEPLOYS {
         limits.push("only the latest of many versions are compared: use a shorter range");
     }
-    if history.measure().method == RateMethod::Locks {
+    if history.measure().method == Method::Locks {
         limits
             .push("a lock in one of many instances can be missed, and so can the first and the last waiting of a JVM");
     }

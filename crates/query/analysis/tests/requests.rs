@@ -17,7 +17,7 @@ use flamestore_analysis::{QuerierRequest, QueryLimits, Session};
 use flamestore_block::BlockCache;
 use flamestore_clock::{ManualClock, Rng, SeededRng};
 use flamestore_contract::{AnswerSender, Ingester, PushedProfile, Query, Reader};
-use flamestore_detect::{Detected, DetectedKind, Recheck};
+use flamestore_detect::{Evidence, Finding, Recheck};
 use flamestore_engine::{Engine, EngineConfig, EngineParts, SilentEngineObserver};
 use flamestore_limits::Limits;
 use flamestore_memory::Budget;
@@ -219,12 +219,12 @@ async fn the_canary_of_a_rebuild_holds_beside_another_tag_until_its_rollback() {
         }
     }
     for (until_ms, expected) in [(rollback_ms, Recheck::Holds), (END_MS, Recheck::Ended)] {
-        let detected = Detected {
-            kind: DetectedKind::Deploy,
+        let detected = Finding {
+            evidence: Evidence::AllFunctions,
             function: ALL_FUNCTIONS.to_owned(),
             version: Some("c".into()),
             previous_version: Some("b".into()),
-            ..Detected::default()
+            ..Finding::default()
         };
         let version_label = Some("image_digest".to_owned());
         let (result, _) = store.run(RecheckRequest { subject: shop(), detected, version_label, until_ms }).await;

@@ -134,7 +134,7 @@ impl Candidate {
 
 /// The result of a round.
 #[derive(Debug)]
-struct Finding {
+struct Attribution {
     best: Candidate,
     /// The function that is responsible, and its main caller.
     function: u32,
@@ -150,7 +150,7 @@ struct Finding {
     replaced: f64,
 }
 
-impl Finding {
+impl Attribution {
     fn change(&self, scale: f64) -> f64 {
         excess(self.best.values(), scale)
     }
@@ -161,11 +161,11 @@ impl Finding {
     }
 }
 
-/// The largest change of a function in one finding.
+/// The largest change of a function in one attribution.
 #[derive(Debug, Clone, Copy, Default)]
 struct LargestChange {
     size: f64,
-    finding: Option<usize>,
+    attribution: Option<usize>,
 }
 
 struct Search<'a> {
@@ -183,8 +183,8 @@ struct Search<'a> {
     totals: Vec<Sums>,
     /// By function.
     largest_changes: Vec<LargestChange>,
-    findings: Vec<Finding>,
-    /// The finding that has removed each node.
+    attributions: Vec<Attribution>,
+    /// The attribution that has removed each node.
     explained_by: Vec<Option<u16>>,
     rounds_left: usize,
     /// See [`Causes::background`].
@@ -208,7 +208,7 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         sums,
         self_values,
         largest_changes: vec![LargestChange::default(); keys.functions()],
-        findings: Vec::new(),
+        attributions: Vec::new(),
         explained_by: vec![None; stacks.len()],
         rounds_left: (WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS),
         background: 0.0,
@@ -359,12 +359,12 @@ impl Search<'_> {
         })
     }
 
-    /// Records a finding and removes its stacks.
+    /// Records an attribution and removes its stacks.
     fn remove(&mut self, best: Candidate, candidates: &[Candidate]) {
         let Search { keys, stacks, layout, .. } = *self;
         for (node, is_member) in layout.members(keys, stacks, best.key).into_iter().enumerate() {
             if is_member && std::mem::take(&mut self.self_values[node]) != Sums::ZERO {
-                self.explained_by[node] = u16::try_from(self.findings.len()).ok();
+                self.explained_by[node] = u16::try_from(self.attributions.len()).ok();
             }
         }
         let previous = std::mem::replace(&mut self.sums, layout.sums(keys, stacks, &self.self_values));
@@ -415,7 +415,7 @@ impl Search<'_> {
             }
             let size = change(keys.total(function)).abs();
             if size > largest.size {
-                *largest = LargestChange { size, finding: Some(self.findings.len()) };
+                *largest = LargestChange { size, attribution: Some(self.attributions.len()) };
             }
         }
         // Recursion can make the main callers a circle.
@@ -439,7 +439,7 @@ impl Search<'_> {
             && self.totals[function as usize].before == 0.0
             && is_closure(&self.names[function as usize]);
         let function = if is_wrapper { (0..keys.all.len()).find_map(wrapped).unwrap_or(function) } else { function };
-        self.findings.push(Finding { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
+        self.attributions.push(Attribution { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
     }
 
     /// Adds the changes of self values that the rounds did not reach. They do not overlap, so one pass finds all.
@@ -447,7 +447,7 @@ impl Search<'_> {
         for function in self.functions() {
             if let Some(best) = self.candidate(self.keys.self_value(function)).filter(|c| c.is_significant(self.noise))
             {
-                self.findings.push(Finding {
+                self.attributions.push(Attribution {
                     best,
                     function,
                     caller: None,
@@ -465,29 +465,30 @@ impl Search<'_> {
         let rest = self.whole();
         let noise = self.noise;
         let scale = rest.after / rest.before;
-        // Each finding was tested against stacks that still had the later ones.
-        let stands = |finding: &Finding| Candidate { rest, ..finding.best }.is_significant(noise);
-        let standing: Vec<usize> = (0..self.findings.len()).filter(|i| stands(&self.findings[*i])).collect();
+        // Each attribution was tested against stacks that still had the later ones.
+        let stands = |attribution: &Attribution| Candidate { rest, ..attribution.best }.is_significant(noise);
+        let standing: Vec<usize> = (0..self.attributions.len()).filter(|i| stands(&self.attributions[*i])).collect();
         let moved = self.moved(&standing, scale);
         // If a call moved, its callee is not the other place. The caller that it had or has there is.
         for (a, b) in &moved {
-            let Finding { function, caller, .. } = self.findings[*b];
-            if matches!(self.keys.all[self.findings[*a].best.key], Key::Call(_, callee) if callee == function) {
-                self.findings[*b].function = caller.unwrap_or(function);
+            let Attribution { function, caller, .. } = self.attributions[*b];
+            if matches!(self.keys.all[self.attributions[*a].best.key], Key::Call(_, callee) if callee == function) {
+                self.attributions[*b].function = caller.unwrap_or(function);
             }
         }
-        let mut moved: BTreeMap<usize, u32> = moved.into_iter().map(|(a, b)| (a, self.findings[b].function)).collect();
+        let mut moved: BTreeMap<usize, u32> =
+            moved.into_iter().map(|(a, b)| (a, self.attributions[b].function)).collect();
         let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
         moved.extend(self.subtract_replaced(&changes, scale));
         self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
 
         let mut found: Vec<Cause> = Vec::new();
         let mut by_function = BTreeMap::new();
-        let mut cause_of = vec![None; self.findings.len()];
+        let mut cause_of = vec![None; self.attributions.len()];
         // A function that also has a real change is listed with that alone.
         let (moves, changes): (Vec<usize>, Vec<usize>) = standing.iter().partition(|i| moved.contains_key(*i));
         for i in changes.into_iter().chain(moves) {
-            let Finding { best, function, rivals, replaced, .. } = &self.findings[i];
+            let Attribution { best, function, rivals, replaced, .. } = &self.attributions[i];
             let moved = moved.get(&i).copied();
             let index = *by_function.entry(*function).or_insert_with(|| {
                 found.push(Cause { function: *function, moved, ..Cause::default() });
@@ -509,16 +510,18 @@ impl Search<'_> {
                 cause.moved.get_or_insert(ROOT);
             }
         }
-        // Only the findings of rounds have nodes, and their number is bounded.
-        let of_rounds = self.findings.iter().zip(&cause_of).filter(|(finding, _)| !finding.leaves.is_empty());
+        // Only the attributions of rounds have nodes, and their number is bounded.
+        let of_rounds =
+            self.attributions.iter().zip(&cause_of).filter(|(attribution, _)| !attribution.leaves.is_empty());
         for index in BTreeSet::from_iter(of_rounds.filter_map(|(_, cause)| *cause)) {
-            found[index].site = self.site(found[index].function, scale, |finding| cause_of[finding] == Some(index));
+            found[index].site =
+                self.site(found[index].function, scale, |attribution| cause_of[attribution] == Some(index));
         }
         let mut explained = Vec::new();
         let mut tests = Vec::new();
         for (function, total) in self.functions().zip(&self.totals) {
             let key = self.keys.total(function);
-            let cause = self.largest_changes[function as usize].finding.and_then(|i| cause_of[i]);
+            let cause = self.largest_changes[function as usize].attribution.and_then(|i| cause_of[i]);
             let unexplained = self.sums[key];
             explained.push(Explained { values: total.without(unexplained).values(), cause });
             let dispersion = noise.dispersion(key, *total, self.totals[ROOT as usize].without(*total));
@@ -569,22 +572,22 @@ impl Search<'_> {
         all.into_iter().take(MAX_GROWN).map(cause).collect()
     }
 
-    /// Pairs the findings whose work only moved: the same functions do it, below another caller.
-    fn moved(&self, findings: &[usize], scale: f64) -> BTreeMap<usize, usize> {
-        let change = |i: usize| self.findings[i].change(scale);
+    /// Pairs the attributions whose work only moved: the same functions do it, below another caller.
+    fn moved(&self, attributions: &[usize], scale: f64) -> BTreeMap<usize, usize> {
+        let change = |i: usize| self.attributions[i].change(scale);
         let cancels = |a: usize, b: usize| {
             let opposite = |(function, change): &(u32, f64)| {
-                let (_, other) = self.findings[b].leaves.iter().find(|(other, _)| other == function)?;
+                let (_, other) = self.attributions[b].leaves.iter().find(|(other, _)| other == function)?;
                 (change * other < 0.0).then(|| change.abs().min(other.abs()))
             };
-            let size = |i: usize| self.findings[i].leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
+            let size = |i: usize| self.attributions[i].leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
             let smaller = change(a).abs().min(change(b).abs());
             let larger = change(a).abs().max(change(b).abs());
             smaller >= MIN_CANCELLED * larger
-                && self.findings[a].leaves.iter().filter_map(opposite).sum::<f64>()
+                && self.attributions[a].leaves.iter().filter_map(opposite).sum::<f64>()
                     >= MIN_CANCELLED * size(a).max(size(b))
         };
-        let with_leaves = findings.iter().copied().filter(|i| !self.findings[*i].leaves.is_empty());
+        let with_leaves = attributions.iter().copied().filter(|i| !self.attributions[*i].leaves.is_empty());
         let (grown, mut shrunk): (Vec<usize>, Vec<usize>) = with_leaves.partition(|i| change(*i) > 0.0);
         let mut pairs = BTreeMap::new();
         for a in grown {
@@ -598,16 +601,17 @@ impl Search<'_> {
 
     /// Attributes changes with the same direction in several callees of a function to this function. All library code below
     /// an own function counts as its callees.
-    fn join_callees(&mut self, findings: impl Iterator<Item = usize>, scale: f64) {
+    fn join_callees(&mut self, attributions: impl Iterator<Item = usize>, scale: f64) {
         let mut groups: BTreeMap<(u32, bool), Vec<(usize, f64)>> = BTreeMap::new();
-        let findings: Vec<usize> = findings.collect();
-        for &i in &findings {
-            let Finding { best, function, caller, leaves, .. } = &self.findings[i];
+        let attributions: Vec<usize> = attributions.collect();
+        for &i in &attributions {
+            let Attribution { best, function, caller, leaves, .. } = &self.attributions[i];
             let change = excess(best.values(), scale);
             // The stacks that remain of a caller can be its self value alone. They are then no callee of its caller.
-            let is_self_value =
-                leaves.first().is_some_and(|(leaf, value)| leaf == function && value / change > MOST_OF_CHANGE)
-                    && findings.iter().any(|other| *other < i && self.findings[*other].caller == Some(*function));
+            let is_self_value = leaves
+                .first()
+                .is_some_and(|(leaf, value)| leaf == function && value / change > MOST_OF_CHANGE)
+                && attributions.iter().any(|other| *other < i && self.attributions[*other].caller == Some(*function));
             let is_whole_function = matches!(self.keys.all[best.key], Key::Total(_)) && !is_self_value;
             let caller = if is_whole_function { caller.unwrap_or(ROOT) } else { *function };
             let owner = if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == i).caller };
@@ -622,8 +626,8 @@ impl Search<'_> {
             let is_spread = group.iter().all(|(_, change)| *change <= MOST_OF_CHANGE * sum);
             if is_spread && self.is_specific(caller) {
                 for (i, _) in group {
-                    let callee = std::mem::replace(&mut self.findings[i].function, caller);
-                    self.findings[i].rivals.insert(0, callee);
+                    let callee = std::mem::replace(&mut self.attributions[i].function, caller);
+                    self.attributions[i].rivals.insert(0, callee);
                 }
             }
         }

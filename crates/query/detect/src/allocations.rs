@@ -3,8 +3,8 @@
 use flamestore_compare::{Located, Sides};
 
 use crate::cause_site::Site;
-use crate::contrast::{OwnCodeUse, explain, locate};
-use crate::detection::Detected;
+use crate::explain::{OwnCodeUse, explain, locate};
+use crate::finding::Finding;
 use crate::fleet::Fleet;
 use crate::history::{History, ValueMeaning};
 use crate::reader::Reader;
@@ -24,12 +24,12 @@ pub struct Allocator {
 pub async fn allocator<H: History>(
     history: &H,
     measure: ValueMeaning,
-    collections: &Detected,
+    collections: &Finding,
     max_bytes: usize,
 ) -> Result<Option<Allocator>, H::Error> {
-    let (mut reader, sides) =
-        (Reader::new(history, measure, max_bytes), [&collections.baseline, &collections.regressed]);
-    let [(left, _), (right, _)] = reader.sides(sides).await?;
+    let mut reader = Reader::new(history, measure, max_bytes);
+    let sides = [&collections.scopes.before, &collections.scopes.after];
+    let (Sides { before: left, after: right }, _) = reader.sides(sides).await?;
     let mut profiled = [left.total() as f64, right.total() as f64];
     for (profiled, scope) in profiled.iter_mut().zip(sides) {
         let Some(fleet) = Fleet::read(history, scope).await? else { return Ok(None) };
@@ -41,7 +41,7 @@ pub async fn allocator<H: History>(
         .causes
         .iter()
         .map(|cause| (cause, (cause.values.after / explanation.scale - cause.values.before) / left.total() as f64));
-    let needed = MIN_EXPLAINED * (collections.change / collections.before.share).min(1.0);
+    let needed = MIN_EXPLAINED * (collections.change / collections.shares.before.share).min(1.0);
     let largest = changes.max_by(|a, b| a.1.total_cmp(&b.1)).filter(|(_, change)| *change >= needed);
     let Some((cause, change)) = largest else { return Ok(None) };
     let Located { inner, site, .. } =

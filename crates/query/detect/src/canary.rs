@@ -1,14 +1,15 @@
 //! Finds a version that is slower in all functions than the one that runs beside it. Shares do not show that.
 
+use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
-use flamestore_report::regressions::ALL_FUNCTIONS;
+use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount};
 
 use crate::ShareEstimate;
 use crate::amounts::LASTING_MS;
 use crate::contrast::Contrast;
 use crate::deploys::MIN_AGE_MS;
-use crate::detection::{Detected, DetectedKind};
-use crate::fleet::{Fleet, Run};
+use crate::finding::{Evidence, Finding};
+use crate::fleet::{Fleet, VersionSpan};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::CLEAR_SCORE;
@@ -25,10 +26,10 @@ const MIN_TRAFFIC: f64 = 1.0 / 3.0;
 pub(crate) async fn slower_everywhere<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    [old, new]: [&Run; 2],
+    [old, new]: [&VersionSpan; 2],
     contrast: &Contrast,
     taken_over: f64,
-) -> Result<Option<Detected>, H::Error> {
+) -> Result<Option<Finding>, H::Error> {
     let last_ms = old.until_ms.min(new.until_ms);
     let from_ms = (new.from_ms + MIN_AGE_MS).max(contrast.windows.after.scope.from_ms).max(last_ms - HOUR_MS);
     let shared = HistoryScope::all(from_ms, last_ms);
@@ -36,7 +37,7 @@ pub(crate) async fn slower_everywhere<H: History>(
         return Ok(None);
     }
     let explained = taken_over + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
-    let loads = |scope: &HistoryScope| [old, new].map(|run| fleet.load(run, scope.from_ms, scope.until_ms));
+    let loads = |scope: &HistoryScope| [old, new].map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
     let change_in = |scope: &HistoryScope| {
         let [before, after] = loads(scope);
         after.per_instance() / before.per_instance() / (1.0 + explained) - 1.0
@@ -53,7 +54,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     if !holds || !change.is_finite() || before.instances() < 1.5 || before.per_instance() < MIN_TRAFFIC * even {
         return Ok(None);
     }
-    let sides = [old, new].map(|run| run.scope(from_ms, last_ms));
+    let sides = [old, new].map(|span| span.scope(from_ms, last_ms));
     let [olds, news] = reader.instances([&sides[0], &sides[1]], MAX_INSTANCES).await?;
     if olds.len() < 2 {
         return Ok(None);
@@ -65,22 +66,24 @@ pub(crate) async fn slower_everywhere<H: History>(
     let sampling = 1.0 / olds[0].samples;
     let variance = ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling;
     let error = (variance * (1.0 / before.instances() + 1.0 / news.len().max(1) as f64)).sqrt();
-    let [baseline, regressed] = sides;
-    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| Detected {
-        kind: DetectedKind::Deploy,
+    Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| Finding {
         function: ALL_FUNCTIONS.to_owned(),
         version: new.name(),
         previous_version: old.name(),
         since_ms: new.from_ms,
         ended_ms: Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms)),
-        before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
-        after: ShareEstimate { share: 1.0, error: 0.0 },
+        shares: Sides {
+            before: ShareEstimate { share: 1.0 / (1.0 + change), error: 1.96 * error },
+            after: ShareEstimate { share: 1.0, error: 0.0 },
+        },
         change,
         cost: before.per_instance() * change * after.instances(),
-        affected_instances: (after.instances().round() as u32).max(1),
-        instances: (before.instances() + after.instances()).round() as u32,
-        baseline,
-        regressed,
-        ..Detected::default()
+        instances: InstanceCount {
+            affected: (after.instances().round() as u32).max(1),
+            total: (before.instances() + after.instances()).round() as u32,
+        },
+        scopes: sides.into(),
+        evidence: Evidence::AllFunctions,
+        ..Finding::default()
     }))
 }

@@ -2,13 +2,13 @@
 
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
-use crate::cell::Key;
-use crate::contrast::Suspect;
 use crate::fleet::usual_length;
+use crate::function_shares::Key;
 use crate::grid::{Point, Trace, divide};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::median;
+use crate::suspect::Suspect;
 
 /// A rise that is over sooner is a spike or a job, unless a rollback ends it.
 pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;

@@ -4,15 +4,16 @@ use flamestore_compare::Sides;
 use flamestore_model::time::MINUTE_MS;
 
 use crate::canary::{self, slower_everywhere};
-use crate::cell::Key;
-use crate::contrast::{Contrast, LOWER_LOAD, Suspect};
+use crate::contrast::{Contrast, LOWER_LOAD};
 use crate::course::{MIN_DURATION_MS, locate, recovery};
-use crate::detection::{Detected, DetectedKind};
-use crate::fleet::{Fleet, Run};
+use crate::finding::Finding;
+use crate::fleet::{Fleet, VersionSpan};
+use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{LIKELY_SCORE, MAX_PART_OF_RISE, Share};
+use crate::suspect::Suspect;
 use crate::window::{SIDE_MS, Windows};
 
 /// Maximum number of deploys that are compared. The latest ones are.
@@ -25,7 +26,7 @@ const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;
 
-/// The contrast between two runs of a fleet.
+/// The contrast between two spans of a fleet.
 #[derive(Debug)]
 pub(crate) struct Deploy {
     old: usize,
@@ -41,16 +42,16 @@ impl Deploy {
     /// Returns whether the spread of the new version explains a rise of a key within a scope.
     pub(crate) fn explains(&self, fleet: &Fleet, key: Key, scope: &HistoryScope, rise: f64) -> bool {
         let part = |from_ms: i64| {
-            let profiled = |run: &Run| fleet.load(run, from_ms, from_ms + MIN_AGE_MS).profiled;
-            profiled(&fleet.runs[self.new]) / profiled(&fleet.whole).max(1.0)
+            let profiled = |span: &VersionSpan| fleet.load(span, from_ms, from_ms + MIN_AGE_MS).profiled;
+            profiled(&fleet.spans[self.new]) / profiled(&fleet.whole).max(1.0)
         };
         let spread = || part(scope.until_ms - MIN_AGE_MS) - part(scope.from_ms - MIN_AGE_MS);
         let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
         is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
     }
 
-    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Detected]) -> Option<LoadChange> {
-        let version = fleet.runs[self.new].name()?;
+    pub(crate) fn load_change(&self, fleet: &Fleet, found: &[Finding]) -> Option<LoadChange> {
+        let version = fleet.spans[self.new].name()?;
         let is_large = |ratio: &f64| ratio.is_finite() && !(LOWER_LOAD..=1.0 + canary::MIN_CHANGE).contains(ratio);
         // A slower function can make up for a lower load. At a very low one, the unchanged stacks are those of the background.
         let ratio = [self.contrast.cost_ratio(), self.contrast.load_ratio.min(1.0)].into_iter().find(is_large)?;
@@ -73,15 +74,15 @@ pub(crate) async fn compare<H: History>(
     windows: Windows<'_>,
     grid: &Grid,
 ) -> Result<Vec<Deploy>, H::Error> {
-    let (runs, mut deploys) = (&windows.fleet.runs, Vec::new());
-    for new in runs.len().saturating_sub(MAX_DEPLOYS)..runs.len() {
-        let Some(old) = windows.fleet.predecessor(&runs[new]) else { continue };
+    let (spans, mut deploys) = (&windows.fleet.spans, Vec::new());
+    for new in spans.len().saturating_sub(MAX_DEPLOYS)..spans.len() {
+        let Some(old) = windows.fleet.predecessor(&spans[new]) else { continue };
         // Of two versions that both run from the start of the data, none is known to be the newer one.
-        let is_early = runs[new].from_ms - windows.fleet.whole.from_ms <= MIN_AGE_MS;
-        if is_early && runs[old].until_ms.min(runs[new].until_ms) > runs[new].from_ms + 2 * WARM_AGE_MS {
+        let is_early = spans[new].from_ms - windows.fleet.whole.from_ms <= MIN_AGE_MS;
+        if is_early && spans[old].until_ms.min(spans[new].until_ms) > spans[new].from_ms + 2 * WARM_AGE_MS {
             continue;
         }
-        let Some(mut deploy) = compare_at(reader, windows, grid, [old, new], runs[new].from_ms).await? else {
+        let Some(mut deploy) = compare_at(reader, windows, grid, [old, new], spans[new].from_ms).await? else {
             continue;
         };
         if deploy.contrast.suspects.is_empty()
@@ -103,17 +104,17 @@ async fn compare_at<H: History>(
     [old, new]: [usize; 2],
     start_ms: i64,
 ) -> Result<Option<Deploy>, H::Error> {
-    let runs = &windows.fleet.runs;
-    let after = windows.at(&runs[new], start_ms, 1);
+    let spans = &windows.fleet.spans;
+    let after = windows.at(&spans[new], start_ms, 1);
     // The old version is read at the same time, as far as it still runs.
-    let until_ms = after.scope.until_ms.min(runs[old].until_ms);
-    let from_ms = windows.at(&runs[old], until_ms, -1).scope.from_ms.min(runs[new].from_ms);
-    let before = windows.of(&runs[old], from_ms, until_ms);
+    let until_ms = after.scope.until_ms.min(spans[old].until_ms);
+    let from_ms = windows.at(&spans[old], until_ms, -1).scope.from_ms.min(spans[new].from_ms);
+    let before = windows.of(&spans[old], from_ms, until_ms);
     if after.load.covered_ms < before.load.covered_ms.min(MIN_AGE_MS as f64) {
         return Ok(None);
     }
     let longest_ms = (after.scope.length() / 3).min(WARM_AGE_MS);
-    let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&runs[new], after.scope.from_ms + ms, 1));
+    let warmer = [longest_ms / 4, longest_ms].map(|ms| windows.at(&spans[new], after.scope.from_ms + ms, 1));
     let warmer = warmer.into_iter().filter(|window| window.load.covered_ms >= MIN_AGE_MS as f64).collect();
     let contrast = Contrast::read(reader, grid, Sides { before, after }, warmer).await?;
     let mut deploy = Deploy { old, new, contrast, has_other_change: false, taken_over: 0.0 };
@@ -132,7 +133,7 @@ async fn compare_at<H: History>(
 /// Returns the time at which the instances of a version got the usual load, if they began with less, as a small canary does.
 /// Until then, work in the background has a larger share, and that of a slower function can be as small as before.
 fn promotion(fleet: &Fleet, deploy: &Deploy) -> Option<i64> {
-    let new = &fleet.runs[deploy.new];
+    let new = &fleet.spans[deploy.new];
     let usual = deploy.contrast.windows.before.load.per_instance();
     let has_usual_load = |time_ms: &i64| {
         let first = fleet.load(new, *time_ms, time_ms + 1);
@@ -149,10 +150,10 @@ pub(crate) async fn regressions<H: History>(
     fleet: &Fleet,
     grid: &Grid,
     deploys: &[Deploy],
-) -> Result<Vec<Detected>, H::Error> {
-    let mut found: Vec<Detected> = Vec::new();
+) -> Result<Vec<Finding>, H::Error> {
+    let mut found: Vec<Finding> = Vec::new();
     for (index, deploy) in deploys.iter().enumerate() {
-        let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+        let (old, new) = (&fleet.spans[deploy.old], &fleet.spans[deploy.new]);
         found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast, deploy.taken_over).await?);
         for suspect in &deploy.contrast.suspects {
             let was_reported = found.iter().any(|earlier| earlier.function == *suspect.function);
@@ -172,18 +173,18 @@ async fn follow<H: History>(
     grid: &Grid,
     deploys: &[Deploy],
     suspect: &Suspect,
-) -> Result<Option<Detected>, H::Error> {
+) -> Result<Option<Finding>, H::Error> {
     let deploy = &deploys[0];
-    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+    let (old, new) = (&fleet.spans[deploy.old], &fleet.spans[deploy.new]);
     let (carriers, keys) = carriers(fleet, deploys, suspect);
-    let last_ms = carriers.iter().map(|run| run.until_ms).max().unwrap_or(new.until_ms);
+    let last_ms = carriers.iter().map(|span| span.until_ms).max().unwrap_or(new.until_ms);
     let mut ended_ms = Some(last_ms).filter(|last_ms| fleet.continues_after(*last_ms));
 
     // It can also end while its version runs. Cells show that if the version has nearly all instances.
-    let profiled = |run: &Run, from_ms, until_ms| fleet.load(run, from_ms, until_ms).profiled;
+    let profiled = |span: &VersionSpan, from_ms, until_ms| fleet.load(span, from_ms, until_ms).profiled;
     let mut points = keys.as_ref().map_or(Vec::new(), |keys| grid.trace(keys).points);
     points.retain(|p| {
-        let carried: f64 = carriers.iter().map(|run| profiled(run, p.from_ms, p.until_ms)).sum();
+        let carried: f64 = carriers.iter().map(|span| profiled(span, p.from_ms, p.until_ms)).sum();
         carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
     });
     if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
@@ -195,12 +196,11 @@ async fn follow<H: History>(
     }
     let (exposed, instances) = extent(fleet, &carriers, ended_ms.is_none());
     let version = new.name();
-    Ok(Some(Detected {
-        kind: if version.is_some() { DetectedKind::Deploy } else { DetectedKind::Step },
+    Ok(Some(Finding {
         previous_version: old.name().filter(|_| version.is_some()),
         version,
         ended_ms,
-        ..Detected::of(suspect, &deploy.contrast, start_of(reader, fleet, new).await?, exposed, instances)
+        ..deploy.contrast.finding(suspect, start_of(reader, fleet, new).await?, exposed, instances)
     }))
 }
 
@@ -211,12 +211,12 @@ async fn is_restored_by_rollback<H: History>(
     deploy: &Deploy,
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
-    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
-    let older = fleet.runs.iter().take_while(|run| run.version != old.version);
-    let Some(earlier) = older.filter(|run| run.version == new.version && run.from_ms < new.from_ms).last() else {
+    let (old, new) = (&fleet.spans[deploy.old], &fleet.spans[deploy.new]);
+    let older = fleet.spans.iter().take_while(|span| span.version != old.version);
+    let Some(earlier) = older.filter(|span| span.version == new.version && span.from_ms < new.from_ms).last() else {
         return Ok(false);
     };
-    let cell = reader.cell(&earlier.scope(earlier.until_ms - SIDE_MS, earlier.until_ms)).await?;
+    let cell = reader.shares(&earlier.scope(earlier.until_ms - SIDE_MS, earlier.until_ms)).await?;
     Ok(cell.total > 0.0 && suspect.has_risen(cell.share(&suspect.keys).value))
 }
 
@@ -227,7 +227,7 @@ async fn is_taken_over<H: History>(
     deploy: &Deploy,
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
-    let (old, start_ms) = (&fleet.runs[deploy.old], fleet.runs[deploy.new].from_ms);
+    let (old, start_ms) = (&fleet.spans[deploy.old], fleet.spans[deploy.new].from_ms);
     if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }
@@ -235,7 +235,7 @@ async fn is_taken_over<H: History>(
     let Sides { before, after } = &deploy.contrast.windows;
     let [former_rate, old_rate, new_rate] =
         [fleet.load(old, start_ms - SIDE_MS, start_ms), before.load, after.load].map(|load| load.mean());
-    let now = deploy.contrast.cells.before.share(&suspect.keys);
+    let now = deploy.contrast.shares.before.share(&suspect.keys);
     let had_it = |then: Share| {
         let is_given_up = now.value < then.value / 2.0 && now.score(then, 0.0) > LIKELY_SCORE;
         is_given_up && then.value * former_rate - now.value * old_rate >= 0.8 * suspect.rise() * new_rate
@@ -252,12 +252,12 @@ async fn belongs_to_version<H: History>(
     deploy: &Deploy,
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
-    let (old, new) = (&fleet.runs[deploy.old], &fleet.runs[deploy.new]);
+    let (old, new) = (&fleet.spans[deploy.old], &fleet.spans[deploy.new]);
     let Sides { before, after } = &deploy.contrast.windows;
     if after.load.covered_ms < WARM_AGE_MS as f64 && suspect.change < MIN_EARLY_CHANGE {
         return Ok(false);
     }
-    let Sides { before: low, after: high } = deploy.contrast.shares(&suspect.keys);
+    let Sides { before: low, after: high } = deploy.contrast.shares_of(&suspect.keys);
     let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -LIKELY_SCORE;
     let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > LIKELY_SCORE;
     let last_ms = before.scope.until_ms;
@@ -267,7 +267,7 @@ async fn belongs_to_version<H: History>(
         new.scope(after.scope.from_ms, after.scope.from_ms + (after.scope.length() / SLICES / 2).max(MIN_AGE_MS)),
     ];
     scopes.extend(after.scope.parts(SLICES));
-    let [last, later, slices @ ..] = &reader.all_cells(&scopes).await?[..] else { return Ok(false) };
+    let [last, later, slices @ ..] = &reader.all_shares(&scopes).await?[..] else { return Ok(false) };
     // A spike is only in some slices, and a step without a deploy is not in the first minutes.
     if slices.iter().any(|cell| cell.total > 0.0 && lacks(cell.share(&suspect.keys))) {
         return Ok(false);
@@ -285,12 +285,12 @@ async fn belongs_to_version<H: History>(
     Ok(!(is_young && grid.trace(&suspect.keys).rises_daily(new.from_ms, suspect.rise())))
 }
 
-/// Returns the runs that have a regression of the first deploy. Also returns its keys, unless its code moved.
-fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec<&'a Run>, Option<Vec<Key>>) {
-    let first = &fleet.runs[deploys[0].new];
+/// Returns the spans that have a regression of the first deploy. Also returns its keys, unless its code moved.
+fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec<&'a VersionSpan>, Option<Vec<Key>>) {
+    let first = &fleet.spans[deploys[0].new];
     let (mut carriers, mut keys) = (vec![deploys[0].new], Some(suspect.keys.clone()));
-    for (index, run) in fleet.runs.iter().enumerate().skip(deploys[0].new + 1) {
-        if fleet.is_rollback(run, first) || !fleet.predecessor(run).is_some_and(|old| carriers.contains(&old)) {
+    for (index, span) in fleet.spans.iter().enumerate().skip(deploys[0].new + 1) {
+        if fleet.is_rollback(span, first) || !fleet.predecessor(span).is_some_and(|old| carriers.contains(&old)) {
             continue;
         }
         // A version with too little data is assumed to have it.
@@ -307,14 +307,14 @@ fn carriers<'a>(fleet: &'a Fleet, deploys: &[Deploy], suspect: &Suspect) -> (Vec
         }
         carriers.push(index);
     }
-    (carriers.into_iter().map(|index| &fleet.runs[index]).collect(), keys)
+    (carriers.into_iter().map(|index| &fleet.spans[index]).collect(), keys)
 }
 
-/// Returns the numbers of the instances of some runs and of all instances: the latest ones, or those at the widest extent.
-fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
+/// Returns the numbers of the instances of some spans and of all instances: the latest ones, or those at the widest extent.
+fn extent(fleet: &Fleet, carriers: &[&VersionSpan], is_open: bool) -> (f64, f64) {
     let at = |time_ms: i64| {
-        let instances = |run: &Run| fleet.load(run, time_ms, time_ms + 1).instances();
-        (carriers.iter().map(|run| instances(run)).sum::<f64>(), instances(&fleet.whole))
+        let instances = |span: &VersionSpan| fleet.load(span, time_ms, time_ms + 1).instances();
+        (carriers.iter().map(|span| instances(span)).sum::<f64>(), instances(&fleet.whole))
     };
     let all = fleet.whole.points.iter().map(|point| at(point.time_ms)).filter(|(affected, _)| *affected > 0.0);
     let mut steps: Vec<(f64, f64)> = all.rev().take(if is_open { 3 } else { usize::MAX }).collect();
@@ -327,13 +327,17 @@ fn extent(fleet: &Fleet, carriers: &[&Run], is_open: bool) -> (f64, f64) {
     steps.into_iter().max_by(|a, b| width(a).total_cmp(&width(b))).unwrap_or((1.0, 1.0))
 }
 
-/// Returns the start of a run to the minute.
-pub(crate) async fn start_of<H: History>(reader: &Reader<'_, H>, fleet: &Fleet, run: &Run) -> Result<i64, H::Error> {
+/// Returns the start of a span to the minute.
+pub(crate) async fn start_of<H: History>(
+    reader: &Reader<'_, H>,
+    fleet: &Fleet,
+    span: &VersionSpan,
+) -> Result<i64, H::Error> {
     if fleet.step_ms <= 2 * MINUTE_MS {
-        return Ok(run.from_ms);
+        return Ok(span.from_ms);
     }
-    let scope = HistoryScope::of_version(&run.version, run.from_ms, run.from_ms + fleet.step_ms);
-    Ok(Fleet::read(reader.history, &scope).await?.map_or(run.from_ms, |first| first.whole.from_ms))
+    let scope = HistoryScope::of_version(&span.version, span.from_ms, span.from_ms + fleet.step_ms);
+    Ok(Fleet::read(reader.history, &scope).await?.map_or(span.from_ms, |first| first.whole.from_ms))
 }
 
 #[cfg(test)]
@@ -357,6 +361,6 @@ mod tests {
         };
         let versions = vec![series("1", &[3.0, 3.0]), series("2", &[4.0, 4.0, 3.0])];
         let fleet = Fleet::of(versions, MINUTE_MS, 3 * MINUTE_MS).unwrap();
-        assert_eq!(extent(&fleet, &[&fleet.runs[1]], true), (4.0, 7.0));
+        assert_eq!(extent(&fleet, &[&fleet.spans[1]], true), (4.0, 7.0));
     }
 }

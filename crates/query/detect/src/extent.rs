@@ -14,7 +14,7 @@ const MIN_AFFECTED: f64 = 0.1;
 const DOMINANT_SHARE: f64 = 0.5;
 
 pub(crate) struct AffectedInstances {
-    /// The part of the instances of the same run.
+    /// The part of the instances of the same span.
     pub(crate) part: f64,
     /// Empty unless the leak is confined to a few of them.
     pub(crate) names: Vec<String>,
@@ -57,7 +57,7 @@ fn peers(ranked: &[Instance], process: &Process, leak: &Leak) -> Vec<HistoryScop
     let life = &process.life;
     ranked
         .iter()
-        .filter(|other| other.run == life.run && other.scope.instance != life.scope.instance)
+        .filter(|other| other.span == life.span && other.scope.instance != life.scope.instance)
         .map(|other| other.scope.during(other.scope.from_ms.max(from_ms), other.scope.until_ms.min(until_ms)))
         .filter(|scope| 2 * scope.length() >= until_ms - from_ms)
         .collect()

@@ -26,14 +26,14 @@ pub(crate) fn floor_to(time_ms: i64, step_ms: i64) -> i64 {
 
 /// A time in which a version ran without a break, except for gaps of the whole service.
 #[derive(Debug, Clone)]
-pub(crate) struct Run {
+pub(crate) struct VersionSpan {
     pub(crate) version: String,
     pub(crate) from_ms: i64,
     pub(crate) until_ms: i64,
     pub(crate) points: Vec<LoadPoint>,
 }
 
-impl Run {
+impl VersionSpan {
     pub(crate) fn scope(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
         let from_ms = from_ms.clamp(self.from_ms, self.until_ms);
         HistoryScope::of_version(&self.version, from_ms, until_ms.clamp(from_ms, self.until_ms))
@@ -76,9 +76,9 @@ impl Load {
 pub(crate) struct Fleet {
     pub(crate) step_ms: i64,
     /// By their start.
-    pub(crate) runs: Vec<Run>,
+    pub(crate) spans: Vec<VersionSpan>,
     /// All versions together.
-    pub(crate) whole: Run,
+    pub(crate) whole: VersionSpan,
     /// The longest time that the profiles of a version stand for.
     pub(crate) profile_ms: i64,
 }
@@ -102,23 +102,23 @@ impl Fleet {
                 sum.instances += point.instances;
             }
         }
-        let run = |version: &str, points: &[LoadPoint]| {
+        let span = |version: &str, points: &[LoadPoint]| {
             let (from_ms, until_ms) = (points.first()?.time_ms, until_ms.min(points.last()?.time_ms + step_ms));
-            Some(Run { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
+            Some(VersionSpan { version: version.to_owned(), from_ms, until_ms, points: points.to_vec() })
         };
-        let whole = run("", &sums.into_values().collect::<Vec<_>>())?;
+        let whole = span("", &sums.into_values().collect::<Vec<_>>())?;
         let position = |point: &LoadPoint| whole.points.partition_point(|other| other.time_ms < point.time_ms) as i64;
         let continues = |a: &LoadPoint, b: &LoadPoint| (position(b) - position(a) - 1) * step_ms < MIN_ABSENCE_MS;
         let parts = series.iter().flat_map(|s| s.points.chunk_by(continues).map(move |points| (&s.version, points)));
-        let mut runs: Vec<Run> = parts.filter_map(|(version, points)| run(version, points)).collect();
-        runs.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
-        Some(Fleet { step_ms, runs, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
+        let mut spans: Vec<VersionSpan> = parts.filter_map(|(version, points)| span(version, points)).collect();
+        spans.sort_by(|a, b| (a.from_ms, &a.version).cmp(&(b.from_ms, &b.version)));
+        Some(Fleet { step_ms, spans, whole, profile_ms: series.iter().map(|series| series.profile_ms).max()? })
     }
 
-    pub(crate) fn load(&self, run: &Run, from_ms: i64, until_ms: i64) -> Load {
-        let first = run.points.partition_point(|point| point.time_ms + self.step_ms <= from_ms);
+    pub(crate) fn load(&self, span: &VersionSpan, from_ms: i64, until_ms: i64) -> Load {
+        let first = span.points.partition_point(|point| point.time_ms + self.step_ms <= from_ms);
         let mut load = Load::default();
-        for point in run.points[first..].iter().take_while(|point| point.time_ms < until_ms) {
+        for point in span.points[first..].iter().take_while(|point| point.time_ms < until_ms) {
             let (start, end) = (point.time_ms.max(from_ms), (point.time_ms + self.step_ms).min(until_ms));
             let length = (end - start) as f64;
             load.covered_ms += length;
@@ -135,20 +135,20 @@ impl Fleet {
         Some(time_ms.min(self.whole.points[..before].last()?.time_ms + self.step_ms))
     }
 
-    /// Returns the index of the run that a new one replaces: the largest just before it.
-    pub(crate) fn predecessor(&self, new: &Run) -> Option<usize> {
+    /// Returns the index of the span that a new one replaces: the largest just before it.
+    pub(crate) fn predecessor(&self, new: &VersionSpan) -> Option<usize> {
         self.largest_before(&new.version, new.from_ms)
     }
 
-    /// Returns whether a run has a version that first ran before another run.
-    pub(crate) fn is_rollback(&self, run: &Run, other: &Run) -> bool {
-        self.runs.iter().any(|old| old.version == run.version && old.from_ms < other.from_ms)
+    /// Returns whether a span has a version that first ran before another span.
+    pub(crate) fn is_rollback(&self, span: &VersionSpan, other: &VersionSpan) -> bool {
+        self.spans.iter().any(|old| old.version == span.version && old.from_ms < other.from_ms)
     }
 
     fn largest_before(&self, version: &str, from_ms: i64) -> Option<usize> {
         let last_ms = self.last_before(from_ms)?;
-        let size = |index: &usize| self.load(&self.runs[*index], last_ms - HOUR_MS / 6, last_ms).profiled;
-        let others = (0..self.runs.len()).filter(|index| self.runs[*index].version != version && size(index) > 0.0);
+        let size = |index: &usize| self.load(&self.spans[*index], last_ms - HOUR_MS / 6, last_ms).profiled;
+        let others = (0..self.spans.len()).filter(|index| self.spans[*index].version != version && size(index) > 0.0);
         others.max_by(|a, b| size(a).total_cmp(&size(b)))
     }
 
@@ -174,10 +174,10 @@ pub struct Rollout {
 pub fn rollouts(series: Vec<VersionSeries>, step_ms: i64, until_ms: i64, limit: usize) -> Vec<Rollout> {
     let Some(fleet) = Fleet::of(series, step_ms, until_ms) else { return Vec::new() };
     let mut found = Vec::new();
-    for run in &fleet.runs {
-        for points in run.points.chunk_by(|a, b| fleet.last_before(b.time_ms) <= Some(a.time_ms + step_ms)) {
+    for span in &fleet.spans {
+        for points in span.points.chunk_by(|a, b| fleet.last_before(b.time_ms) <= Some(a.time_ms + step_ms)) {
             found.push(Rollout {
-                version: run.version.clone(),
+                version: span.version.clone(),
                 previous: None,
                 from_ms: points[0].time_ms,
                 until_ms: points[points.len() - 1].time_ms + step_ms,
@@ -188,7 +188,7 @@ pub fn rollouts(series: Vec<VersionSeries>, step_ms: i64, until_ms: i64, limit: 
     found.truncate(limit);
     for rollout in &mut found {
         let previous = fleet.largest_before(&rollout.version, rollout.from_ms);
-        rollout.previous = previous.map(|index| fleet.runs[index].version.clone());
+        rollout.previous = previous.map(|index| fleet.spans[index].version.clone());
     }
     found
 }
@@ -218,15 +218,15 @@ mod tests {
     }
 
     #[test]
-    fn a_rollback_starts_a_run_and_a_gap_does_not() {
+    fn a_rollback_starts_a_span_and_a_gap_does_not() {
         let all = vec![series("1", (0..30).chain(90..120).chain(150..160)), series("2", 118..152)];
         let fleet = Fleet::of(all, MINUTE_MS, DAY_MS).unwrap();
-        let runs: Vec<_> = fleet
-            .runs
+        let spans: Vec<_> = fleet
+            .spans
             .iter()
-            .map(|run| (run.from_ms / MINUTE_MS, run.until_ms / MINUTE_MS, fleet.predecessor(run)))
+            .map(|span| (span.from_ms / MINUTE_MS, span.until_ms / MINUTE_MS, fleet.predecessor(span)))
             .collect();
-        assert_eq!(runs, [(0, 120, None), (118, 152, Some(0)), (150, 160, Some(1))]);
+        assert_eq!(spans, [(0, 120, None), (118, 152, Some(0)), (150, 160, Some(1))]);
         let load = fleet.load(&fleet.whole, 116 * MINUTE_MS, 120 * MINUTE_MS);
         assert_eq!((load.instances(), load.per_instance()), (3.0, 3.0));
     }

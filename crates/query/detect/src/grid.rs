@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use flamestore_model::time::{DAY_MS, HOUR_MS};
 
-use crate::cell::{Cell, Key};
-use crate::fleet::{Fleet, Run, floor_to, usual_length};
+use crate::fleet::{Fleet, VersionSpan, floor_to, usual_length};
+use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{Share, excess_variance, median};
@@ -20,8 +20,8 @@ pub(crate) struct Grid {
     /// The length of a cell. The first and the last one can be shorter.
     pub(crate) step_ms: i64,
     /// The cells that have data.
-    pub(crate) cells: Vec<(HistoryScope, Arc<Cell>)>,
-    /// The largest run in each cell, with its part of the instances.
+    pub(crate) cells: Vec<(HistoryScope, Arc<FunctionShares>)>,
+    /// The largest span in each cell, with its part of the instances.
     mixes: Vec<(usize, f64)>,
     /// The cost of an instance in each cell.
     costs: Vec<f64>,
@@ -62,10 +62,10 @@ impl Grid {
         let mut scopes = divide(&whole, step_ms);
         scopes.retain(|scope| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms).covered_ms > 0.0);
         let cells = reader.cells(scopes).await?;
-        let mix = |(scope, _): &(HistoryScope, Arc<Cell>)| {
-            let profiled = |run: &Run| fleet.load(run, scope.from_ms, scope.until_ms).profiled;
+        let mix = |(scope, _): &(HistoryScope, Arc<FunctionShares>)| {
+            let profiled = |span: &VersionSpan| fleet.load(span, scope.from_ms, scope.until_ms).profiled;
             let all = profiled(&fleet.whole);
-            let parts = fleet.runs.iter().map(|run| profiled(run) / all).enumerate();
+            let parts = fleet.spans.iter().map(|span| profiled(span) / all).enumerate();
             parts.max_by(|a, b| a.1.total_cmp(&b.1)).unwrap_or_default()
         };
         let loads = cells.iter().map(|(scope, _)| fleet.load(&fleet.whole, scope.from_ms, scope.until_ms));
@@ -108,7 +108,7 @@ impl Grid {
     }
 
     pub(crate) fn trace(&self, keys: &[Key]) -> Trace {
-        let point = |((scope, cell), mix): (&(HistoryScope, Arc<Cell>), &(usize, f64))| Point {
+        let point = |((scope, cell), mix): (&(HistoryScope, Arc<FunctionShares>), &(usize, f64))| Point {
             mix: *mix,
             from_ms: scope.from_ms,
             until_ms: scope.until_ms,

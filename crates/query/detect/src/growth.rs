@@ -2,14 +2,17 @@
 
 use std::collections::BTreeSet;
 
+use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
+use flamestore_report::regressions::InstanceCount;
 
 use crate::ShareEstimate;
-use crate::cell::Key;
 use crate::deploys::start_of;
-use crate::detection::{Detected, DetectedKind, Detection, Sufficiency};
+use crate::detection::{Detection, Sufficiency};
 use crate::extent::{AffectedInstances, extent};
-use crate::fleet::{Fleet, Run};
+use crate::finding::{Evidence, Finding, LeakEvidence};
+use crate::fleet::{Fleet, VersionSpan};
+use crate::function_shares::Key;
 use crate::history::{History, HistoryScope};
 use crate::leaks::{Leak, LeakReading, Process, leaking};
 use crate::levels::GaugeReadings;
@@ -34,7 +37,7 @@ pub(crate) async fn regressions<H: History>(reader: &mut Reader<'_, H>, fleet: &
     }
     let is_caller = |function: &String| processes.iter().any(|it| it.common_caller.as_ref() == Some(function));
     let (callers, others): (Vec<String>, Vec<String>) = functions.into_iter().partition(is_caller);
-    let mut found: Vec<Detected> = Vec::new();
+    let mut found: Vec<Finding> = Vec::new();
     for function in callers.iter().chain(&others) {
         let mut leaks = leaking(&processes, function);
         if !is_caller(function) {
@@ -44,24 +47,23 @@ pub(crate) async fn regressions<H: History>(reader: &mut Reader<'_, H>, fleet: &
         let Some(&(first, earliest)) = leaks.first() else { continue };
         leaks.sort_by_key(|(process, leak)| (process.life.scope.until_ms, leak.ramp.growth() as i64));
         let (last, latest) = leaks[leaks.len() - 1];
-        let last_run = &fleet.runs[last.life.run];
+        let last_span = &fleet.spans[last.life.span];
         let affected = extent(history, &ranked, last, latest).await?;
-        let mut detected = describe(reader, fleet, last_run, latest, affected).await?;
-        detected.assumes_restart = last.life.follows_fall || last.life.ends_with_fall;
-        trace_back(reader, &ranker, first, earliest, &mut detected).await?;
-        if detected.version.is_some() && is_rolled_back(fleet, &fleet.runs[first.life.run], last_run) {
-            detected.ended_ms = Some(last_run.until_ms);
+        let mut finding = describe(reader, fleet, last, latest, affected).await?;
+        trace_back(reader, &ranker, first, earliest, &mut finding).await?;
+        if finding.version.is_some() && is_rolled_back(fleet, &fleet.spans[first.life.span], last_span) {
+            finding.ended_ms = Some(last_span.until_ms);
         } else if fleet.continues_after(last.life.scope.until_ms) {
-            detected.ended_ms = time_of_fix(history, &processes, last, latest).await?;
+            finding.ended_ms = time_of_fix(history, &processes, last, latest).await?;
         }
-        found.push(detected);
+        found.push(finding);
     }
     let sufficiency = if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough };
     Ok(Detection { regressions: found, sufficiency, ..Detection::default() })
 }
 
 /// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.
-fn is_part_of(leak: &Leak, caller: &Detected, processes: &[Process]) -> bool {
+fn is_part_of(leak: &Leak, caller: &Finding, processes: &[Process]) -> bool {
     let mut with_caller = processes.iter().filter(|it| it.common_caller.as_ref() == Some(&caller.function));
     leak.ramp.growth() <= 2.0 * caller.cost && with_caller.any(|process| process.parts.contains(&leak.function))
 }
@@ -81,10 +83,10 @@ async fn drop_those_of_load<H: History>(
     Ok(())
 }
 
-/// Returns whether only versions from before the first run with a leak follow the last one.
-fn is_rolled_back(fleet: &Fleet, first: &Run, last: &Run) -> bool {
-    let mut later = fleet.runs.iter().filter(|run| run.until_ms > last.until_ms);
-    fleet.continues_after(last.until_ms) && later.all(|run| fleet.is_rollback(run, first))
+/// Returns whether only versions from before the first span with a leak follow the last one.
+fn is_rolled_back(fleet: &Fleet, first: &VersionSpan, last: &VersionSpan) -> bool {
+    let mut later = fleet.spans.iter().filter(|span| span.until_ms > last.until_ms);
+    fleet.continues_after(last.until_ms) && later.all(|span| fleet.is_rollback(span, first))
 }
 
 /// Returns the end of the last process with a leak, if a later one lacks it. A young process can have a leak that is
@@ -114,32 +116,34 @@ async fn trace_back<H: History>(
     ranker: &Ranker<'_, H>,
     Process { life, common_caller, .. }: &Process,
     leak: &Leak,
-    detected: &mut Detected,
+    finding: &mut Finding,
 ) -> Result<(), H::Error> {
     let fleet = ranker.fleet;
     let ramp = leak.ramp;
-    detected.since_ms = ramp.start_ms as i64;
-    match onset(ranker.history, common_caller.as_deref(), life, leak, detected.since_ms).await? {
+    finding.since_ms = ramp.start_ms as i64;
+    match onset(ranker.history, common_caller.as_deref(), life, leak, finding.since_ms).await? {
         Some(Onset::At(time_ms)) => {
-            detected.since_ms = time_ms;
+            finding.since_ms = time_ms;
             return Ok(());
         }
         Some(Onset::Absent) | None if ramp.first_cell > 1 => return Ok(()),
-        _ => detected.since_ms = life.scope.from_ms,
+        _ => finding.since_ms = life.scope.from_ms,
     }
-    // The earliest run that has it, and the process whose predecessor is read next.
-    let (mut run, mut later) = (life.run, life.clone());
+    // The earliest span that has it, and the process whose predecessor is read next.
+    let (mut span, mut later) = (life.span, life.clone());
     for _ in 0..MAX_TRACED {
         let Some(earlier) = ranker.previous(&later).await? else {
-            return blame(reader, fleet, &fleet.runs[run], detected).await;
+            return blame(reader, fleet, &fleet.spans[span], finding).await;
         };
         match onset(ranker.history, common_caller.as_deref(), &earlier, leak, earlier.scope.until_ms).await? {
-            Some(Onset::Earlier) => (run, detected.since_ms) = (earlier.run, earlier.scope.from_ms),
+            Some(Onset::Earlier) => (span, finding.since_ms) = (earlier.span, earlier.scope.from_ms),
             Some(Onset::At(time_ms)) => {
-                detected.since_ms = time_ms;
+                finding.since_ms = time_ms;
                 break;
             }
-            Some(Onset::Absent) if earlier.run != run => return blame(reader, fleet, &fleet.runs[run], detected).await,
+            Some(Onset::Absent) if earlier.span != span => {
+                return blame(reader, fleet, &fleet.spans[span], finding).await;
+            }
             // The version ran without it.
             Some(Onset::Absent) if earlier.scope.length() >= MIN_LIFE_MS => break,
             Some(Onset::Absent) | None => {}
@@ -149,16 +153,16 @@ async fn trace_back<H: History>(
     Ok(())
 }
 
-/// Records that a leak began with a run. Its version is the cause, unless the data begins with it.
+/// Records that a leak began with a span. Its version is the cause, unless the data begins with it.
 async fn blame<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    run: &Run,
-    detected: &mut Detected,
+    span: &VersionSpan,
+    finding: &mut Finding,
 ) -> Result<(), H::Error> {
-    detected.since_ms = start_of(reader, fleet, run).await?;
-    if let Some(old) = fleet.predecessor(run) {
-        (detected.version, detected.previous_version) = (run.name(), run.name().and(fleet.runs[old].name()));
+    finding.since_ms = start_of(reader, fleet, span).await?;
+    if let Some(old) = fleet.predecessor(span) {
+        (finding.version, finding.previous_version) = (span.name(), span.name().and(fleet.spans[old].name()));
     }
     Ok(())
 }
@@ -166,35 +170,37 @@ async fn blame<H: History>(
 async fn describe<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
-    run: &Run,
+    Process { life, .. }: &Process,
     leak: &Leak,
     extent: AffectedInstances,
-) -> Result<Detected, H::Error> {
+) -> Result<Finding, H::Error> {
     let before = share_of(reader, leak, &leak.before).await?;
     let after = share_of(reader, leak, &leak.after).await?;
     let end = &leak.after.scope;
-    let instances = |run: &Run| fleet.load(run, end.from_ms, end.until_ms).instances().max(1.0);
+    let instances = |span: &VersionSpan| fleet.load(span, end.from_ms, end.until_ms).instances().max(1.0);
     let affected = match extent.names.len() {
-        0 => (extent.part * instances(run)).max(1.0),
+        0 => (extent.part * instances(&fleet.spans[life.span])).max(1.0),
         named => named as f64,
     };
-    Ok(Detected {
-        kind: DetectedKind::Growth,
+    Ok(Finding {
         function: leak.function.clone(),
         caller: leak.neighbour.caller.clone(),
         call: leak.neighbour.call.clone(),
         since_ms: leak.ramp.start_ms as i64,
-        before,
-        after,
+        shares: Sides { before, after },
         change: leak.ramp.growth() / leak.before.total,
         cost: leak.ramp.growth() * affected,
-        growth_per_hour: Some(leak.ramp.slope * HOUR_MS as f64),
-        affected_instances: affected.round() as u32,
-        instances: instances(&fleet.whole).max(affected).round() as u32,
-        instance_names: extent.names,
-        baseline: leak.before.scope.clone(),
-        regressed: end.clone(),
-        ..Detected::default()
+        instances: InstanceCount {
+            affected: affected.round() as u32,
+            total: instances(&fleet.whole).max(affected).round() as u32,
+        },
+        scopes: Sides { before: leak.before.scope.clone(), after: end.clone() },
+        evidence: Evidence::Leak(LeakEvidence {
+            growth_per_hour: leak.ramp.slope * HOUR_MS as f64,
+            assumes_restart: life.follows_fall || life.ends_with_fall,
+            instance_names: extent.names,
+        }),
+        ..Finding::default()
     })
 }
 
@@ -204,7 +210,7 @@ async fn share_of<H: History>(
     leak: &Leak,
     side: &LeakReading,
 ) -> Result<ShareEstimate, H::Error> {
-    let estimate = reader.cell(&side.scope).await?.share(&[Key::total(&leak.function)]).estimate(0.0);
+    let estimate = reader.shares(&side.scope).await?.share(&[Key::total(&leak.function)]).estimate(0.0);
     let largest_error = estimate.share.max(1.0 - estimate.share);
     Ok(ShareEstimate { error: estimate.error.max(1.96 * leak.ramp.noise / side.total).min(largest_error), ..estimate })
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::Tree;
-use flamestore_model::QuantityKind;
 use flamestore_model::frame::OwnCode;
 use serde::{Deserialize, Serialize};
 
@@ -145,25 +144,25 @@ pub struct InstanceSpan {
 /// The meaning of the values of a profile type.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub struct ValueMeaning {
-    /// Rates are searched for steps, and levels for growth.
-    pub quantity: QuantityKind,
+    pub method: Method,
     /// The length of the unit in seconds, if the values are times.
     pub unit_seconds: Option<f64>,
     /// The size of the unit, if the values are bytes.
     pub unit_bytes: Option<f64>,
-    pub method: RateMethod,
-    /// A share counts only if it adds this part to the cost of an instance.
-    pub min_change: f64,
 }
 
-/// The quantity that the search in a rate compares.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum RateMethod {
-    /// The shares of functions, which do not depend on the load.
-    #[default]
-    Shares,
-    /// The amounts of places, at the times at which the total rises.
+/// The search that suits a profile type.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub enum Method {
+    /// Compares the shares of functions, which do not depend on the load.
+    Shares {
+        /// A share counts only if it adds this part to the cost of an instance.
+        min_change: f64,
+    },
+    /// Compares the amounts of places, at the times at which the total rises.
     Locks,
-    /// The amounts of places at all times, because idle threads can have most of the total.
-    Waits,
+    /// Compares the amounts of places at all times, because idle threads can have most of the total.
+    Waiting,
+    /// Follows a level within single processes.
+    Growth,
 }

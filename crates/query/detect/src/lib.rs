@@ -3,6 +3,7 @@
 //! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/regressions.md`
 //! has the accuracy and the limits of the method. Its parts are:
 //!
+//! - [`detect`] runs the search that the [`Method`] of a profile type names. Each search returns [`Finding`]s.
 //! - `fleet` knows which versions ran when, and `grid` has the shares of all functions over time.
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
@@ -11,20 +12,22 @@
 //! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
 //!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
 //! - `amounts` finds places that wait much longer, short episodes and a slow creep. `places` divides its amounts and those of leaks.
-//! - [`Screen`] and [`recheck`] are the cheap checks of continuous evaluation.
+//! - [`PreCheck`] and [`recheck`] are the cheap checks of continuous evaluation.
 
-mod affected;
 mod allocations;
 mod amounts;
 mod canary;
 mod cause_site;
-mod cell;
 mod contrast;
 mod course;
 mod deploys;
 mod detection;
+mod effects;
+mod explain;
 mod extent;
+mod finding;
 mod fleet;
+mod function_shares;
 mod grid;
 mod growth;
 mod growth_report;
@@ -34,25 +37,27 @@ mod levels;
 mod lives;
 mod onset;
 mod places;
+mod pre_check;
 mod ramp;
 mod reader;
 mod recheck;
 mod restarts;
-mod screen;
 mod spread;
 mod statistics;
 mod steps;
+mod suspect;
 mod window;
 
 pub use allocations::{Allocator, allocator};
 pub use deploys::{LoadChange, MAX_DEPLOYS};
-pub use detection::{BASELINE_MS, Detected, DetectedKind, Detection, MAX_WARM_UP_MS, Sufficiency, detect};
-pub use flamestore_model::QuantityKind;
+pub use detection::{BASELINE_MS, Detection, Sufficiency, detect};
+pub use effects::MAX_WARM_UP_MS;
+pub use finding::{Evidence, Finding, LeakEvidence};
 pub use flamestore_report::regressions::ShareEstimate;
 pub use fleet::{Rollout, rollouts};
 pub use growth_report::{Growth, LeakSides, growth_report};
 pub use history::{
-    History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, RateMethod, ValueMeaning, VersionSeries,
+    History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method, ValueMeaning, VersionSeries,
 };
+pub use pre_check::PreCheck;
 pub use recheck::{Recheck, recheck};
-pub use screen::Screen;

@@ -17,7 +17,7 @@ pub(crate) const MIN_LIFE_MS: i64 = 2 * HOUR_MS;
 pub(crate) const MIN_FAST_LIFE_MS: i64 = 25 * MINUTE_MS;
 const MIN_FAST_GROWTH: f64 = 0.4;
 const MIN_FAST_SAMPLES: f64 = 128.0;
-/// Maximum number of runs in which the previous life is searched.
+/// Maximum number of spans in which the previous life is searched.
 const MAX_SEARCHED_RUNS: usize = 4;
 /// Maximum number of lives that cover the time, the latest first, and that of the steepest instances beside them.
 const MAX_LIVES: usize = 10;
@@ -47,25 +47,25 @@ impl Demands {
     /// A short life can show a leak that is known from another one.
     const TRACE: Demands = Demands { min_life: HOUR_MS / 2, ..Demands::FINDING };
 
-    fn admits(self, scope: &HistoryScope, rise: Rise) -> bool {
-        scope.length() >= self.min_life || (rise.is_fast && scope.length() >= MIN_FAST_LIFE_MS)
+    fn admits(self, scope: &HistoryScope, steepness: Steepness) -> bool {
+        scope.length() >= self.min_life || (steepness.is_fast && scope.length() >= MIN_FAST_LIFE_MS)
     }
 }
 
-/// An instance within one run. Without a label for instances, it stands for all of them.
+/// An instance within one span. Without a label for instances, it stands for all of them.
 #[derive(Debug)]
 pub(crate) struct Instance {
-    /// The index of its run in the fleet.
-    pub(crate) run: usize,
+    /// The index of its span in the fleet.
+    pub(crate) span: usize,
     pub(crate) scope: HistoryScope,
     pub(crate) trend: Trend,
-    rise: Rise,
+    steepness: Steepness,
 }
 
 /// The time of an instance between two restarts.
 #[derive(Debug, Clone)]
 pub(crate) struct ProcessLifetime {
-    pub(crate) run: usize,
+    pub(crate) span: usize,
     pub(crate) scope: HistoryScope,
     pub(crate) timeline: Arc<Fleet>,
     /// Its total may have a fast leak.
@@ -77,24 +77,24 @@ pub(crate) struct ProcessLifetime {
 
 /// The lasting growth of a total.
 #[derive(Debug, Clone, Copy, Default)]
-struct Rise {
+struct Steepness {
     is_fast: bool,
     amount: f64,
 }
 
-impl Rise {
+impl Steepness {
     /// Each end of a life adds the smaller gain between its thirds, so a step or a warm-up adds nothing.
-    fn of(timeline: &Fleet, life: &HistoryScope, measure: ValueMeaning) -> Rise {
-        let mut rise = Rise::default();
+    fn of(timeline: &Fleet, life: &HistoryScope, measure: ValueMeaning) -> Steepness {
+        let mut steepness = Steepness::default();
         for end in ends(life, true) {
             let level =
                 |part: &HistoryScope| timeline.load(&timeline.whole, part.from_ms, part.until_ms).per_instance();
             let levels: Vec<f64> = end.parts(3).iter().map(level).filter(|level| *level > 0.0).collect();
             let [early, middle, late] = levels[..] else { continue };
-            rise.amount += (middle - early).min(late - middle);
-            rise.is_fast |= end.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0;
+            steepness.amount += (middle - early).min(late - middle);
+            steepness.is_fast |= end.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0;
         }
-        rise
+        steepness
     }
 }
 
@@ -128,22 +128,22 @@ pub(crate) struct Ranker<'a, H> {
 }
 
 impl<H: History> Ranker<'_, H> {
-    /// Returns the instances of the latest runs, the steepest first.
+    /// Returns the instances of the latest spans, the steepest first.
     pub(crate) async fn rank(&self) -> Result<Vec<Instance>, H::Error> {
         let mut instances = Vec::new();
-        for run in self.latest_runs() {
-            instances.extend(self.rank_run(run, self.fleet.whole.until_ms).await?);
+        for span in self.latest_runs() {
+            instances.extend(self.rank_run(span, self.fleet.whole.until_ms).await?);
         }
         sort(&mut instances);
         Ok(instances)
     }
 
-    /// Returns the lives of the steepest instance at each time of each run, and of a few more, by their start.
+    /// Returns the lives of the steepest instance at each time of each span, and of a few more, by their start.
     pub(crate) async fn choose(&self, ranked: &[Instance]) -> Result<Vec<ProcessLifetime>, H::Error> {
         let mut lives: Vec<ProcessLifetime> = Vec::new();
         let mut further = self.admitted(ranked);
-        for run in self.latest_runs() {
-            for instance in self.cover(ranked, run) {
+        for span in self.latest_runs() {
+            for instance in self.cover(ranked, span) {
                 if lives.len() < MAX_LIVES {
                     lives.extend(self.lives_of(instance).await?);
                     further.retain(|other| other.scope != instance.scope);
@@ -164,19 +164,19 @@ impl<H: History> Ranker<'_, H> {
     pub(crate) async fn previous(&self, life: &ProcessLifetime) -> Result<Option<ProcessLifetime>, H::Error> {
         let tracer =
             Ranker { history: self.history, measure: self.measure, fleet: self.fleet, demands: Demands::TRACE };
-        let mut run = life.run;
+        let mut span = life.span;
         for _ in 0..MAX_SEARCHED_RUNS {
-            if life.scope.from_ms - self.fleet.runs[run].from_ms >= tracer.demands.min_life {
-                let ranked = tracer.rank_run(run, life.scope.from_ms).await?;
-                for instance in tracer.cover(&ranked, run) {
+            if life.scope.from_ms - self.fleet.spans[span].from_ms >= tracer.demands.min_life {
+                let ranked = tracer.rank_run(span, life.scope.from_ms).await?;
+                for instance in tracer.cover(&ranked, span) {
                     let lives = tracer.lives_of(instance).await?;
                     if !lives.is_empty() {
                         return Ok(lives.into_iter().next());
                     }
                 }
             }
-            let Some(older) = self.fleet.predecessor(&self.fleet.runs[run]) else { break };
-            run = older;
+            let Some(older) = self.fleet.predecessor(&self.fleet.spans[span]) else { break };
+            span = older;
         }
         Ok(None)
     }
@@ -186,55 +186,55 @@ impl<H: History> Ranker<'_, H> {
     }
 
     fn latest_runs(&self) -> Vec<usize> {
-        let all = &self.fleet.runs;
-        let mut runs: Vec<usize> = (0..all.len()).collect();
-        runs.retain(|run| all[*run].until_ms - all[*run].from_ms >= self.shortest_life());
-        runs.sort_by_key(|run| -all[*run].until_ms);
-        runs.truncate(MAX_LIVES);
-        runs
+        let all = &self.fleet.spans;
+        let mut spans: Vec<usize> = (0..all.len()).collect();
+        spans.retain(|span| all[*span].until_ms - all[*span].from_ms >= self.shortest_life());
+        spans.sort_by_key(|span| -all[*span].until_ms);
+        spans.truncate(MAX_LIVES);
+        spans
     }
 
-    async fn rank_run(&self, run: usize, until_ms: i64) -> Result<Vec<Instance>, H::Error> {
-        let whole = self.fleet.runs[run].scope(self.fleet.whole.from_ms, until_ms);
+    async fn rank_run(&self, span: usize, until_ms: i64) -> Result<Vec<Instance>, H::Error> {
+        let whole = self.fleet.spans[span].scope(self.fleet.whole.from_ms, until_ms);
         let step_ms = usual_length(whole.length(), RANKED_POINTS);
         let aligned = whole.during(floor_to(whole.from_ms, step_ms), whole.until_ms);
         let mut instances = Vec::new();
         for (name, series) in self.history.instance_timelines(&aligned, step_ms).await? {
             if let Some(timeline) = Fleet::of(series, step_ms, whole.until_ms) {
-                instances.push(self.instance(run, &HistoryScope { instance: Some(name), ..whole.clone() }, &timeline));
+                instances.push(self.instance(span, &HistoryScope { instance: Some(name), ..whole.clone() }, &timeline));
             }
         }
         if instances.is_empty()
             && let Some(timeline) = Fleet::read(self.history, &whole).await?
         {
-            instances.push(self.instance(run, &whole, &timeline));
+            instances.push(self.instance(span, &whole, &timeline));
         }
         sort(&mut instances);
         Ok(instances)
     }
 
-    fn instance(&self, run: usize, scope: &HistoryScope, timeline: &Fleet) -> Instance {
+    fn instance(&self, span: usize, scope: &HistoryScope, timeline: &Fleet) -> Instance {
         let mut trend = Trend::default();
-        let mut rise = Rise::default();
+        let mut steepness = Steepness::default();
         for life in self.split(scope, timeline) {
-            let of_life = Rise::of(timeline, &life, self.measure);
-            rise.is_fast |= of_life.is_fast;
-            rise.amount += of_life.amount;
+            let of_life = Steepness::of(timeline, &life, self.measure);
+            steepness.is_fast |= of_life.is_fast;
+            steepness.amount += of_life.amount;
             let points = timeline.whole.points.iter().filter(|it| (life.from_ms..life.until_ms).contains(&it.time_ms));
             trend.add(Trend::of(points.map(|point| (point.time_ms as f64, point.per_instance()))));
         }
         let scope = scope.during(scope.from_ms.max(timeline.whole.from_ms), timeline.whole.until_ms);
-        Instance { run, scope, trend, rise }
+        Instance { span, scope, trend, steepness }
     }
 
     fn admitted<'r>(&self, ranked: &'r [Instance]) -> Vec<&'r Instance> {
-        ranked.iter().filter(|instance| self.demands.admits(&instance.scope, instance.rise)).collect()
+        ranked.iter().filter(|instance| self.demands.admits(&instance.scope, instance.steepness)).collect()
     }
 
-    /// Returns the steepest instance at each time of a run, the latest first.
-    fn cover<'r>(&self, ranked: &'r [Instance], run: usize) -> Vec<&'r Instance> {
+    /// Returns the steepest instance at each time of a span, the latest first.
+    fn cover<'r>(&self, ranked: &'r [Instance], span: usize) -> Vec<&'r Instance> {
         let mut left = self.admitted(ranked);
-        left.retain(|instance| instance.run == run);
+        left.retain(|instance| instance.span == span);
         let mut chosen = Vec::new();
         let mut until_ms = i64::MAX;
         while chosen.len() < MAX_LIVES {
@@ -256,14 +256,14 @@ impl<H: History> Ranker<'_, H> {
         let start_ms = instance.scope.from_ms.max(timeline.whole.from_ms);
         let mut lives = Vec::new();
         for (later_lives, scope) in self.split(&instance.scope, &timeline).into_iter().rev().enumerate() {
-            let rise = Rise::of(&timeline, &scope, self.measure);
-            if self.demands.admits(&scope, rise) {
+            let steepness = Steepness::of(&timeline, &scope, self.measure);
+            if self.demands.admits(&scope, steepness) {
                 let follows_fall = scope.from_ms > start_ms;
                 lives.push(ProcessLifetime {
-                    run: instance.run,
+                    span: instance.span,
                     scope,
                     timeline: timeline.clone(),
-                    is_fast: rise.is_fast,
+                    is_fast: steepness.is_fast,
                     follows_fall,
                     ends_with_fall: later_lives > 0,
                 });
@@ -295,5 +295,7 @@ impl<H: History> Ranker<'_, H> {
 }
 
 fn sort(instances: &mut [Instance]) {
-    instances.sort_by(|a, b| b.rise.is_fast.cmp(&a.rise.is_fast).then(b.rise.amount.total_cmp(&a.rise.amount)));
+    instances.sort_by(|a, b| {
+        b.steepness.is_fast.cmp(&a.steepness.is_fast).then(b.steepness.amount.total_cmp(&a.steepness.amount))
+    });
 }

@@ -7,7 +7,7 @@ use flamestore_compare::{CallSite, call_sites};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::is_parking;
 
-use crate::cell::MIN_SHARE;
+use crate::function_shares::MIN_SHARE;
 
 /// The function beside a place in a stack.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]

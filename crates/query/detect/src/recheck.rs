@@ -1,20 +1,23 @@
-//! Checks whether a known regression still holds, without a baseline.
+//! Checks whether a known finding still holds, without a baseline.
 
+use flamestore_compare::Sides;
+use flamestore_flamegraph::Tree;
 use flamestore_model::frame::function_of;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
-use flamestore_report::regressions::ALL_FUNCTIONS;
+use flamestore_report::regressions::Waiting;
 use serde::{Deserialize, Serialize};
 
-use crate::cell::Key;
+use crate::amounts::{locks, waiting};
+use crate::canary;
 use crate::contrast::MIN_SAMPLES;
-use crate::detection::{Detected, DetectedKind};
-use crate::fleet::{Fleet, Run};
-use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::finding::{Evidence, Finding, LeakEvidence};
+use crate::fleet::{Fleet, VersionSpan};
+use crate::function_shares::Key;
+use crate::history::{History, HistoryScope, Method, ValueMeaning};
 use crate::lives::MIN_LIFE_MS;
-use crate::reader::{cell_of, cells_of};
-use crate::screen::WINDOW_MS;
-use crate::statistics::{CLEAR_SCORE, Share};
-use crate::{amounts, canary};
+use crate::pre_check::WINDOW_MS;
+use crate::reader::{by_function, shares_of, shares_of_all};
+use crate::statistics::{CLEAR_SCORE, MAX_PART_OF_RISE, Share};
 
 /// A recheck reads at least this many profiles: two show that a version has ended, and the last can be missing.
 const RECENT_PROFILES: i64 = 4;
@@ -31,89 +34,144 @@ pub enum Recheck {
     Unknown,
 }
 
-/// Returns the state of a regression in the last minutes before a time.
+/// The last minutes of a service.
+struct Recent<'a, H> {
+    history: &'a H,
+    measure: ValueMeaning,
+    fleet: Fleet,
+    scope: HistoryScope,
+}
+
+/// Returns the state of a finding in the last minutes before a time.
 pub async fn recheck<H: History>(
     history: &H,
     measure: ValueMeaning,
-    known: &Detected,
+    known: &Finding,
     until_ms: i64,
 ) -> Result<Recheck, H::Error> {
-    let mut recent = HistoryScope::all(until_ms - WINDOW_MS, until_ms);
-    let Some(mut fleet) = Fleet::read(history, &recent).await? else { return Ok(Recheck::Unknown) };
-    if RECENT_PROFILES * fleet.profile_ms > WINDOW_MS {
-        recent.from_ms = until_ms - RECENT_PROFILES * fleet.profile_ms;
-        fleet = Fleet::read(history, &recent).await?.unwrap_or(fleet);
-    }
-    let running: Vec<&Run> = fleet.runs.iter().filter(|run| !fleet.continues_after(run.until_ms)).collect();
-    let is_version = |run: &Run, version: &Option<String>| version.as_ref() == Some(&run.version);
-    if running.iter().all(|run| is_version(run, &known.previous_version)) {
-        // The instances of the version may only have stopped sending.
+    let Some(recent) = Recent::read(history, measure, until_ms).await? else { return Ok(Recheck::Unknown) };
+    let fleet = &recent.fleet;
+    let newest = recent.running().rfind(|span| !is_version(span, &known.previous_version));
+    let Some(span) = recent.span_of(&known.version).or(newest) else {
+        // Only the previous version runs. The instances of the other one may only have stopped sending.
         let has_replaced = fleet.continues_after(fleet.whole.from_ms);
         return Ok(if has_replaced { Recheck::Ended } else { Recheck::Unknown });
+    };
+    match &known.evidence {
+        Evidence::Waiting(waiting) => recent.of_waiting(known, *waiting, span).await,
+        Evidence::AllFunctions => Ok(recent.of_all_functions(known)),
+        // Version 0.2 has stored findings about single lines, whose shares are not those of their functions.
+        _ if function_of(&known.function) != known.function => Ok(Recheck::Unknown),
+        Evidence::Leak(leak) => recent.of_leak(known, leak, span).await,
+        Evidence::Share { .. } | Evidence::Episode | Evidence::Creep => recent.of_share(known, span).await,
     }
-    let of_version = running.iter().find(|run| is_version(run, &known.version));
-    let newest = running.iter().rfind(|run| !is_version(run, &known.previous_version));
-    let Some(run) = of_version.or(newest) else { return Ok(Recheck::Unknown) };
-    if let Some(waiting) = known.waiting {
-        // A finding without a version can be in another run than the newest.
-        let found_in = running.iter().copied().find(|run| is_version(run, &known.regressed.version)).unwrap_or(*run);
-        let holds = amounts::still_waits(history, measure.method, &fleet, found_in, known, waiting).await?;
-        return Ok(if holds { Recheck::Holds } else { Recheck::Ended });
-    }
-    if known.function == ALL_FUNCTIONS {
-        let cost = |run: &&Run| fleet.load(run, recent.from_ms, until_ms).per_instance();
-        let old = running.iter().find(|run| is_version(run, &known.previous_version));
-        let is_slower =
-            of_version.zip(old).is_some_and(|(new, old)| cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old));
-        return Ok(if is_slower { Recheck::Holds } else { Recheck::Ended });
-    }
-    // Version 0.2 has stored findings about single lines, whose shares are not those of their functions.
-    if function_of(&known.function) != known.function {
-        return Ok(Recheck::Unknown);
-    }
-    let is_fast = known.kind == DetectedKind::Growth && known.regressed.until_ms - known.since_ms < MIN_LIFE_MS * 4 / 5;
-    if is_fast && stands_still(history, measure, known, until_ms).await? {
-        return Ok(Recheck::Ended);
-    }
-    let cell = cell_of(history, measure, run.scope(recent.from_ms, until_ms)).await?;
-    if cell.samples < MIN_SAMPLES && known.kind != DetectedKind::Growth {
-        return Ok(Recheck::Unknown);
-    }
-    let share = cell.share(&[Key::total(&known.function)]);
-    let rise = known.after.share - known.before.share;
-    let progress = (share.value - known.before.share) / rise;
-    let is_same_code = known.regressed.version.as_deref().unwrap_or("") == run.version;
-    let is_below = Share { value: known.after.share, samples: cell.samples }.score(share, 0.0) < -CLEAR_SCORE;
-    Ok(if progress >= 0.5 || (of_version.is_some() && known.kind == DetectedKind::Growth) {
-        Recheck::Holds
-    } else if known.kind == DetectedKind::Growth {
-        // A restart frees the memory and fixes nothing. Only the full analysis can tell.
-        Recheck::Unknown
-    } else if is_same_code && rise < MIN_CLEAR_RISE * known.before.share {
-        if of_version.is_some() { Recheck::Holds } else { Recheck::Unknown }
-    } else if progress < 0.35 && is_below {
-        Recheck::Ended
-    } else {
-        Recheck::Unknown
-    })
 }
 
-/// A fast growth is reported before it can be told from a cache that fills up. Returns whether it has stopped in the process
-/// that had it. The mean of several would be flat if they restart in turn.
-async fn stands_still<H: History>(
-    history: &H,
-    measure: ValueMeaning,
-    known: &Detected,
-    until_ms: i64,
-) -> Result<bool, H::Error> {
-    let scope = known.regressed.during(until_ms - STILL_MS, until_ms);
-    let Some(process) = Fleet::read(history, &scope).await? else { return Ok(false) };
-    let (parts, mut levels) = (scope.parts(4), Vec::new());
-    for (part, cell) in parts.iter().zip(cells_of(history, measure, &parts).await?) {
-        let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
-        levels.push(level * cell.share(&[Key::total(&known.function)]).value);
+fn is_version(span: &VersionSpan, version: &Option<String>) -> bool {
+    version.as_ref() == Some(&span.version)
+}
+
+/// Returns the part of the rise of a finding that a share has.
+fn progress(known: &Finding, share: Share) -> f64 {
+    let Sides { before, after } = known.shares;
+    (share.value - before.share) / (after.share - before.share)
+}
+
+impl<'a, H: History> Recent<'a, H> {
+    async fn read(history: &'a H, measure: ValueMeaning, until_ms: i64) -> Result<Option<Self>, H::Error> {
+        let mut scope = HistoryScope::all(until_ms - WINDOW_MS, until_ms);
+        let Some(mut fleet) = Fleet::read(history, &scope).await? else { return Ok(None) };
+        if RECENT_PROFILES * fleet.profile_ms > WINDOW_MS {
+            scope.from_ms = until_ms - RECENT_PROFILES * fleet.profile_ms;
+            fleet = Fleet::read(history, &scope).await?.unwrap_or(fleet);
+        }
+        Ok(Some(Recent { history, measure, fleet, scope }))
     }
-    levels.sort_by(f64::total_cmp);
-    let expected = known.growth_per_hour.unwrap_or(0.0) * STILL_MS as f64 / HOUR_MS as f64;
-    Ok(matches!(levels[..], [low, .., high] if low > 0.0 && high - low < 0.1 * expected))
+
+    fn running(&self) -> impl DoubleEndedIterator<Item = &VersionSpan> {
+        self.fleet.spans.iter().filter(|span| !self.fleet.continues_after(span.until_ms))
+    }
+
+    fn span_of(&self, version: &Option<String>) -> Option<&VersionSpan> {
+        self.running().find(|span| is_version(span, version))
+    }
+
+    async fn share_in(&self, span: &VersionSpan, function: &str) -> Result<Share, H::Error> {
+        let shares = shares_of(self.history, self.measure, span.scope(self.scope.from_ms, self.scope.until_ms)).await?;
+        Ok(shares.share(&[Key::total(function)]))
+    }
+
+    async fn of_waiting(&self, known: &Finding, waiting: Waiting, newest: &VersionSpan) -> Result<Recheck, H::Error> {
+        // A finding without a version can be in another span than the newest.
+        let span = self.span_of(&known.scopes.after.version).unwrap_or(newest);
+        let scope = span.scope(span.from_ms, span.until_ms);
+        let total = self.fleet.load(span, scope.from_ms, scope.until_ms).per_instance();
+        let mut amount = 0.0;
+        let note = |tree: Tree| {
+            let tree = by_function(tree);
+            amount = match self.measure.method {
+                Method::Locks => locks::places(&tree, total).amount(&known.function),
+                _ => waiting::amount_of(&tree, total, &known.function, known.call.as_deref()),
+            };
+        };
+        self.history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
+        let limit = waiting.before + MAX_PART_OF_RISE * (waiting.after - waiting.before);
+        Ok(if amount * f64::from(known.instances.affected) >= limit { Recheck::Holds } else { Recheck::Ended })
+    }
+
+    fn of_all_functions(&self, known: &Finding) -> Recheck {
+        let cost = |span| self.fleet.load(span, self.scope.from_ms, self.scope.until_ms).per_instance();
+        match (self.span_of(&known.previous_version), self.span_of(&known.version)) {
+            (Some(old), Some(new)) if cost(new) >= (1.0 + canary::MIN_CHANGE / 2.0) * cost(old) => Recheck::Holds,
+            _ => Recheck::Ended,
+        }
+    }
+
+    async fn of_leak(&self, known: &Finding, leak: &LeakEvidence, span: &VersionSpan) -> Result<Recheck, H::Error> {
+        let is_fast = known.scopes.after.until_ms - known.since_ms < MIN_LIFE_MS * 4 / 5;
+        if is_fast && self.stands_still(known, leak).await? {
+            return Ok(Recheck::Ended);
+        }
+        if is_version(span, &known.version) || progress(known, self.share_in(span, &known.function).await?) >= 0.5 {
+            return Ok(Recheck::Holds);
+        }
+        // A restart frees the memory and fixes nothing. Only the full analysis can tell.
+        Ok(Recheck::Unknown)
+    }
+
+    async fn of_share(&self, known: &Finding, span: &VersionSpan) -> Result<Recheck, H::Error> {
+        let share = self.share_in(span, &known.function).await?;
+        if share.samples < MIN_SAMPLES {
+            return Ok(Recheck::Unknown);
+        }
+        let Sides { before, after } = known.shares.map(|estimate| estimate.share);
+        let progress = progress(known, share);
+        let is_same_code = known.scopes.after.version.as_deref().unwrap_or("") == span.version;
+        let is_below = Share { value: after, ..share }.score(share, 0.0) < -CLEAR_SCORE;
+        Ok(if progress >= 0.5 {
+            Recheck::Holds
+        } else if is_same_code && after - before < MIN_CLEAR_RISE * before {
+            if is_version(span, &known.version) { Recheck::Holds } else { Recheck::Unknown }
+        } else if progress < 0.35 && is_below {
+            Recheck::Ended
+        } else {
+            Recheck::Unknown
+        })
+    }
+
+    /// A fast growth is reported before it can be told from a cache that fills up. Returns whether it has stopped in the
+    /// process that had it. The mean of several would be flat if they restart in turn.
+    async fn stands_still(&self, known: &Finding, leak: &LeakEvidence) -> Result<bool, H::Error> {
+        let scope = known.scopes.after.during(self.scope.until_ms - STILL_MS, self.scope.until_ms);
+        let Some(process) = Fleet::read(self.history, &scope).await? else { return Ok(false) };
+        let parts = scope.parts(4);
+        let mut levels = Vec::new();
+        for (part, shares) in parts.iter().zip(shares_of_all(self.history, self.measure, &parts).await?) {
+            let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
+            levels.push(level * shares.share(&[Key::total(&known.function)]).value);
+        }
+        levels.sort_by(f64::total_cmp);
+        let expected = leak.growth_per_hour * STILL_MS as f64 / HOUR_MS as f64;
+        Ok(matches!(levels[..], [low, .., high] if low > 0.0 && high - low < 0.1 * expected))
+    }
 }

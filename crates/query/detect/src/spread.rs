@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use flamestore_compare::call_sites;
 use flamestore_flamegraph::Tree;
 
-use crate::cell::{Cell, Key};
+use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope};
 use crate::reader::by_function;
 
@@ -33,8 +33,8 @@ pub(crate) async fn common_caller<H: History>(
 }
 
 fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller> {
-    let old = Cell::of(before, None);
-    let new = Cell::of(after, None);
+    let old = FunctionShares::of(before, None);
+    let new = FunctionShares::of(after, None);
     let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
     let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
     let sites = call_sites(after);

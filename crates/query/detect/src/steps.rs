@@ -3,16 +3,17 @@
 use flamestore_compare::Sides;
 use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
-use crate::cell::Key;
-use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION, Suspect};
+use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION};
 use crate::course::{MIN_DURATION_MS, PRECISION_MS, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
-use crate::detection::Detected;
-use crate::fleet::{Fleet, Run};
+use crate::finding::Finding;
+use crate::fleet::{Fleet, VersionSpan};
+use crate::function_shares::Key;
 use crate::grid::{Grid, Point, Trace};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{CLEAR_SCORE, Share};
+use crate::suspect::Suspect;
 use crate::window::Windows;
 
 /// Maximum number of rises that are located.
@@ -28,19 +29,19 @@ pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
 
 /// A rise of a key within some cells.
 #[derive(Debug)]
-struct Rise {
+struct ShareRise {
     key: Key,
     scope: HistoryScope,
     levels: [f64; 2],
     score: f64,
 }
 
-impl Rise {
+impl ShareRise {
     fn size(&self) -> f64 {
         self.levels[1] - self.levels[0]
     }
 
-    fn overlaps(&self, other: &Rise) -> bool {
+    fn overlaps(&self, other: &ShareRise) -> bool {
         self.scope.from_ms <= other.scope.until_ms && other.scope.from_ms <= self.scope.until_ms
     }
 }
@@ -50,8 +51,9 @@ pub(crate) async fn regressions<H: History>(
     windows: Windows<'_>,
     grid: &Grid,
     deploys: &[Deploy],
-) -> Result<Vec<Detected>, H::Error> {
-    let mut rises: Vec<Rise> = grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
+) -> Result<Vec<Finding>, H::Error> {
+    let mut rises: Vec<ShareRise> =
+        grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
     rises.retain(|rise| !deploys.iter().any(|it| it.explains(windows.fleet, rise.key, &rise.scope, rise.size())));
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
     let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
@@ -67,10 +69,10 @@ pub(crate) async fn regressions<H: History>(
             break;
         }
         let time_ms = locate(reader, rise.scope.clone(), &[rise.key], rise.levels).await?;
-        let Some(run) = run_around(windows.fleet, time_ms) else { continue };
+        let Some(span) = span_around(windows.fleet, time_ms) else { continue };
         let sides = Sides {
-            before: windows.at(run, time_ms - PRECISION_MS, -1),
-            after: windows.at(run, time_ms + PRECISION_MS, 1),
+            before: windows.at(span, time_ms - PRECISION_MS, -1),
+            after: windows.at(span, time_ms + PRECISION_MS, 1),
         };
         if compared.iter().any(|contrast| contrast.windows.after.scope == sides.after.scope) {
             continue;
@@ -85,15 +87,15 @@ pub(crate) async fn regressions<H: History>(
 }
 
 /// Returns whether a contrast has seen a rise.
-fn shows(contrast: &Contrast, rise: &Rise) -> bool {
+fn shows(contrast: &Contrast, rise: &ShareRise) -> bool {
     let Sides { before, after } = &contrast.windows;
     let is_near = before.scope.from_ms < rise.scope.until_ms && rise.scope.from_ms < after.scope.until_ms;
     is_near && contrast.rise(&[rise.key]) >= 0.6 * rise.size()
 }
 
 /// Returns the lasting rises of a key.
-fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
-    let (points, mut all) = (&trace.points, Vec::<Rise>::new());
+fn rises(key: Key, trace: &Trace) -> Vec<ShareRise> {
+    let (points, mut all) = (&trace.points, Vec::<ShareRise>::new());
     let pooled = |points: &[Point]| Share::pooled(points.iter().map(|point| point.share));
     // Each shape is the number of cells of a side, and of the cells between the sides, which contain the step.
     let samples = pooled(points).samples / points.len().max(1) as f64;
@@ -118,13 +120,13 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
             let earlier = trace.median(time_ms - length, time_ms).unwrap_or(low.value);
             if score >= CLEAR_SCORE && later - earlier.max(low.value) >= 0.5 * size && !trace.rises_daily(time_ms, size)
             {
-                all.push(Rise { key, scope, levels: [low.value, high.value], score });
+                all.push(ShareRise { key, scope, levels: [low.value, high.value], score });
             }
         }
     }
     // Of overlapping rises, the clearest one stays.
     all.sort_by(|a, b| b.score.total_cmp(&a.score));
-    let mut kept: Vec<Rise> = Vec::new();
+    let mut kept: Vec<ShareRise> = Vec::new();
     for rise in all {
         if !kept.iter().any(|other| rise.overlaps(other)) {
             kept.push(rise);
@@ -133,14 +135,14 @@ fn rises(key: Key, trace: &Trace) -> Vec<Rise> {
     kept
 }
 
-/// Returns the run with the most data on both sides of a time, or of the gap that ends at it.
-fn run_around(fleet: &Fleet, time_ms: i64) -> Option<&Run> {
+/// Returns the span with the most data on both sides of a time, or of the gap that ends at it.
+fn span_around(fleet: &Fleet, time_ms: i64) -> Option<&VersionSpan> {
     let last_ms = fleet.last_before(time_ms - PRECISION_MS)?;
-    let size = |run: &&Run| {
-        let before = fleet.load(run, last_ms + PRECISION_MS - MIN_DURATION_MS, last_ms);
-        before.profiled.min(fleet.load(run, time_ms + PRECISION_MS, time_ms + MIN_DURATION_MS).profiled)
+    let size = |span: &&VersionSpan| {
+        let before = fleet.load(span, last_ms + PRECISION_MS - MIN_DURATION_MS, last_ms);
+        before.profiled.min(fleet.load(span, time_ms + PRECISION_MS, time_ms + MIN_DURATION_MS).profiled)
     };
-    fleet.runs.iter().filter(|run| size(run) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
+    fleet.spans.iter().filter(|span| size(span) > 0.0).max_by(|a, b| size(a).total_cmp(&size(b)))
 }
 
 /// Returns the regression of a suspect, unless it is a spike, a daily job, the end of a dip or a new name.
@@ -150,7 +152,7 @@ async fn confirm<H: History>(
     grid: &Grid,
     contrast: &Contrast,
     suspect: &Suspect,
-) -> Result<Option<Detected>, H::Error> {
+) -> Result<Option<Finding>, H::Error> {
     let Sides { before, after } = &contrast.windows;
     let (trace, end_ms) = (grid.trace(&suspect.keys), fleet.whole.until_ms);
     // The time was found for another key, which may have risen a little earlier or later.
@@ -177,12 +179,12 @@ async fn confirm<H: History>(
         ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels.after, suspect.levels.before]).await?);
     } else if age < MIN_DURATION_MS {
         // The grid is too coarse for the last minutes.
-        let last = reader.cell(&HistoryScope::all(end_ms - MIN_AGE_MS / 3, end_ms)).await?;
+        let last = reader.shares(&HistoryScope::all(end_ms - MIN_AGE_MS / 3, end_ms)).await?;
         ended_ms = Some(end_ms).filter(|_| suspect.progress(last.share(&suspect.keys).value) < 0.4);
     }
     if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION_MS) {
         return Ok(None);
     }
     let instances = fleet.load(&fleet.whole, after.scope.from_ms, after.scope.until_ms).instances();
-    Ok(Some(Detected { ended_ms, ..Detected::of(suspect, contrast, since_ms, instances, instances) }))
+    Ok(Some(Finding { ended_ms, ..contrast.finding(suspect, since_ms, instances, instances) }))
 }

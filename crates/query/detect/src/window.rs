@@ -2,7 +2,7 @@
 
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
-use crate::fleet::{Fleet, Load, Run};
+use crate::fleet::{Fleet, Load, VersionSpan};
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 
@@ -35,22 +35,22 @@ impl<'a> Windows<'a> {
     }
 
     /// Returns a side that begins at a time, or ends there if the direction is -1.
-    pub(crate) fn at(&self, run: &Run, time_ms: i64, direction: i64) -> Window {
+    pub(crate) fn at(&self, span: &VersionSpan, time_ms: i64, direction: i64) -> Window {
         let mut length = SIDE_MS;
         loop {
             let other_ms = time_ms + direction * length;
-            let window = self.of(run, time_ms.min(other_ms), time_ms.max(other_ms));
+            let window = self.of(span, time_ms.min(other_ms), time_ms.max(other_ms));
             let covered = window.load.covered_ms as i64;
             let is_enough = (window.load.value >= self.wanted && covered >= SIDE_MS) || covered >= LONGEST_SIDE_MS;
-            if is_enough || !(run.from_ms..run.until_ms).contains(&other_ms) {
+            if is_enough || !(span.from_ms..span.until_ms).contains(&other_ms) {
                 return window;
             }
             length += (length / SIDE_MS / 4).max(1) * SIDE_MS / 2;
         }
     }
 
-    pub(crate) fn of(&self, run: &Run, from_ms: i64, until_ms: i64) -> Window {
-        let scope = run.scope(from_ms, until_ms);
-        Window { load: self.fleet.load(run, scope.from_ms, scope.until_ms), scope }
+    pub(crate) fn of(&self, span: &VersionSpan, from_ms: i64, until_ms: i64) -> Window {
+        let scope = span.scope(from_ms, until_ms);
+        Window { load: self.fleet.load(span, scope.from_ms, scope.until_ms), scope }
     }
 }

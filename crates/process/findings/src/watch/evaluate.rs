@@ -12,7 +12,7 @@ use flamestore_analysis::regressions::{
     Subject,
 };
 use flamestore_analysis::{Caller, Queriers};
-use flamestore_detect::{BASELINE_MS, Screen};
+use flamestore_detect::{BASELINE_MS, PreCheck};
 use flamestore_model::{Completeness, Fault, FaultId, Matcher, Missing, QuantityKind, TenantId};
 use flamestore_report::current::WatchedServices;
 use flamestore_report::regressions::{Regression, is_lock_time};
@@ -338,17 +338,17 @@ impl<'a> Evaluation<'a> {
         if new.is_empty() {
             return;
         }
-        let with_history = self.services_older_than(Screen::SHORT_HISTORY_MS).await;
+        let with_history = self.services_older_than(PreCheck::SHORT_HISTORY_MS).await;
         let has_history = |key: &SubjectKey| with_history.as_ref().is_none_or(|old| old.contains(&key.service));
         let with_baseline = match new.iter().any(|key| has_history(key)) {
-            true => self.services_older_than(Screen::JUDGED_HISTORY_MS).await,
+            true => self.services_older_than(PreCheck::JUDGED_HISTORY_MS).await,
             false => None,
         };
         for key in new {
             let has_history = has_history(key);
             let has_baseline = with_baseline.as_ref().is_some_and(|old| old.contains(&key.service));
-            let age_ms = if has_history { Screen::SHORT_HISTORY_MS } else { 0 };
-            let judged_from_ms = (!has_baseline).then_some(self.until_ms + Screen::JUDGED_HISTORY_MS - age_ms);
+            let age_ms = if has_history { PreCheck::SHORT_HISTORY_MS } else { 0 };
+            let judged_from_ms = (!has_baseline).then_some(self.until_ms + PreCheck::JUDGED_HISTORY_MS - age_ms);
             let due = has_history.then_some(Due::CatchUp);
             screens.insert(key.clone(), Screened { due, judged_from_ms, ..Screened::default() });
         }

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 use std::sync::Arc;
 
 use flamestore_analysis::regressions::Candidate;
-use flamestore_detect::{Detected, Recheck};
+use flamestore_detect::{Finding, Recheck};
 use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::advice::AdviceReport;
 use flamestore_report::current::WatchedServices;
@@ -84,7 +84,7 @@ pub(super) struct Tracked {
     #[serde(deserialize_with = "with_group")]
     pub regression: Regression,
     /// The input of rechecks. It has the share of the baseline, so a finding outlasts the profiles of its baseline.
-    pub detected: Detected,
+    pub detected: Finding,
     pub opened_at_ms: i64,
     /// The last time at which profiles showed the regression.
     pub confirmed_at_ms: i64,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_detect::{Detected, HistoryScope};
+use flamestore_detect::{Finding, HistoryScope};
 use flamestore_flamegraph::LibraryTotals;
 use flamestore_model::{Fault, TreeQuery};
 use flamestore_report::regressions::SourcePosition;
@@ -21,8 +21,8 @@ impl StoredHistory<'_> {
         Ok([query(before)?, query(after)?])
     }
 
-    pub(super) async fn remedy(&self, found: &Detected) -> Result<Option<Remedy>, Fault> {
-        let queries = self.stacks_of([&found.baseline, &found.regressed], &found.function)?.map(with_origins);
+    pub(super) async fn remedy(&self, found: &Finding) -> Result<Option<Remedy>, Fault> {
+        let queries = self.stacks_of([&found.scopes.before, &found.scopes.after], &found.function)?.map(with_origins);
         let mut trees = self.session.read_all(&queries);
         let old_part = found.old_part();
         // By rule, its growth as a part of the function's later amount.

@@ -1,14 +1,11 @@
 //! Turns a result of the detection into a regression of the API, with its id and its sentence.
 
 use flamestore_compare::Sides;
-use flamestore_detect::{Allocator, Detected, DetectedKind, HistoryScope};
+use flamestore_detect::{Allocator, Evidence, Finding, HistoryScope};
 use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
-use flamestore_report::regressions::{
-    ALL_FUNCTIONS, CORES, InstanceCount, QueryWindow, Regression, RegressionKind, RegressionState, RuntimeEffect,
-    Waiting,
-};
+use flamestore_report::regressions::{CORES, QueryWindow, Regression, RegressionState, RuntimeEffect, Waiting};
 use flamestore_report::wording::{cost_unit, group, id};
 
 use super::history::StoredHistory;
@@ -16,7 +13,7 @@ use crate::confined::{Confined, Grown, unless_refused};
 
 impl StoredHistory<'_> {
     /// `all` are the results of the same detection.
-    pub(super) async fn describe(&self, found: &Detected, all: &[Detected]) -> Result<Regression, Fault> {
+    pub(super) async fn describe(&self, found: &Finding, all: &[Finding]) -> Result<Regression, Fault> {
         let service = &self.subject.service;
         let profile_type = &self.subject.profile_type;
         let window = |scope: &HistoryScope| QueryWindow {
@@ -27,18 +24,15 @@ impl StoredHistory<'_> {
         let named = |version: &Option<String>| version.clone().filter(|version| !version.is_empty());
         let (scale, cost_unit) = cost_unit(Gauge::of_type(profile_type));
         let mut regression = Regression {
-            kind: match found.kind {
-                DetectedKind::Deploy => RegressionKind::Deploy,
-                DetectedKind::Step => RegressionKind::Change,
-                DetectedKind::Growth => RegressionKind::Growth,
-            },
+            kind: found.kind(),
+            is_notice: found.is_notice(),
             service: service.clone(),
             container: self.subject.container_name(),
             workload: self.subject.workload_name(),
             profile_type: profile_type.to_string(),
             function: found.function.clone(),
             caller: found.caller.clone(),
-            runtime_work: found.work,
+            runtime_work: found.work(),
             effects: found
                 .effects
                 .iter()
@@ -50,35 +44,36 @@ impl StoredHistory<'_> {
             since_ms: found.since_ms,
             ended_ms: found.ended_ms,
             state: if found.ended_ms.is_some() { RegressionState::Resolved } else { RegressionState::Open },
-            before: found.before,
-            after: found.after,
+            before: found.shares.before,
+            after: found.shares.after,
             cost: found.cost * scale,
             cost_unit: cost_unit.to_owned(),
-            growth_per_hour: found.growth_per_hour.map(|growth| growth * scale),
-            instances: InstanceCount { affected: found.affected_instances, total: found.instances },
-            instance_names: found.instance_names.clone(),
+            growth_per_hour: found.leak().map(|leak| leak.growth_per_hour * scale),
+            instances: found.instances,
+            instance_names: found.leak().map_or(Vec::new(), |leak| leak.instance_names.clone()),
             call: found.call.clone(),
-            is_gradual: found.is_gradual,
-            waiting: found.waiting.map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
-            baseline: window(&found.baseline),
-            comparison: window(&found.regressed),
+            is_gradual: found.evidence == Evidence::Creep,
+            waiting: found.waiting().map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
+            baseline: window(&found.scopes.before),
+            comparison: window(&found.scopes.after),
             ..Regression::default()
         };
-        if found.work == Some(RuntimeWork::GarbageCollection)
+        if found.work() == Some(RuntimeWork::GarbageCollection)
             && let Some(Allocator { function, caller, change }) = self.allocator(found).await?
             && all.iter().all(|other| (&other.function, &other.version) != (&function, &found.version))
         {
             regression = Regression { function, caller, call: None, allocations: Some(change), ..regression };
         }
-        if found.kind != DetectedKind::Growth && found.work.is_none() && found.function != ALL_FUNCTIONS {
+        let has_function = found.evidence != Evidence::AllFunctions;
+        if found.leak().is_none() && found.work().is_none() && has_function {
             self.confine(found, &mut regression).await?;
         }
         let mut remedy = None;
-        if cost_unit == CORES && found.function != ALL_FUNCTIONS {
+        if cost_unit == CORES && has_function {
             remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
-        if found.work.is_none() && found.function != ALL_FUNCTIONS {
-            let scopes = [&found.baseline, &found.regressed];
+        if found.work().is_none() && has_function {
+            let scopes = [&found.scopes.before, &found.scopes.after];
             regression.source = self.source(scopes, &found.function, found.place(), found.old_part()).await?;
         }
         regression.remedy = remedy.as_ref().map(|remedy| remedy.text.to_owned());
@@ -89,26 +84,27 @@ impl StoredHistory<'_> {
     }
 
     /// Adds the endpoint, the instances and the label value that have a change.
-    async fn confine(&self, found: &Detected, regression: &mut Regression) -> Result<(), Fault> {
-        let (Some(before), Some(after)) = (self.readable(&found.baseline), self.readable(&found.regressed)) else {
+    async fn confine(&self, found: &Finding, regression: &mut Regression) -> Result<(), Fault> {
+        let (Some(before), Some(after)) = (self.readable(&found.scopes.before), self.readable(&found.scopes.after))
+        else {
             return Ok(());
         };
         let grown = Grown {
             function: &found.function,
-            wanted: Sides { before: &self.wanted(&found.baseline), after: &self.wanted(&found.regressed) },
+            wanted: Sides { before: &self.wanted(&found.scopes.before), after: &self.wanted(&found.scopes.after) },
             ranges: Sides { before, after },
             old_part: found.old_part(),
             other_labels: &self.other_labels,
             has_endpoints: self.has_endpoints,
             // The search for waiting does not count the affected instances.
             instance_label: (self.instance_label.as_deref())
-                .filter(|_| found.affected_instances < found.instances || found.waiting.is_some()),
+                .filter(|_| found.instances.affected < found.instances.total || found.waiting().is_some()),
             instances: Sides { before: None, after: None },
         };
         Confined { endpoint: regression.endpoint, instances: regression.instance_names, label: regression.label } =
             self.session.confine(&grown).await?;
         if !regression.instance_names.is_empty() {
-            regression.instances.affected = found.instances.min(regression.instance_names.len() as u32);
+            regression.instances.affected = found.instances.total.min(regression.instance_names.len() as u32);
         }
         Ok(())
     }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use flamestore_contract::{QuantityQuery, Query};
 use flamestore_detect::{
-    Allocator, Detected, Detection, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, RateMethod,
+    Allocator, Detection, Finding, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method,
     ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
@@ -220,12 +220,12 @@ impl StoredHistory<'_> {
     }
 
     /// Searches the allocations of the service, if it has some, for the cause of more garbage collection.
-    pub(super) async fn allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
+    pub(super) async fn allocator(&self, collections: &Finding) -> Result<Option<Allocator>, Fault> {
         unless_refused("allocations", self.read_allocator(collections).await)
     }
 
-    async fn read_allocator(&self, collections: &Detected) -> Result<Option<Allocator>, Fault> {
-        let range = self.readable(&collections.regressed).unwrap_or(TimeRange::EMPTY);
+    async fn read_allocator(&self, collections: &Finding) -> Result<Option<Allocator>, Fault> {
+        let range = self.readable(&collections.scopes.after).unwrap_or(TimeRange::EMPTY);
         let select = Select { selector: self.selector.clone(), ..Select::everything(range) };
         let wanted = LabelsWanted::Of(StoredTypes::labels());
         let series = self.session.labels(LabelQuery { select, wanted }).await?;
@@ -242,21 +242,18 @@ impl StoredHistory<'_> {
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
         let measure = Measure::of(&profile_type.sample_unit);
-        let quantity = QuantityKind::of(profile_type);
-        let is_further_rate = self.subject.is_further_measure && quantity == QuantityKind::Rate;
-        let is_further_time = is_further_rate && measure.unit_seconds().is_some();
-        let method = match is_lock_time(profile_type) {
-            true => RateMethod::Locks,
-            false if is_further_time => RateMethod::Waits,
-            false => RateMethod::Shares,
+        let method = if QuantityKind::of(profile_type) == QuantityKind::Level {
+            Method::Growth
+        } else if is_lock_time(profile_type) {
+            Method::Locks
+        } else if !self.subject.is_further_measure {
+            Method::Shares { min_change: 0.0 }
+        } else if measure.unit_seconds().is_some() {
+            Method::Waiting
+        } else {
+            Method::Shares { min_change: MIN_FURTHER_CHANGE }
         };
-        ValueMeaning {
-            quantity,
-            unit_seconds: measure.unit_seconds(),
-            unit_bytes: measure.unit_bytes(),
-            method,
-            min_change: if is_further_rate && method == RateMethod::Shares { MIN_FURTHER_CHANGE } else { 0.0 },
-        }
+        ValueMeaning { method, unit_seconds: measure.unit_seconds(), unit_bytes: measure.unit_bytes() }
     }
 
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.

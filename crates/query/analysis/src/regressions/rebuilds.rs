@@ -1,9 +1,9 @@
 //! Compares the images of the current version with each other, while another label than the digest names the versions.
 
-use flamestore_detect::{BASELINE_MS, Detected, DetectedKind, HistoryScope, LoadChange, Sufficiency};
+use flamestore_detect::{BASELINE_MS, Finding, HistoryScope, LoadChange, Sufficiency};
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
-use flamestore_report::regressions::Regression;
+use flamestore_report::regressions::{Regression, RegressionKind};
 
 use super::history::{StoredHistory, group_name};
 
@@ -13,7 +13,7 @@ const MAX_STEPS: i64 = 200;
 
 /// The findings of the versions and of the rebuilds.
 pub(super) struct Described {
-    pub(super) found: Vec<(Detected, Regression)>,
+    pub(super) found: Vec<(Finding, Regression)>,
     /// `Enough` only if both had enough data.
     pub(super) sufficiency: Sufficiency,
     pub(super) has_more_episodes: bool,
@@ -48,7 +48,7 @@ impl StoredHistory<'_> {
         if let Some(history) = rebuilds {
             let of_images = history.detect(from_ms, until_ms).await?;
             for found in &of_images.regressions {
-                if found.kind == DetectedKind::Deploy {
+                if found.kind() == RegressionKind::Deploy {
                     detection.regressions.retain(|other| !is_step_of(other, found));
                     described.push((found.clone(), history.describe(found, &of_images.regressions).await?));
                 }
@@ -63,7 +63,7 @@ impl StoredHistory<'_> {
         }
         for found in &detection.notices {
             match self.describe(found, &[]).await {
-                Ok(notice) => described.push((found.clone(), Regression { is_notice: true, ..notice })),
+                Ok(notice) => described.push((found.clone(), notice)),
                 Err(fault) => {
                     tracing::warn!(%fault, "cannot describe a notice");
                     detection.has_more_episodes = true;
@@ -87,8 +87,8 @@ fn current(versions: &[QuantitySeries]) -> Option<&str> {
 }
 
 /// Within its version, a rebuild looks like a change without a deploy.
-fn is_step_of(found: &Detected, rebuild: &Detected) -> bool {
-    found.kind == DetectedKind::Step
+fn is_step_of(found: &Finding, rebuild: &Finding) -> bool {
+    found.kind() == RegressionKind::Change
         && found.function == rebuild.function
         && (found.since_ms - rebuild.since_ms).abs() <= ROLLOUT_MS
 }

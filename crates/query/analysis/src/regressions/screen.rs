@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use flamestore_contract::Query;
-use flamestore_detect::{BASELINE_MS, Detected, Recheck, Screen, recheck};
+use flamestore_detect::{BASELINE_MS, Finding, PreCheck, Recheck, recheck};
 use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Selector, SeriesPoints, TreeQuery};
@@ -37,7 +37,7 @@ pub struct ScreenRequest {
 /// What the evaluation keeps of a subject between its rounds.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub struct ScreenState {
-    screen: Screen,
+    screen: PreCheck,
     /// The label that has the versions of the screen.
     version_label: Option<String>,
 }
@@ -75,7 +75,7 @@ pub struct AnalyseRequest {
 pub struct Candidate {
     /// It has no link.
     pub regression: Regression,
-    pub detected: Detected,
+    pub detected: Finding,
     /// The result for the newest profiles alone.
     pub recheck: Recheck,
 }
@@ -84,7 +84,7 @@ pub struct Candidate {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct RecheckRequest {
     pub subject: Subject,
-    pub detected: Detected,
+    pub detected: Finding,
     /// The label that has the versions of `detected`. Version 0.4 does not send it.
     #[serde(default)]
     pub version_label: Option<String>,

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Candidate, Finding, STEADIER, Search, TIE};
+use super::{Attribution, Candidate, STEADIER, Search, TIE};
 use crate::keys::Key;
 use crate::locator::{CauseSite, Changed, MOST_OF_CHANGE};
 use crate::noise::{Sums, deviance};
@@ -88,19 +88,19 @@ impl Search<'_> {
         (has_change && !self.is_reference(&whole)).then_some(whole)
     }
 
-    /// Returns the function of a finding if that is own code, or else its own caller.
-    pub(super) fn owner_of(&self, finding: usize, scale: f64) -> Option<u32> {
-        let Finding { function, leaves, .. } = &self.findings[finding];
+    /// Returns the function of an attribution if that is own code, or else its own caller.
+    pub(super) fn owner_of(&self, attribution: usize, scale: f64) -> Option<u32> {
+        let Attribution { function, leaves, .. } = &self.attributions[attribution];
         if self.locator.is_own(*function) {
             return Some(*function);
         }
-        // Only the findings of rounds have nodes.
-        if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == finding).caller }
+        // Only the attributions of rounds have nodes.
+        if leaves.is_empty() { None } else { self.site(*function, scale, |other| other == attribution).caller }
     }
 
-    /// Returns the place of a function in the stacks of some findings.
+    /// Returns the place of a function in the stacks of some attributions.
     pub(super) fn site(&self, function: u32, scale: f64, is_chosen: impl Fn(usize) -> bool) -> CauseSite<u32> {
-        let includes = |node: usize| self.explained_by[node].is_some_and(|finding| is_chosen(finding.into()));
+        let includes = |node: usize| self.explained_by[node].is_some_and(|attribution| is_chosen(attribution.into()));
         self.locator.site(&Changed { function: Sides::both(function), includes: &includes, scale })
     }
 }

@@ -1,6 +1,6 @@
 //! Compares work instead of names: a function that replaces others below its caller changes only by the difference.
 
-use super::{Finding, Search};
+use super::{Attribution, Search};
 use crate::noise::{LARGE_CHANGE, Sums, deviance};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
@@ -13,77 +13,77 @@ const MAX_REMAINING: f64 = 0.75;
 /// The squared z-score of their change.
 const MIN_EVIDENCE: f64 = 4.0;
 
-/// A finding, with its own function if both sides have that.
+/// An attribution, with its own function if both sides have that.
 struct Owned<'a> {
-    finding: &'a Finding,
+    attribution: &'a Attribution,
     lasting_owner: Option<u32>,
 }
 
 impl Owned<'_> {
-    /// Returns whether two findings are in separate own functions. Neither is new or gone, so none has replaced the other.
+    /// Returns whether two attributions are in separate own functions. Neither is new or gone, so none has replaced the other.
     fn is_beside(&self, other: &Owned<'_>) -> bool {
         self.lasting_owner.zip(other.lasting_owner).is_some_and(|(owner, other_owner)| {
-            self.finding.part_within(other_owner).is_none() && other.finding.part_within(owner).is_none()
+            self.attribution.part_within(other_owner).is_none() && other.attribution.part_within(owner).is_none()
         })
     }
 }
 
 impl Search<'_> {
-    /// Reduces each finding to its part of the change below its place. Returns those of which only noise remains, each with
+    /// Reduces each attribution to its part of the change below its place. Returns those of which only noise remains, each with
     /// its place.
-    pub(super) fn subtract_replaced(&mut self, findings: &[usize], scale: f64) -> Vec<(usize, u32)> {
+    pub(super) fn subtract_replaced(&mut self, attributions: &[usize], scale: f64) -> Vec<(usize, u32)> {
         let rest = self.whole();
-        let owned: Vec<Owned<'_>> = findings.iter().map(|i| self.owned(*i, scale)).collect();
+        let owned: Vec<Owned<'_>> = attributions.iter().map(|i| self.owned(*i, scale)).collect();
         let parts: Vec<f64> = owned.iter().map(|one| self.replaced_part(one, &owned, scale)).collect();
         let mut moved = Vec::new();
-        for (i, part) in findings.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
-            let finding = &mut self.findings[*i];
-            let Sides { before, after } = finding.best.values();
-            let replaced = part * finding.change(scale);
+        for (i, part) in attributions.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
+            let attribution = &mut self.attributions[*i];
+            let Sides { before, after } = attribution.best.values();
+            let replaced = part * attribution.change(scale);
             let net = Sums::of(Sides { before: before + replaced.max(0.0), after: after - replaced.min(0.0) * scale });
             // Both sides have this work now, so it has the noise of such stacks.
-            let dispersion = finding.best.dispersion.max(self.noise.dispersion(finding.best.key, net, rest));
-            let remaining = (finding.change(scale) - replaced).abs();
+            let dispersion = attribution.best.dispersion.max(self.noise.dispersion(attribution.best.key, net, rest));
+            let remaining = (attribution.change(scale) - replaced).abs();
             let is_mostly_new = remaining > replaced.abs().max(LARGE_CHANGE * self.totals[ROOT as usize].before);
             if !is_mostly_new && deviance(net, rest) < self.noise.threshold * dispersion {
-                moved.push((*i, finding.place));
+                moved.push((*i, attribution.place));
             } else {
-                finding.best.set = net;
-                finding.replaced = replaced.max(0.0);
+                attribution.best.set = net;
+                attribution.replaced = replaced.max(0.0);
             }
         }
         moved
     }
 
     fn owned(&self, index: usize, scale: f64) -> Owned<'_> {
-        let finding = &self.findings[index];
+        let attribution = &self.attributions[index];
         let lasting_owner =
             self.owner_of(index, scale).filter(|owner| !self.totals[*owner as usize].values().has_empty_side());
-        Owned { finding, lasting_owner }
+        Owned { attribution, lasting_owner }
     }
 
-    /// Returns the part of the change of a finding that the other stacks of its place make up for.
+    /// Returns the part of the change of an attribution that the other stacks of its place make up for.
     fn replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], scale: f64) -> f64 {
-        let finding = one.finding;
-        let place = finding.place;
-        let sign = finding.change(scale).signum();
-        // The stacks of the place without the findings of this direction, and the change of these findings there.
+        let attribution = one.attribution;
+        let place = attribution.place;
+        let sign = attribution.change(scale).signum();
+        // The stacks of the place without the attributions of this direction, and the change of these attributions there.
         let mut others = self.totals[place as usize];
         let mut together = 0.0;
-        for alike in all.iter().map(|other| other.finding).filter(|other| other.change(scale) * sign > 0.0) {
+        for alike in all.iter().map(|other| other.attribution).filter(|other| other.change(scale) * sign > 0.0) {
             let part = alike.part_within(place).map_or(0.0, |part| part.min(1.0));
             others = others.without(alike.best.set.times(part));
             together += part * alike.change(scale);
         }
         // A small change is more likely another choice of a compiler, so its share alone decides.
-        let is_small = finding.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
+        let is_small = attribution.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
         // Work that has also changed far outside the place was not replaced there.
-        let max_part = MAX_REMAINING * finding.part_within(place).unwrap_or(0.0);
-        for opposite in all.iter().filter(|other| other.finding.change(scale) * sign < 0.0) {
-            if let Some(part) = opposite.finding.part_within(place)
+        let max_part = MAX_REMAINING * attribution.part_within(place).unwrap_or(0.0);
+        for opposite in all.iter().filter(|other| other.attribution.change(scale) * sign < 0.0) {
+            if let Some(part) = opposite.attribution.part_within(place)
                 && ((!is_small && part <= max_part) || one.is_beside(opposite))
             {
-                others = others.without(opposite.finding.best.set.times(part));
+                others = others.without(opposite.attribution.best.set.times(part));
             }
         }
         let scaled = Sides { before: others.before * scale, after: others.after };

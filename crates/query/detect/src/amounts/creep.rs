@@ -3,8 +3,8 @@
 use flamestore_model::time::DAY_MS;
 
 use super::{Demand, Rise};
-use crate::cell::Key;
 use crate::fleet::Fleet;
+use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 use crate::statistics::median;
@@ -34,7 +34,7 @@ pub(crate) fn rise<'a>(fleet: &'a Fleet, grid: &Grid) -> Option<Rise<'a>> {
     };
     let is_found = days >= MIN_DAYS && grid.keys(DEMAND.added).into_iter().filter(|key| key.is_total()).any(creeps);
     is_found.then(|| Rise {
-        run: whole,
+        span: whole,
         replaced: None,
         before: HistoryScope::all(from_ms, from_ms + DAY_MS),
         after: HistoryScope::all(whole.until_ms - DAY_MS, whole.until_ms),

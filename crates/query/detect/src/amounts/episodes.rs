@@ -8,10 +8,10 @@ use std::sync::Arc;
 use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 
 use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
-use crate::cell::{Cell, Key};
-use crate::fleet::{Fleet, Run, usual_length};
+use crate::fleet::{Fleet, VersionSpan, usual_length};
+use crate::function_shares::{FunctionShares, Key};
 use crate::grid::{Grid, daily_reach_ms, divide};
-use crate::history::{History, HistoryScope, RateMethod, ValueMeaning};
+use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::Reader;
 use crate::statistics::MAX_PART_OF_RISE;
 use crate::steps::MAX_COMPARED;
@@ -23,7 +23,7 @@ const MIN_THREADS: f64 = 0.1;
 pub(crate) const MIN_SHARE: f64 = 0.1;
 const MIN_SHARE_FACTOR: f64 = 3.0;
 const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
-/// A function has more than its place, so a smaller factor selects the times.
+/// The times are selected by functions with their callees. These include more than the place that rose, so they grow by less.
 pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;
 /// Maximum number of the parts of one read.
 const MAX_PARTS: i64 = 30;
@@ -32,17 +32,17 @@ const EARLIER_MS: i64 = 10 * MINUTE_MS;
 /// A rise within this time after the start of a version belongs to it.
 const ROLLOUT_MS: i64 = 15 * MINUTE_MS;
 
-type TimedCell = (HistoryScope, Arc<Cell>);
+type TimedCell = (HistoryScope, Arc<FunctionShares>);
 
 /// A cell in which a function has risen.
-struct Suspect {
+struct RisenFunction {
     cell: usize,
     key: Key,
     usual: f64,
     value: f64,
 }
 
-impl Suspect {
+impl RisenFunction {
     /// Prefers the functions near the cause to their callers, which have the same rise beside other work.
     fn weight(&self) -> f64 {
         (self.value - self.usual).powi(2) / self.value
@@ -68,17 +68,17 @@ pub(crate) struct Episodes<'a> {
 }
 
 impl<'a> Episodes<'a> {
-    pub(crate) fn new(fleet: &'a Fleet, grid: &'a Grid, measure: ValueMeaning) -> Self {
-        let is_of_shares = measure.method == RateMethod::Shares;
-        let (demand, lasting_ms) = match is_of_shares {
-            true => (Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE }, LASTING_SHARE_MS),
-            false => (Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) }, LASTING_MS),
-        };
-        Episodes { fleet, grid, is_of_shares, demand, lasting_ms }
+    pub(crate) fn of_shares(fleet: &'a Fleet, grid: &'a Grid) -> Self {
+        let demand = Demand { factor: MIN_SHARE_FACTOR, added: MIN_SHARE };
+        Episodes { fleet, grid, is_of_shares: true, demand, lasting_ms: LASTING_SHARE_MS }
+    }
+
+    pub(crate) fn of_waiting(fleet: &'a Fleet, grid: &'a Grid, measure: ValueMeaning) -> Self {
+        let demand = Demand { factor: MIN_WAIT_FACTOR, added: min_waiting(measure) };
+        Episodes { fleet, grid, is_of_shares: false, demand, lasting_ms: LASTING_MS }
     }
 
     /// Leaves out episodes that have ended before `from_ms`, and cells for which `is_known` holds.
-    /// A share that rises with a deploy is left to the comparison of versions.
     pub(crate) async fn rises<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
@@ -86,7 +86,7 @@ impl<'a> Episodes<'a> {
         is_known: impl Fn(&HistoryScope) -> bool,
     ) -> Result<Rises<'a>, H::Error> {
         let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
-        let mut suspects: Vec<Suspect> = unknown.flat_map(|at| self.suspects(at)).collect();
+        let mut suspects: Vec<RisenFunction> = unknown.flat_map(|at| self.suspects(at)).collect();
         suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
@@ -102,7 +102,6 @@ impl<'a> Episodes<'a> {
             has_more = examined == MAX_COMPARED && !suspects.is_empty();
             rises.push(rise);
         }
-        rises.retain(|rise| !self.is_of_shares || rise.replaced.is_none());
         Ok(Rises { examined: rises, has_more })
     }
 
@@ -118,18 +117,19 @@ impl<'a> Episodes<'a> {
     }
 
     /// Returns the three clearest rises of a cell. The first can be a gradual effect, such as more idle connections.
-    fn suspects(&self, at: usize) -> Vec<Suspect> {
+    fn suspects(&self, at: usize) -> Vec<RisenFunction> {
         let (scope, cell) = &self.grid.cells[at];
         let total = self.total(scope);
         let earlier = &self.grid.cells[at.saturating_sub(2)..at];
-        let earlier: Vec<(&Cell, f64)> = earlier.iter().map(|(scope, cell)| (&**cell, self.total(scope))).collect();
+        let earlier: Vec<(&FunctionShares, f64)> =
+            earlier.iter().map(|(scope, cell)| (&**cell, self.total(scope))).collect();
         let min_added = self.demand.added * (self.lasting_ms as f64 / scope.length() as f64).min(1.0);
         let suspect = |(key, share): (Key, f64)| {
             let usual = earlier.iter().map(|(cell, total)| cell.share(&[key]).value * total).fold(0.0, f64::max);
-            Suspect { cell: at, key, usual, value: share * total }
+            RisenFunction { cell: at, key, usual, value: share * total }
         };
         let all = cell.shares().filter(|(key, share)| key.is_total() && share * total >= min_added).map(suspect);
-        let has_risen = |it: &Suspect| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added;
+        let has_risen = |it: &RisenFunction| it.value >= MIN_RISE_FACTOR * it.usual && it.value - it.usual >= min_added;
         let mut risen = Vec::from_iter(all.filter(has_risen));
         risen.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         // The callers and callees of a function have about its rise.
@@ -138,7 +138,7 @@ impl<'a> Episodes<'a> {
         risen
     }
 
-    fn has_ended_before(&self, suspect: &Suspect, time_ms: i64) -> bool {
+    fn has_ended_before(&self, suspect: &RisenFunction, time_ms: i64) -> bool {
         let mut later = self.grid.cells[suspect.cell..].iter().take_while(|(scope, _)| scope.until_ms <= time_ms);
         later.any(|cell| {
             self.value(cell, suspect.key) < suspect.usual + MAX_PART_OF_RISE * (suspect.value - suspect.usual)
@@ -146,7 +146,7 @@ impl<'a> Episodes<'a> {
     }
 
     /// Returns whether the function has also risen a day earlier or later, or twice before.
-    fn is_periodic(&self, suspect: &Suspect) -> bool {
+    fn is_periodic(&self, suspect: &RisenFunction) -> bool {
         let cells = &self.grid.cells;
         let is_high = |cell: &TimedCell| self.value(cell, suspect.key) >= (suspect.usual + suspect.value) / 2.0;
         let starts = (0..cells.len()).filter(|at| is_high(&cells[*at]) && (*at == 0 || !is_high(&cells[at - 1])));
@@ -176,7 +176,7 @@ impl<'a> Episodes<'a> {
     async fn rise<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
-        suspect: &Suspect,
+        suspect: &RisenFunction,
     ) -> Result<Option<Rise<'a>>, H::Error> {
         let cell = &self.grid.cells[suspect.cell].0;
         let earliest_ms = cell.from_ms - EARLIER_MS;
@@ -189,13 +189,13 @@ impl<'a> Episodes<'a> {
         let ended_ms =
             self.end(reader, suspect, since_ms + self.lasting_ms, usual + MAX_PART_OF_RISE * (level - usual)).await?;
         let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SIDE_MS);
-        let Some((run, replaced)) = self.runs(since_ms) else { return Ok(None) };
+        let Some((span, replaced)) = self.spans(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
         let baseline_ms = parts[at - 1].0.from_ms;
-        let before = replaced.unwrap_or(run).scope(baseline_ms - HOUR_MS, baseline_ms);
+        let before = replaced.unwrap_or(span).scope(baseline_ms - HOUR_MS, baseline_ms);
         let has_baseline = before.length() >= LASTING_MS / 2;
-        let after = run.scope(since_ms, until_ms);
-        Ok(has_baseline.then_some(Rise { run, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
+        let after = span.scope(since_ms, until_ms);
+        Ok(has_baseline.then_some(Rise { span, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
     }
 
     /// Returns a part with the levels before and after its start, if an episode starts there.
@@ -214,7 +214,7 @@ impl<'a> Episodes<'a> {
     async fn end<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
-        suspect: &Suspect,
+        suspect: &RisenFunction,
         from_ms: i64,
         limit: f64,
     ) -> Result<Option<i64>, H::Error> {
@@ -232,14 +232,16 @@ impl<'a> Episodes<'a> {
         Ok(ended_ms.or(low.map(|(scope, _)| scope.from_ms)))
     }
 
-    /// Returns the run that has an episode, and the one that it has replaced if it began with it.
-    fn runs(&self, since_ms: i64) -> Option<(&'a Run, Option<&'a Run>)> {
+    /// Returns the span that has an episode, and the one that it has replaced if it began with it.
+    fn spans(&self, since_ms: i64) -> Option<(&'a VersionSpan, Option<&'a VersionSpan>)> {
         let fleet = self.fleet;
         let until_ms = since_ms + self.lasting_ms;
-        let is_new = |run: &&Run| (since_ms - ROLLOUT_MS..until_ms).contains(&run.from_ms) && run.until_ms >= until_ms;
-        let with_predecessor = |run: &'a Run| Some((run, Some(&fleet.runs[fleet.predecessor(run)?])));
-        let size = |run: &&Run| fleet.load(run, since_ms, until_ms).profiled;
-        let largest = || Some((fleet.runs.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, None));
-        fleet.runs.iter().rev().filter(is_new).find_map(with_predecessor).or_else(largest)
+        let is_new = |span: &&VersionSpan| {
+            (since_ms - ROLLOUT_MS..until_ms).contains(&span.from_ms) && span.until_ms >= until_ms
+        };
+        let with_predecessor = |span: &'a VersionSpan| Some((span, Some(&fleet.spans[fleet.predecessor(span)?])));
+        let size = |span: &&VersionSpan| fleet.load(span, since_ms, until_ms).profiled;
+        let largest = || Some((fleet.spans.iter().max_by(|a, b| size(a).total_cmp(&size(b)))?, None));
+        fleet.spans.iter().rev().filter(is_new).find_map(with_predecessor).or_else(largest)
     }
 }

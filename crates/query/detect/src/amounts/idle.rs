@@ -105,9 +105,9 @@ mod tests {
     fn a_worker_that_waits_for_its_queue_is_idle() {
         for stack in [
             "main.worker;runtime.chanrecv2",
-            "main.main.func1;main.(*Pool).run;runtime.selectgo",
-            "java/lang/Thread.run;com/shop/Worker.run;java/util/concurrent/LinkedBlockingQueue.take",
-            "run (/usr/lib/python3.11/threading.py:975);work (/app/jobs.py:9);get (/usr/lib/python3.11/queue.py:171)",
+            "main.main.func1;main.(*Pool).span;runtime.selectgo",
+            "java/lang/Thread.span;com/shop/Worker.span;java/util/concurrent/LinkedBlockingQueue.take",
+            "span (/usr/lib/python3.11/threading.py:975);work (/app/jobs.py:9);get (/usr/lib/python3.11/queue.py:171)",
         ] {
             assert!(is_idle(stack), "{stack}");
         }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use flamestore_detect::Detected;
+use flamestore_detect::Finding;
 
 use crate::generator::{DAY, HOUR, Plan};
 use crate::service::{MINUTE_MS, Service, ms};
@@ -20,13 +20,13 @@ struct Truth {
 
 impl Truth {
     /// The package of the function may have been renamed.
-    fn is(&self, found: &Detected) -> bool {
+    fn is(&self, found: &Finding) -> bool {
         found.function.trim_start_matches("moved/") == self.function
             && found.version == self.version
             && self.is_at(found)
     }
 
-    fn is_at(&self, found: &Detected) -> bool {
+    fn is_at(&self, found: &Finding) -> bool {
         (found.since_ms - ms(self.minute)).abs() <= 30 * MINUTE_MS
     }
 }
@@ -89,9 +89,9 @@ fn evaluate(seeds: Range<u64>, is_level: bool) -> [Counts; SIZES.len()] {
         let wrong = found.len() - right - misnamed;
         if wrong + misnamed > 0 || (right == 0 && SIZES[size] > 0.01) {
             let truth = truth.as_ref().map(|truth| (&truth.function, &truth.version, truth.minute));
-            let brief = |f: &Detected| {
+            let brief = |f: &Finding| {
                 let minutes = [Some(f.since_ms), f.ended_ms].map(|time| time.map(|time| (time - ms(0)) / MINUTE_MS));
-                format!("{} {:?} {minutes:?} {:.3}+{:.3}", f.function, f.version, f.before.share, f.change)
+                format!("{} {:?} {minutes:?} {:.3}+{:.3}", f.function, f.version, f.shares.before.share, f.change)
             };
             println!(
                 "seed {seed}, {}: {truth:?}, found {:?}",

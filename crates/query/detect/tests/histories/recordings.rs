@@ -6,9 +6,7 @@ use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use flamestore_detect::{
-    Detected, History, HistoryScope, InstanceSpan, LoadPoint, QuantityKind, ValueMeaning, VersionSeries, detect,
-};
+use flamestore_detect::{Finding, History, HistoryScope, InstanceSpan, LoadPoint, ValueMeaning, VersionSeries, detect};
 use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_model::frame::without_position;
 use regex::{NoExpand, Regex};
@@ -16,7 +14,7 @@ use serde_json::Value;
 
 use crate::evaluation::seeds_or;
 use crate::random::Random;
-use crate::service::{MINUTE_MS, ms, now};
+use crate::service::{MINUTE_MS, SHARES, ms, now};
 
 const SAMPLE_NANOS: i64 = 10_000_000;
 /// The minutes for which a new process has the samples of its start, if these were recorded.
@@ -196,7 +194,7 @@ impl History for Recorded {
 
 /// Returns whether a case has its expected result in all its histories.
 fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
-    let matches = |key: &str, found: &Detected| {
+    let matches = |key: &str, found: &Finding| {
         case["truth"][key].as_str().is_some_and(|pattern| Regex::new(pattern).unwrap().is_match(&found.function))
     };
     let cores = std::env::var("DETECT_CORES").ok().map(|it| it.parse().unwrap());
@@ -204,13 +202,7 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
     let scenarios = case["scenarios"].as_array().map(|all| all.iter().filter_map(Value::as_str).collect());
     let judge = |scenario: &str| {
         let history = Recorded::new(folder, case, scenario, cores, &mut random);
-        let measure = ValueMeaning {
-            quantity: QuantityKind::Rate,
-            unit_seconds: Some(1e-9),
-            unit_bytes: None,
-            method: Default::default(),
-            min_change: 0.0,
-        };
+        let measure = ValueMeaning { method: SHARES, unit_seconds: Some(1e-9), unit_bytes: None };
         let found = now(detect(&history, measure, ms(history.changed - 10), ms(history.end), 32 << 20)).regressions;
         let version = ["rolling", "canary"].contains(&scenario).then_some("2");
         let is_right = match case["kind"] == "harmless" {
@@ -219,7 +211,7 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
                 .iter()
                 .any(|one| (matches("exact", one) || matches("near", one)) && one.version.as_deref() == version),
         };
-        let brief = |f: &Detected| format!("{} {:?} {:.3}+{:.3}", f.function, f.caller, f.before.share, f.change);
+        let brief = |f: &Finding| format!("{} {:?} {:.3}+{:.3}", f.function, f.caller, f.shares.before.share, f.change);
         let verdict = if is_right { "right" } else { "WRONG" };
         println!("{verdict} {seed} {} {scenario}: {:?}", case["name"], found.iter().map(brief).collect::<Vec<_>>());
         is_right

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::task::{Context, Poll, Waker};
 
 use flamestore_detect::{
-    Detection, History, HistoryScope, InstanceSpan, LoadPoint, QuantityKind, ValueMeaning, VersionSeries,
+    Detection, History, HistoryScope, InstanceSpan, LoadPoint, Method, ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::{FrameOrigin, Tree, TreeMerger};
 use flamestore_model::frame::{CodeKind, Frame};
@@ -16,6 +16,7 @@ use flamestore_model::frame::{CodeKind, Frame};
 use crate::programs::Program;
 use crate::random::Random;
 
+pub(crate) const SHARES: Method = Method::Shares { min_change: 0.0 };
 pub(crate) const MINUTE_MS: i64 = 60_000;
 /// The time of minute 0. It is no whole hour.
 const START_MS: i64 = 1_700_000_040_000;
@@ -77,7 +78,8 @@ pub(crate) type Wave = [f64; 3];
 pub(crate) struct Service {
     pub(crate) seed: u64,
     pub(crate) is_level: bool,
-    pub(crate) method: flamestore_detect::RateMethod,
+    /// For a rate. The default is [`SHARES`].
+    pub(crate) method: Option<Method>,
     /// Own code, whatever its name says.
     pub(crate) own_function: Option<String>,
     pub(crate) has_versions: bool,
@@ -107,13 +109,10 @@ fn overlap(a: &Range<usize>, b: &Range<usize>) -> Range<usize> {
 
 impl Service {
     pub(crate) fn measure(&self) -> ValueMeaning {
-        let quantity = if self.is_level { QuantityKind::Level } else { QuantityKind::Rate };
         ValueMeaning {
-            quantity,
+            method: if self.is_level { Method::Growth } else { self.method.unwrap_or(SHARES) },
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),
-            method: self.method,
-            min_change: 0.0,
         }
     }
 

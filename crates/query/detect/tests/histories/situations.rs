@@ -3,10 +3,11 @@
 use std::ops::Range;
 use std::sync::atomic::Ordering;
 
-use flamestore_detect::{Detected, DetectedKind, RateMethod, Recheck, Screen, Sufficiency, recheck};
+use flamestore_detect::{Finding, Method, PreCheck, Recheck, Sufficiency, recheck};
+use flamestore_report::regressions::RegressionKind;
 
 use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
-use crate::service::{Extra, MINUTE_MS, Pod, Service, ms, now};
+use crate::service::{Extra, MINUTE_MS, Pod, SHARES, Service, ms, now};
 
 /// Returns ten pods with one core each, and a function in the middle of their stacks.
 fn plan(minutes: usize) -> (Plan, usize) {
@@ -24,7 +25,7 @@ fn with_slow_build(minutes: usize, cost: f64, builds: Range<usize>) -> (Plan, St
     (plan, name)
 }
 
-fn only(service: &Service, minutes: Range<usize>) -> Detected {
+fn only(service: &Service, minutes: Range<usize>) -> Finding {
     let mut found = service.detect(minutes).regressions;
     assert_eq!(found.len(), 1, "{found:#?}");
     found.remove(0)
@@ -37,9 +38,9 @@ fn assert_near(time_ms: i64, minute: usize, tolerance: i64) {
 
 /// Returns the minutes at which the screen asks for an analysis.
 fn screened(service: &Service, minutes: Range<usize>) -> Vec<usize> {
-    let mut state = serde_json::to_string(&Screen::default()).unwrap();
+    let mut state = serde_json::to_string(&PreCheck::default()).unwrap();
     let asks = |minute: &usize| {
-        let mut screen: Screen = serde_json::from_str(&state).unwrap();
+        let mut screen: PreCheck = serde_json::from_str(&state).unwrap();
         let is_due = now(screen.advance(service, service.measure(), ms(*minute)));
         state = serde_json::to_string(&screen).unwrap();
         assert!(state.len() < 4_000);
@@ -56,14 +57,14 @@ fn a_slower_version_has_its_function_time_shares_and_cost() {
     plan.roll_out(2, 5 * HOUR, 20, ALL);
     let found = only(&plan.finish(), 0..6 * HOUR);
     assert_eq!(
-        (found.kind, found.function, found.since_ms, found.ended_ms),
-        (DetectedKind::Deploy, name, ms(180), None)
+        (found.kind(), found.function, found.since_ms, found.ended_ms),
+        (RegressionKind::Deploy, name, ms(180), None)
     );
     assert_eq!((found.version.as_deref(), found.previous_version.as_deref()), (Some("1.1"), Some("1.0")));
-    assert_eq!((found.affected_instances, found.instances, found.before.share), (10, 10, 0.0));
+    assert_eq!((found.instances.affected, found.instances.total, found.shares.before.share), (10, 10, 0.0));
     // The function has 0.1 of 1.1, and ten pods need one core more.
-    assert!((found.after.share - 0.091).abs() < 0.01 && (found.change - 0.1).abs() < 0.01, "{}", found.change);
-    assert!((found.cost / 1e9 - 1.0).abs() < 0.15 && (0.000_2..0.01).contains(&found.after.error));
+    assert!((found.shares.after.share - 0.091).abs() < 0.01 && (found.change - 0.1).abs() < 0.01, "{}", found.change);
+    assert!((found.cost / 1e9 - 1.0).abs() < 0.15 && (0.000_2..0.01).contains(&found.shares.after.error));
 }
 
 #[test]
@@ -71,7 +72,7 @@ fn the_screen_finds_a_deploy_whose_profiles_arrive_late() {
     let (mut whole, _) = with_slow_build(65, 0.3, 1..2);
     whole.roll_out(1, 45, 0, ALL);
     let services = [with_slow_build(45, 0.3, 1..2).0.finish(), whole.finish()];
-    let mut screen = Screen::default();
+    let mut screen = PreCheck::default();
     let asks = [0, 1].map(|round| now(screen.advance(&services[round], services[round].measure(), ms(90 + round))));
     assert_eq!(asks, [false, true]);
 }
@@ -95,7 +96,7 @@ fn a_canary_is_found_and_ends_with_its_rollback() {
     plan.roll_out(0, 4 * HOUR, 0, 0..1);
     let service = plan.finish();
     let open = only(&service, 0..4 * HOUR);
-    assert_eq!((&open.function, open.affected_instances, open.instances, open.ended_ms), (&name, 1, 10, None));
+    assert_eq!((&open.function, open.instances.affected, open.instances.total, open.ended_ms), (&name, 1, 10, None));
     assert_eq!(only(&service, 0..6 * HOUR).ended_ms, Some(ms(4 * HOUR)));
     assert_eq!(service.detect(5 * HOUR..6 * HOUR).regressions, []);
     let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
@@ -193,7 +194,7 @@ fn a_deploy_that_is_slower_in_one_pod_of_three_says_so() {
         (work.builds, work.machines) = (1..2, FIRST_NEW..FIRST_NEW + 1);
     });
     let found = only(&service, 0..4 * HOUR);
-    assert_eq!((found.affected_instances, found.instances), (1, 3));
+    assert_eq!((found.instances.affected, found.instances.total), (1, 3));
     assert!((found.cost / 0.5e9 - 1.0).abs() < 0.05 && (found.change / 0.5 - 1.0).abs() < 0.05, "{found:?}");
 }
 
@@ -252,7 +253,7 @@ fn a_canary_that_is_slower_everywhere_is_found_beyond_the_spread_of_the_other_po
     };
     let service = with_loads([1.3, 1.0, 1.0]);
     let found = only(&service, 0..2 * HOUR + 15);
-    assert_eq!((&*found.function, found.affected_instances, found.instances), ("(all functions)", 1, 3));
+    assert_eq!((&*found.function, found.instances.affected, found.instances.total), ("(all functions)", 1, 3));
     assert!((found.cost / 0.3e9 - 1.0).abs() < 0.05);
     assert!(screened(&service, 5..2 * HOUR + 20).contains(&(2 * HOUR + 15)));
     assert_eq!(with_loads([1.3, 0.8, 1.2]).detect(0..4 * HOUR).regressions, []);
@@ -265,8 +266,8 @@ fn a_step_in_some_pods_has_no_version_and_ends_with_its_fix() {
     (work.times[0], work.machines) = (9 * HOUR + 17..16 * HOUR + 40, 0..4);
     let service = plan.finish();
     let found = only(&service, 0..DAY);
-    assert_eq!((found.kind, found.function, found.version), (DetectedKind::Step, name, None));
-    assert_eq!((found.affected_instances, found.instances), (4, 10));
+    assert_eq!((found.kind(), found.function, found.version), (RegressionKind::Change, name, None));
+    assert_eq!((found.instances.affected, found.instances.total), (4, 10));
     assert_near(found.since_ms, 9 * HOUR + 17, 10);
     assert_near(found.ended_ms.unwrap(), 16 * HOUR + 40, 10);
 }
@@ -276,7 +277,7 @@ fn a_service_without_labels_has_steps() {
     let (mut plan, name) = with_slow_build(6 * HOUR, 0.05, 1..2);
     plan.roll_out(1, 3 * HOUR, 20, ALL);
     let found = only(&Service { has_versions: false, has_pods: false, ..plan.finish() }, 0..6 * HOUR);
-    assert_eq!((found.function, found.version, found.regressed.version), (name, None, None));
+    assert_eq!((found.function, found.version, found.scopes.after.version), (name, None, None));
     assert_near(found.since_ms, 3 * HOUR + 10, 15);
 }
 
@@ -426,7 +427,7 @@ fn a_screen_goes_on_after_its_clock_was_ahead() {
     let (mut plan, _) = with_slow_build(4 * HOUR, 0.1, 1..9);
     plan.roll_out(1, 2 * HOUR, 20, ALL);
     let service = plan.finish();
-    let mut screen: Screen = serde_json::from_value(serde_json::json!({"seenMs": ms(24 * HOUR)})).unwrap();
+    let mut screen: PreCheck = serde_json::from_value(serde_json::json!({"seenMs": ms(24 * HOUR)})).unwrap();
     let asks = |minute: usize| now(screen.advance(&service, service.measure(), ms(minute)));
     assert!((HOUR..3 * HOUR).step_by(5).any(asks));
 }
@@ -452,10 +453,10 @@ fn a_leak_has_the_version_that_brought_it_despite_restarts() {
         },
     );
     let found = only(&service, 0..DAY);
-    assert_eq!((found.kind, found.function, found.version.as_deref()), (DetectedKind::Growth, name, Some("1.1")));
+    assert_eq!((found.kind(), &found.function, found.version.as_deref()), (RegressionKind::Growth, &name, Some("1.1")));
     assert_eq!(found.since_ms, ms(4 * HOUR));
     assert_near(found.ended_ms.unwrap(), 20 * HOUR, 15);
-    assert!((found.growth_per_hour.unwrap() / 0.05e9 - 1.0).abs() < 0.2);
+    assert!((found.leak().unwrap().growth_per_hour / 0.05e9 - 1.0).abs() < 0.2);
     assert_eq!(only(&service, 0..16 * HOUR).ended_ms, None);
 }
 
@@ -475,7 +476,7 @@ fn a_leak_counts_the_pods_that_have_it() {
         let edit = |plan: &mut Plan| (plan.pods, plan.extras[0].machines) = (3, 0..pods);
         only(&heap(|hours| 0.05 * hours, edit).0, 0..DAY)
     });
-    assert_eq!(found.each_ref().map(|found| (found.affected_instances, found.instances)), [(1, 3), (3, 3)]);
+    assert_eq!(found.each_ref().map(|found| (found.instances.affected, found.instances.total)), [(1, 3), (3, 3)]);
     assert!((found[1].cost / found[0].cost - 3.0).abs() < 0.15);
     // The oldest pod had most of its leak before the two others started.
     let edit = |plan: &mut Plan| {
@@ -483,7 +484,7 @@ fn a_leak_counts_the_pods_that_have_it() {
         plan.roll_out(0, 2 * DAY, 0, 1..3);
     };
     let found = only(&heap(|hours| 0.05 * hours, edit).0, 3 * DAY - HOUR..3 * DAY);
-    assert_eq!((found.affected_instances, found.instances), (3, 3));
+    assert_eq!((found.instances.affected, found.instances.total), (3, 3));
 }
 
 #[test]
@@ -497,8 +498,8 @@ fn a_leak_that_dwarfs_a_heap_of_few_samples_is_one_finding_in_the_pods_that_have
         };
         let (service, name) = heap(|hours| 150.0 * hours, edit);
         let found = only(&Service { seed, samples: 4.0, ..service }, 0..HOUR);
-        assert_eq!((found.function, found.affected_instances), (name, pods as u32), "seed {seed}");
-        assert!(found.before.error <= 1.0, "seed {seed}");
+        assert_eq!((found.function, found.instances.affected), (name, pods as u32), "seed {seed}");
+        assert!(found.shares.before.error <= 1.0, "seed {seed}");
     }
 }
 
@@ -518,7 +519,7 @@ fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
         let minute = *asked.iter().find(|minute| **minute >= start + 25).unwrap();
         assert!(minute <= start + 30 && asked.len() <= 3, "{asked:?}");
         let found = only(&service, 0..minute);
-        assert_eq!((found.kind, &found.function), (DetectedKind::Growth, &name));
+        assert_eq!((found.kind(), &found.function), (RegressionKind::Growth, &name));
         let state = |minute: usize| now(recheck(&service, service.measure(), &found, ms(start + minute)));
         assert_eq!([40, 65, 90].map(state), [Recheck::Holds, Recheck::Holds, Recheck::Ended]);
     }
@@ -573,8 +574,8 @@ fn a_leak_in_one_pod_of_300_is_screened_and_named_from_few_trees() {
     let (service, name) = heap(|hours| 3.0 * hours, edit);
     assert!(screened(&service, 5..HOUR).iter().any(|minute| *minute >= 30));
     let found = only(&service, 0..HOUR);
-    assert_eq!((found.function, found.affected_instances, found.instances), (name, 1, 300));
-    assert_eq!(found.instance_names, ["217"]);
+    assert_eq!((&found.function, found.instances.affected, found.instances.total), (&name, 1, 300));
+    assert_eq!(found.leak().unwrap().instance_names, ["217"]);
     assert!(service.trees_read.load(Ordering::Relaxed) < 100);
 }
 
@@ -585,7 +586,7 @@ fn contended(edit: impl FnOnce(&mut Plan)) -> (Service, String) {
     plan.daily_load = 0.0;
     let (name, _) = plan.add_work(function, 3, 2.0);
     edit(&mut plan);
-    (Service { method: RateMethod::Locks, ..plan.finish() }, name)
+    (Service { method: Some(Method::Locks), ..plan.finish() }, name)
 }
 
 #[test]
@@ -593,7 +594,7 @@ fn longer_waiting_without_a_deploy_is_screened_and_ends() {
     let (service, name) = contended(|plan| plan.extras[0].times[0] = 2 * HOUR..3 * HOUR);
     assert!(screened(&service, 5..3 * HOUR).contains(&(2 * HOUR + 15)));
     let open = only(&service, 0..2 * HOUR + 15);
-    assert_eq!((open.kind, &open.function, open.since_ms), (DetectedKind::Step, &name, ms(2 * HOUR)));
+    assert_eq!((open.kind(), &open.function, open.since_ms), (RegressionKind::Change, &name, ms(2 * HOUR)));
     assert!((open.cost / 6e9 - 1.0).abs() < 0.25, "{open:?}");
     let state = |minute: usize| now(recheck(&service, service.measure(), &open, ms(minute)));
     assert_eq!([2 * HOUR + 15, 3 * HOUR + 15].map(state), [Recheck::Holds, Recheck::Ended]);
@@ -607,7 +608,7 @@ fn longer_waiting_in_a_canary_has_its_version() {
         plan.roll_out(1, 2 * HOUR, 0, 0..1);
     });
     let found = only(&service, 0..2 * HOUR + 10);
-    assert_eq!((found.function, found.version.as_deref(), found.affected_instances), (name, Some("1.1"), 1));
+    assert_eq!((found.function, found.version.as_deref(), found.instances.affected), (name, Some("1.1"), 1));
 }
 
 #[test]
@@ -618,18 +619,18 @@ fn a_brief_stall_and_twice_the_load_are_no_findings_about_locks() {
 }
 
 /// Returns a service in which own code adds `cost` to the total of 1 at some times.
-fn with_episodes(minutes: usize, cost: f64, method: RateMethod, times: Vec<Range<usize>>) -> (Service, String) {
+fn with_episodes(minutes: usize, cost: f64, method: Method, times: Vec<Range<usize>>) -> (Service, String) {
     let (mut plan, function) = plan(minutes);
     plan.pods = 3;
     let (name, work) = plan.add_work(function, 3, cost);
     work.times = times;
-    (Service { method, own_function: Some(name.clone()), ..plan.finish() }, name)
+    (Service { method: Some(method), own_function: Some(name.clone()), ..plan.finish() }, name)
 }
 
 #[test]
 fn a_wait_that_hardly_moves_the_total_is_screened_and_ends() {
     let start = 25 * HOUR + 40;
-    let (service, name) = with_episodes(28 * HOUR, 0.25, RateMethod::Waits, Vec::from([start..start + 50; 1]));
+    let (service, name) = with_episodes(28 * HOUR, 0.25, Method::Waiting, Vec::from([start..start + 50; 1]));
     let asked = screened(&service, 24 * HOUR..start + 40);
     assert!(asked.iter().any(|minute| (start + 10..start + 35).contains(minute)), "{asked:?}");
     let open = only(&service, start - HOUR..start + 15);
@@ -643,7 +644,7 @@ fn a_wait_that_hardly_moves_the_total_is_screened_and_ends() {
 #[test]
 fn a_young_and_an_ended_episode_are_notices() {
     let start = 25 * HOUR + 10;
-    let (service, name) = with_episodes(30 * HOUR, 0.5, RateMethod::Shares, Vec::from([start..start + 70; 1]));
+    let (service, name) = with_episodes(30 * HOUR, 0.5, SHARES, Vec::from([start..start + 70; 1]));
     assert!(screened(&service, 23 * HOUR..start + 40).iter().any(|minute| *minute >= start + 15));
     for (until, ended) in [(start + 20, None), (30 * HOUR, Some(start + 70))] {
         let detection = service.detect(24 * HOUR..until);
@@ -661,13 +662,13 @@ fn a_young_and_an_ended_episode_are_notices() {
 fn daily_and_hourly_jobs_are_no_episodes() {
     let daily = Vec::from_iter((0..7).map(|day| day * DAY + 3 * HOUR..day * DAY + 4 * HOUR));
     let hourly = Vec::from_iter((0..7 * 24).map(|hour| hour * HOUR + 5..hour * HOUR + 25));
-    for method in [RateMethod::Shares, RateMethod::Waits] {
+    for method in [SHARES, Method::Waiting] {
         for times in [&daily, &hourly] {
             let (service, _) = with_episodes(7 * DAY, 0.5, method, times.clone());
             for minutes in [0..7 * DAY, 6 * DAY..6 * DAY + 3 * HOUR + 25] {
                 let detection = service.detect(minutes);
                 assert_eq!(detection.notices, []);
-                assert!(method == RateMethod::Shares || detection.regressions.is_empty(), "{detection:#?}");
+                assert!(method == SHARES || detection.regressions.is_empty(), "{detection:#?}");
             }
         }
     }
@@ -675,7 +676,7 @@ fn daily_and_hourly_jobs_are_no_episodes() {
 
 #[test]
 fn a_creep_over_days_is_a_notice() {
-    let (mut service, name) = with_episodes(5 * DAY, 0.2, RateMethod::Shares, Vec::from([0..5 * DAY; 1]));
+    let (mut service, name) = with_episodes(5 * DAY, 0.2, SHARES, Vec::from([0..5 * DAY; 1]));
     service.extras[0].by_age = Some(|hours| 0.05 + hours / 120.0);
     let detection = service.detect(0..5 * DAY);
     assert_eq!(Vec::from_iter(detection.notices.iter().map(|notice| &notice.function)), [&name]);

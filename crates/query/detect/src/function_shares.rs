@@ -9,7 +9,7 @@ use crate::statistics::Share;
 
 /// Smaller shares count as 0, which bounds the number of keys and places.
 pub(crate) const MIN_SHARE: f64 = 0.000_2;
-/// A cell keeps this many of its largest keys.
+/// This many of the largest keys are kept.
 const USUAL_KEYS: usize = 3_000;
 /// Deep stacks have more large keys than that. Those with this share can be regressions, so they stay, up to a maximum.
 const KEPT_SHARE: f64 = 0.003;
@@ -50,7 +50,7 @@ impl Key {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Cell {
+pub(crate) struct FunctionShares {
     pub(crate) total: f64,
     pub(crate) samples: f64,
     /// Sorted, with the share of each.
@@ -58,13 +58,13 @@ pub(crate) struct Cell {
     shares: Vec<f32>,
 }
 
-impl Cell {
-    pub(crate) fn of(tree: &Tree, unit_seconds: Option<f64>) -> Cell {
-        Cell::without(tree, &[], sample_value(tree.self_values(), unit_seconds))
+impl FunctionShares {
+    pub(crate) fn of(tree: &Tree, unit_seconds: Option<f64>) -> FunctionShares {
+        FunctionShares::without(tree, &[], sample_value(tree.self_values(), unit_seconds))
     }
 
     /// Summarises the stacks that belong to none of the keys. `sample` is the value of one sample.
-    pub(crate) fn without(tree: &Tree, skipped: &[Key], sample: f64) -> Cell {
+    pub(crate) fn without(tree: &Tree, skipped: &[Key], sample: f64) -> FunctionShares {
         let (parents, names) = (tree.parents(), tree.name_ids());
         let mut keys = vec![None; tree.name_count()];
         let mut key_of =
@@ -120,7 +120,7 @@ impl Cell {
         }
         shares.sort_unstable_by_key(|(key, _)| *key);
         let (keys, shares) = shares.into_iter().map(|(key, share)| (key, share as f32)).unzip();
-        Cell { total, samples: total / sample, keys, shares }
+        FunctionShares { total, samples: total / sample, keys, shares }
     }
 
     /// Returns the share of some keys together.
@@ -195,7 +195,7 @@ mod tests {
             merger.add_child(caller, "work", 3);
         }
         merger.add_child(0, "audit", 2);
-        let cell = Cell::without(&merger.finish(), &[], 1.0);
+        let cell = FunctionShares::without(&merger.finish(), &[], 1.0);
         assert!(cell.share(&[Key::total("audit")]).value > 0.02);
     }
 
@@ -208,9 +208,10 @@ mod tests {
             merger.add_child(caller, leaf, value);
         }
         let (tree, [a, b, c]) = (merger.finish(), ["a", "b", "c"].map(Key::total));
-        let eighths =
-            |cell: &Cell| [a, b, c, a.self_value(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total);
-        assert_eq!(eighths(&Cell::without(&tree, &[], 1.0)), [7.0, 5.0, 3.0, 1.0, 4.0, 4.0]);
-        assert_eq!(eighths(&Cell::without(&tree, &[a.call(b)], 1.0)), [3.0, 1.0, 3.0, 1.0, 0.0, 0.0]);
+        let eighths = |cell: &FunctionShares| {
+            [a, b, c, a.self_value(), a.call(b), b.call(a)].map(|k| cell.share(&[k]).value * cell.total)
+        };
+        assert_eq!(eighths(&FunctionShares::without(&tree, &[], 1.0)), [7.0, 5.0, 3.0, 1.0, 4.0, 4.0]);
+        assert_eq!(eighths(&FunctionShares::without(&tree, &[a.call(b)], 1.0)), [3.0, 1.0, 3.0, 1.0, 0.0, 0.0]);
     }
 }

@@ -1,0 +1,52 @@
+//! Attributes work of the runtime, such as garbage collection, to the findings that cause it.
+
+use flamestore_model::frame::RuntimeWork;
+use flamestore_model::time::HOUR_MS;
+use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
+
+use crate::finding::Finding;
+
+/// A cause with a smaller part of the cost of an effect does not explain it.
+const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
+/// More JIT compilation is a finding of a deploy only if it adds this part.
+const MIN_COMPILATION: f64 = 0.05;
+/// More JIT compilation that ends within this time is a warm-up.
+pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
+
+/// Turns the findings about work of the runtime into effects of the first cause that began with them. The findings must be
+/// sorted by cost, and stay so.
+pub(crate) fn with_effects(found: Vec<Finding>) -> Vec<Finding> {
+    let (of_runtime, mut causes): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.work().is_some());
+    for one in of_runtime {
+        match (causes.iter_mut().find(|cause| explains(cause, &one)), one.work()) {
+            (Some(cause), Some(work)) => add_effect(cause, RuntimeEffect { work, cost: one.cost }),
+            _ if is_warm_up(&one) => {}
+            _ => causes.push(one),
+        }
+    }
+    causes.sort_by(|a, b| b.cost.total_cmp(&a.cost));
+    causes
+}
+
+fn explains(cause: &Finding, effect: &Finding) -> bool {
+    cause.version == effect.version
+        && (cause.cost >= MIN_CAUSE_OF_EFFECT * effect.cost || effect.work() == Some(RuntimeWork::Compilation))
+        && cause.since_ms.abs_diff(effect.since_ms) <= SAME_START_MS
+        && (cause.ended_ms.is_none() || effect.ended_ms.is_some())
+}
+
+fn add_effect(cause: &mut Finding, effect: RuntimeEffect) {
+    if cause.work() == Some(effect.work) {
+        cause.cost += effect.cost;
+    } else if let Some(known) = cause.effects.iter_mut().find(|known| known.work == effect.work) {
+        known.cost += effect.cost;
+    } else {
+        cause.effects.push(effect);
+    }
+}
+
+/// Compilers work more in young processes, and their results differ a little between processes.
+fn is_warm_up(found: &Finding) -> bool {
+    let lasts = found.change >= MIN_COMPILATION && found.scopes.after.until_ms - found.since_ms >= MAX_WARM_UP_MS;
+    found.work() == Some(RuntimeWork::Compilation) && found.version.is_some() && !lasts
+}

@@ -1,0 +1,56 @@
+//! Calls the comparison of two trees.
+
+use std::sync::Arc;
+
+use flamestore_compare::{Comparer, Explanation, Located, Setting, Side, Sides};
+use flamestore_flamegraph::Tree;
+use flamestore_model::QuantityKind;
+
+use crate::history::{History, ValueMeaning};
+use crate::reader::Reader;
+
+/// Whether a search for causes knows the own code.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum OwnCodeUse {
+    Ignored,
+    Followed,
+}
+
+/// Returns the causes of the difference between two trees of a rate. `profiled` turns their totals into the cost of an instance.
+pub(crate) fn explain<H: History>(
+    reader: &Reader<'_, H>,
+    trees: Sides<&Tree>,
+    profiled: Sides<f64>,
+    own_code: OwnCodeUse,
+) -> Explanation {
+    let ValueMeaning { unit_seconds, unit_bytes, .. } = reader.measure;
+    let setting = Setting {
+        profiled: [profiled.before, profiled.after],
+        instances: [1.0; 2],
+        unit_seconds,
+        unit_bytes,
+        ..Setting::default()
+    };
+    let mut comparer = joined(trees, reader.max_bytes);
+    if own_code == OwnCodeUse::Ignored {
+        comparer.forget_own_code();
+    }
+    let comparison = comparer.finish(setting);
+    if comparison.is_truncated {
+        reader.history.note_truncation();
+    }
+    comparison.explanation
+}
+
+/// Leads from each of some functions to the own code that has its change.
+pub(crate) fn locate(trees: Sides<&Tree>, functions: &[Sides<Arc<str>>], scale: f64, max_bytes: usize) -> Vec<Located> {
+    joined(trees, max_bytes).locate(functions, scale)
+}
+
+/// The time of a slice matters only beside other slices.
+fn joined(trees: Sides<&Tree>, max_bytes: usize) -> Comparer {
+    let mut comparer = Comparer::new(QuantityKind::Rate, max_bytes);
+    comparer.add_slice(Side::Left, trees.before, 1.0);
+    comparer.add_slice(Side::Right, trees.after, 1.0);
+    comparer
+}

@@ -1,0 +1,130 @@
+//! The result of every search: a function, a time, a cost, and the evidence for them.
+
+mod stored;
+
+use flamestore_compare::Sides;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_report::regressions::{InstanceCount, RegressionKind, RuntimeEffect, ShareEstimate, Waiting};
+use serde::{Deserialize, Serialize};
+
+use crate::history::HistoryScope;
+use stored::StoredFinding;
+
+/// Its function and version identify it. Its times can move a little between analyses.
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(from = "StoredFinding", into = "StoredFinding")]
+pub struct Finding {
+    pub function: String,
+    /// The nearest own code that calls the function.
+    pub caller: Option<String>,
+    /// The function of a library that the own code calls, or the own helper in which it waits.
+    pub call: Option<String>,
+    /// The version that brought it, if a deploy did.
+    pub version: Option<String>,
+    pub previous_version: Option<String>,
+    pub since_ms: i64,
+    /// The time of a rollback or fix. A gap in the data ends nothing.
+    pub ended_ms: Option<i64>,
+    /// The shares of the function with its callees.
+    pub shares: Sides<ShareEstimate>,
+    /// The part that it adds to the cost of an affected instance, at equal load.
+    pub change: f64,
+    /// The additional rate or level of all affected instances.
+    pub cost: f64,
+    pub instances: InstanceCount,
+    /// Work of the runtime that grew at the same time.
+    pub effects: Vec<RuntimeEffect>,
+    /// The sides of a comparison that shows it.
+    pub scopes: Sides<HistoryScope>,
+    pub evidence: Evidence,
+}
+
+/// The observation on which a finding rests.
+#[derive(Debug, Clone, PartialEq)]
+pub enum Evidence {
+    /// The share of the function has risen beyond the noise of the service, with a deploy or in a step.
+    Share {
+        /// Set if the function is work of the runtime, and no other cause explains that.
+        work: Option<RuntimeWork>,
+    },
+    /// A version costs more than the one beside it, and no function explains that.
+    AllFunctions,
+    /// The function waits a multiple of its former time.
+    Waiting(Waiting),
+    /// The function has had a multiple of its share, for too short a time to be a step.
+    Episode,
+    /// The share of the function has grown over days.
+    Creep,
+    /// The level of the function keeps growing.
+    Leak(LeakEvidence),
+}
+
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct LeakEvidence {
+    /// The growth of the level of one instance.
+    pub growth_per_hour: f64,
+    /// A sudden fall of the level was taken for a restart.
+    pub assumes_restart: bool,
+    /// Empty unless the leak is confined to a few instances.
+    pub instance_names: Vec<String>,
+}
+
+impl Default for Evidence {
+    fn default() -> Self {
+        Evidence::Share { work: None }
+    }
+}
+
+impl Finding {
+    pub fn kind(&self) -> RegressionKind {
+        match (&self.evidence, &self.version) {
+            (Evidence::Leak(_), _) => RegressionKind::Growth,
+            (_, Some(_)) => RegressionKind::Deploy,
+            (_, None) => RegressionKind::Change,
+        }
+    }
+
+    /// Returns whether the evidence is too weak for an alert.
+    pub fn is_notice(&self) -> bool {
+        match &self.evidence {
+            Evidence::Episode | Evidence::Creep => true,
+            Evidence::Share { .. } => self.is_step_of_scheduler(),
+            Evidence::AllFunctions | Evidence::Waiting(_) | Evidence::Leak(_) => false,
+        }
+    }
+
+    /// Returns the own code that has the change, if there is some.
+    pub fn place(&self) -> &str {
+        self.caller.as_ref().unwrap_or(&self.function)
+    }
+
+    /// Returns the work of the runtime that the function is.
+    pub fn work(&self) -> Option<RuntimeWork> {
+        if let Evidence::Share { work } = self.evidence { work } else { None }
+    }
+
+    pub fn waiting(&self) -> Option<Waiting> {
+        if let Evidence::Waiting(waiting) = self.evidence { Some(waiting) } else { None }
+    }
+
+    pub fn leak(&self) -> Option<&LeakEvidence> {
+        if let Evidence::Leak(leak) = &self.evidence { Some(leak) } else { None }
+    }
+
+    /// Returns the part of its later amount that the function would have without the change.
+    pub fn old_part(&self) -> f64 {
+        let Sides { before, after } = self.shares.map(|estimate| estimate.share);
+        let odds = |share: f64| share / (1.0 - share);
+        match self.evidence {
+            Evidence::Waiting(waiting) => waiting.before / waiting.after,
+            Evidence::Leak(_) => before / (before + self.change),
+            _ => odds(before) / odds(after),
+        }
+    }
+
+    /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.
+    fn is_step_of_scheduler(&self) -> bool {
+        let kind = Frame { name: &self.function, ..Frame::default() }.origin(OwnCode::default()).kind;
+        self.version.is_none() && self.work().is_none() && self.caller.is_none() && kind == CodeKind::Runtime
+    }
+}

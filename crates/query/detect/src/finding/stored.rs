@@ -1,0 +1,100 @@
+//! The form of a finding in the bucket and between processes. Every released version must be able to read it.
+
+use flamestore_compare::Sides;
+use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, RegressionKind, ShareEstimate, Waiting};
+use serde::{Deserialize, Serialize};
+
+use super::{Evidence, Finding, LeakEvidence};
+use crate::history::HistoryScope;
+
+/// It keeps the facts that a recheck needs. An episode and a creep come back as a share.
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub(super) struct StoredFinding {
+    kind: StoredKind,
+    function: String,
+    version: Option<String>,
+    previous_version: Option<String>,
+    since_ms: i64,
+    ended_ms: Option<i64>,
+    before: ShareEstimate,
+    after: ShareEstimate,
+    change: f64,
+    cost: f64,
+    growth_per_hour: Option<f64>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    waiting: Option<Waiting>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    call: Option<String>,
+    affected_instances: u32,
+    instances: u32,
+    baseline: HistoryScope,
+    regressed: HistoryScope,
+}
+
+#[derive(PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+enum StoredKind {
+    Deploy,
+    Step,
+    Growth,
+}
+
+impl From<Finding> for StoredFinding {
+    fn from(finding: Finding) -> Self {
+        StoredFinding {
+            kind: match finding.kind() {
+                RegressionKind::Deploy => StoredKind::Deploy,
+                RegressionKind::Change => StoredKind::Step,
+                RegressionKind::Growth => StoredKind::Growth,
+            },
+            growth_per_hour: finding.leak().map(|leak| leak.growth_per_hour),
+            waiting: finding.waiting(),
+            function: finding.function,
+            version: finding.version,
+            previous_version: finding.previous_version,
+            since_ms: finding.since_ms,
+            ended_ms: finding.ended_ms,
+            before: finding.shares.before,
+            after: finding.shares.after,
+            change: finding.change,
+            cost: finding.cost,
+            call: finding.call,
+            affected_instances: finding.instances.affected,
+            instances: finding.instances.total,
+            baseline: finding.scopes.before,
+            regressed: finding.scopes.after,
+        }
+    }
+}
+
+impl From<StoredFinding> for Finding {
+    fn from(stored: StoredFinding) -> Self {
+        let evidence = if stored.kind == StoredKind::Growth {
+            let growth_per_hour = stored.growth_per_hour.unwrap_or(0.0);
+            Evidence::Leak(LeakEvidence { growth_per_hour, ..LeakEvidence::default() })
+        } else if let Some(waiting) = stored.waiting {
+            Evidence::Waiting(waiting)
+        } else if stored.function == ALL_FUNCTIONS {
+            Evidence::AllFunctions
+        } else {
+            Evidence::default()
+        };
+        Finding {
+            function: stored.function,
+            caller: None,
+            call: stored.call,
+            version: stored.version,
+            previous_version: stored.previous_version,
+            since_ms: stored.since_ms,
+            ended_ms: stored.ended_ms,
+            shares: Sides { before: stored.before, after: stored.after },
+            change: stored.change,
+            cost: stored.cost,
+            instances: InstanceCount { affected: stored.affected_instances, total: stored.instances },
+            effects: Vec::new(),
+            scopes: Sides { before: stored.baseline, after: stored.regressed },
+            evidence,
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The usual shares of the largest functions of a service, in a few bytes each.
+
+use serde::{Deserialize, Serialize};
+
+use crate::function_shares::{FunctionShares, Key};
+
+const MAX_FUNCTIONS: usize = 128;
+/// Shares are stored as multiples of this.
+const UNIT: f64 = 1.0 / u16::MAX as f64;
+
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Usual {
+    pub(super) share: f64,
+    /// The mean deviation from that share.
+    pub(super) deviation: f64,
+    /// The number of the latest windows that were above it.
+    pub(super) windows_above: u8,
+}
+
+/// The hash of a function, and the fields of its [`Usual`].
+type Packed = (u32, u16, u16, u8);
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct Remembered(Vec<Packed>);
+
+impl Remembered {
+    pub(super) fn of(functions: impl Iterator<Item = (Key, Usual)>) -> Remembered {
+        let units = |share: f64| (share / UNIT).round() as u16;
+        let pack = |(key, usual): (Key, Usual)| {
+            (hash_of(key), units(usual.share), units(usual.deviation), usual.windows_above)
+        };
+        Remembered(functions.map(pack).collect())
+    }
+
+    pub(super) fn get(&self, key: Key) -> Option<Usual> {
+        let (_, share, deviation, windows_above) = *self.0.iter().find(|(hash, ..)| *hash == hash_of(key))?;
+        Some(Usual { share: f64::from(share) * UNIT, deviation: f64::from(deviation) * UNIT, windows_above })
+    }
+
+    /// Returns the most that a function had if it is not remembered, or `None` before the first window.
+    pub(super) fn share_of_unknown(&self) -> Option<f64> {
+        let least = self.0.iter().map(|(_, share, ..)| *share).min()?;
+        Some(if self.0.len() == MAX_FUNCTIONS { f64::from(least) * UNIT } else { 0.0 })
+    }
+}
+
+/// Returns the functions that are worth remembering.
+pub(super) fn largest_functions(window: &FunctionShares) -> Vec<(Key, f64)> {
+    let mut shares: Vec<(Key, f64)> = window.shares().filter(|(key, _)| key.is_total()).collect();
+    shares.sort_by(|(_, a), (_, b)| b.total_cmp(a));
+    // Of a chain of functions with the same stacks, one is enough.
+    shares.dedup_by(|(_, a), (_, b)| a == b);
+    shares.truncate(MAX_FUNCTIONS);
+    shares
+}
+
+fn hash_of(key: Key) -> u32 {
+    (key.0 >> 32) as u32
+}

@@ -1,0 +1,103 @@
+//! Compares each young version with its predecessor, at a few ages.
+
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+use serde::{Deserialize, Serialize};
+
+use super::has_risen;
+use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
+use crate::fleet::Fleet;
+use crate::history::{History, HistoryScope, ValueMeaning};
+use crate::reader::shares_of_all;
+use crate::{canary, deploys};
+
+/// A comparison of a new version with the old one.
+struct Look {
+    age_ms: i64,
+    /// The smallest rise that counts.
+    min_change: f64,
+}
+
+const LOOKS: [Look; 5] = [
+    Look { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
+    Look { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
+    Look { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
+    Look { age_ms: 30 * MINUTE_MS, min_change: MIN_CHANGE },
+    Look { age_ms: 2 * HOUR_MS, min_change: MIN_CHANGE },
+];
+/// Maximum number of remembered versions.
+const MAX_VERSIONS: usize = 16;
+
+#[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub(super) struct VersionsCheck {
+    versions: Vec<Seen>,
+}
+
+/// A version that runs.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Seen {
+    version: String,
+    first_ms: i64,
+    /// The version that it replaced, until all looks are taken.
+    previous: Option<String>,
+    looks: usize,
+}
+
+impl VersionsCheck {
+    /// Returns whether a function has a clearly larger share in a young version, or its instances a larger cost.
+    pub(super) async fn advance<H: History>(
+        &mut self,
+        history: &H,
+        measure: ValueMeaning,
+        min_change: f64,
+        fleet: &Fleet,
+        until_ms: i64,
+    ) -> Result<bool, H::Error> {
+        self.note_versions(fleet);
+        let mut is_slower = false;
+        for seen in &mut self.versions {
+            let looks = LOOKS.iter().filter(|look| seen.first_ms + look.age_ms <= until_ms).count();
+            if looks <= seen.looks {
+                continue;
+            }
+            let Some(previous) = seen.previous.clone() else { continue };
+            let before = HistoryScope::of_version(&previous, seen.first_ms - HOUR_MS, until_ms);
+            let after = HistoryScope::of_version(&seen.version, seen.first_ms, until_ms);
+            let [before, after] = &shares_of_all(history, measure, &[before, after]).await?[..] else { continue };
+            let min_change = LOOKS[looks - 1].min_change.max(min_change);
+            let has_risen = |(key, _)| has_risen(before, after, key, min_change);
+            // The full analysis also finds a baseline beyond a long gap.
+            is_slower |=
+                after.samples >= MIN_SAMPLES && (before.samples < MIN_SAMPLES || after.shares().any(has_risen));
+            let costs = [&previous, &seen.version].map(|version| recent_cost(fleet, version, until_ms));
+            is_slower |= matches!(costs, [Some(old), Some(new)] if new / old - 1.0 >= canary::MIN_CHANGE);
+            seen.looks = looks;
+            if looks == LOOKS.len() {
+                seen.previous = None;
+            }
+        }
+        Ok(is_slower)
+    }
+
+    fn note_versions(&mut self, fleet: &Fleet) {
+        let known = std::mem::take(&mut self.versions);
+        let mut spans: Vec<_> = fleet.spans.iter().collect();
+        spans.sort_by_key(|span| (-span.until_ms, -span.from_ms));
+        for span in spans.into_iter().take(MAX_VERSIONS) {
+            let seen = known.iter().find(|seen| seen.version == span.version).cloned().unwrap_or_else(|| {
+                let previous = fleet.predecessor(span).map(|old| &fleet.spans[old].version);
+                let previous = previous.or(known.first().map(|seen| &seen.version)).cloned();
+                Seen { version: span.version.clone(), first_ms: span.from_ms, previous, looks: 0 }
+            });
+            if self.versions.iter().all(|other| other.version != seen.version) {
+                self.versions.push(seen);
+            }
+        }
+    }
+}
+
+fn recent_cost(fleet: &Fleet, version: &str, until_ms: i64) -> Option<f64> {
+    let span = fleet.spans.iter().rfind(|span| span.version == version)?;
+    Some(fleet.load(span, until_ms - deploys::MIN_AGE_MS, until_ms).per_instance()).filter(|cost| *cost > 0.0)
+}

@@ -1,0 +1,48 @@
+//! A cause of the difference between two sides, before its course over time makes it a finding.
+
+use std::sync::Arc;
+
+use flamestore_compare::Sides;
+
+use crate::ShareEstimate;
+use crate::cause_site::Site;
+use crate::function_shares::Key;
+
+/// A function that is slower beyond noise.
+#[derive(Debug, Clone)]
+pub(crate) struct Suspect {
+    pub(crate) function: Arc<str>,
+    /// The stacks that grew, and their shares on both sides.
+    pub(crate) keys: Vec<Key>,
+    pub(crate) levels: Sides<f64>,
+    /// The relative change of the cost of an instance.
+    pub(crate) change: f64,
+    /// The part of the second side that the change is.
+    pub(crate) part: f64,
+    pub(crate) site: Site,
+    /// The change that the caller of `site` has at least, by its own growth or by that of the causes below it.
+    /// 0 if that caller is too large to tell.
+    pub(crate) caller_change: f64,
+    /// The shares of the whole function. The first includes the work that it has replaced.
+    pub(crate) shares: Sides<ShareEstimate>,
+    /// The part of the instances of the second side that have the change.
+    pub(crate) affected: f64,
+    /// The relative variance between instances that the count of the affected ones allows for.
+    pub(crate) instance_variance: f64,
+}
+
+impl Suspect {
+    pub(crate) fn rise(&self) -> f64 {
+        self.levels.after - self.levels.before
+    }
+
+    /// Returns the part of the rise that a share has: 0 at the old level, and 1 at the new one.
+    pub(crate) fn progress(&self, share: f64) -> f64 {
+        (share - self.levels.before) / self.rise()
+    }
+
+    /// Returns whether a share is clearly nearer to the new level than to the old one.
+    pub(crate) fn has_risen(&self, share: f64) -> bool {
+        self.progress(share) > 0.6
+    }
+}
