@@ -33,6 +33,7 @@ mod verdict;
 
 use changes::Changes;
 use condition::Condition;
+use verdict::{Outcome, Verdict};
 
 const EXAMPLES: &str = "Examples:
   flamectl diff checkout --offset 7d
@@ -221,8 +222,15 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if args.file.is_some() {
         verdict::write(&mut std::io::stderr(), &verdicts, Paint::OFF)?;
     }
-    if verdicts.iter().any(|verdict| verdict.holds) {
+    if verdicts.iter().any(Verdict::holds) {
         return Ok(Exit::Tripped);
+    }
+    if let Some(open) = verdicts.iter().find(|verdict| verdict.outcome == Outcome::Undecided) {
+        let why = format!(
+            "'{}' cannot be judged, because two readings of the runs disagree on it. If both runs did the same work, use 'total>N%'",
+            open.condition
+        );
+        return Err(Failure::new(Exit::Partial, why));
     }
     // Servers up to 0.3 tell it only in the report.
     let is_truncated = client.completeness().lacks(&Missing::Stacks)
@@ -401,6 +409,8 @@ pub(crate) mod tests {
             matched,
             rows,
             breakdown: comparison.breakdown(100),
+            other_reading: None,
+            benchmark_advice: None,
             swapped: false,
         }
     }

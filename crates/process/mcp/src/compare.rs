@@ -6,7 +6,7 @@ use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
 use flamestore_model::short_types::UncountedServices;
 use flamestore_model::{Fault, Matcher, MillisRange};
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine};
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, SideSummary, SumLine, TWO_READINGS};
 
 use crate::arguments::Arguments;
 use crate::links::pair;
@@ -80,6 +80,7 @@ impl Toolbox {
             describe("Before", &left, report.left),
             describe("After", &right, report.right),
         ];
+        notes.extend(report.readings(|name| arguments.shown(name)).into_iter().flatten());
         notes.extend(sums.iter().map(sum_note));
         notes.extend(right.left_out.iter().map(UncountedServices::note));
         if filter.is_none() {
@@ -157,6 +158,7 @@ fn side(scope: &Scope) -> MergeRequest {
 
 fn verdict(report: &Report, gauge: Gauge) -> String {
     let words = match report.verdict {
+        _ if report.other_reading.is_some() => TWO_READINGS,
         Conclusion::Changed => "some functions changed beyond noise",
         Conclusion::GrewAlike => "most functions grew alike",
         Conclusion::ShrankAlike => "most functions shrank alike",

@@ -1,5 +1,6 @@
 //! Handles `/api/v1/compare`: a comparison of two selections that names the functions that explain their difference.
 
+mod benchmarks;
 mod parts;
 
 use flamestore_compare::{Comparer, Runs, Setting, Side, Sides};
@@ -9,6 +10,7 @@ use flamestore_flamegraph::LibraryTotals;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_model::Fault;
 use flamestore_model::frame::is_anonymous;
+use flamestore_model::marks::Mark;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
@@ -73,12 +75,17 @@ impl Session {
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);
         let mut sums = [0.0; 2];
+        let may_be_runs = runs(&sides) != Runs::No;
+        let mut benchmark_advice = None;
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
             let tree = match part.query.origins {
                 true => trees.next_with_origins(&sides[side as usize].labels.service, LibraryTotals::default()).await?,
                 false => trees.next().await?.tree()?.value,
             };
+            if may_be_runs && benchmark_advice.is_none() {
+                benchmark_advice = benchmarks::advice(&tree);
+            }
             let cost = part.cost;
             let is_slice = part.is_slice;
             let add = move || {
@@ -98,7 +105,7 @@ impl Session {
             (comparer, sums) = blocking(add).await?;
         }
         drop(trees);
-        let explain = move || (report(comparer, sums, &sides, &request), sides, request);
+        let explain = move || (report(comparer, sums, benchmark_advice, &sides, &request), sides, request);
         let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         self.confine_first_cause(&mut report, &sides, &request).await?;
@@ -141,6 +148,11 @@ fn runs(sides: &[Parts; 2]) -> Runs {
     let [left, right] = sides.each_ref().map(|side| side.summary);
     if left.instances.round() != right.instances.round() {
         Runs::No
+    } else if [left, right]
+        .iter()
+        .all(|side| side.profiles == 1 && side.marks.iter().any(|it| it == Mark::GUESSED_DURATION))
+    {
+        Runs::WithoutDuration
     } else if [left, right].iter().all(|side| side.is_short_run || side.profiles == 1) {
         Runs::Likely
     } else if sides.iter().all(Parts::is_within_range) && left.instances.round() <= 1.0 {
@@ -155,7 +167,13 @@ fn profiled(sum: f64, cost: f64) -> f64 {
     if cost > 0.0 { sum / cost } else { 0.0 }
 }
 
-fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &CompareRequest) -> Report {
+fn report(
+    comparer: Comparer,
+    sums: [f64; 2],
+    benchmark_advice: Option<&str>,
+    sides: &[Parts; 2],
+    request: &CompareRequest,
+) -> Report {
     let profile_type = &request.left.wanted.profile_type;
     let [left, right] = sides.each_ref().map(|side| side.summary);
     let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
@@ -165,6 +183,11 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &Comp
     let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
     let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
     let quantity = QuantityKind::of(profile_type);
+    let runs = match runs(sides) {
+        _ if concurrent || quantity == QuantityKind::Level => Runs::No,
+        _ if benchmark_advice.is_some() => Runs::Benchmark,
+        runs => runs,
+    };
     let comparison = comparer.finish(Setting {
         profiled,
         instances: sides.each_ref().map(|side| side.instances),
@@ -175,7 +198,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &Comp
         unit_bytes: measure.unit_bytes(),
         is_waiting: is_waiting(profile_type),
         may_warm_up: lengths[1] < MAX_WARM_UP_MS as f64,
-        runs: if concurrent || quantity == QuantityKind::Level { Runs::No } else { runs(sides) },
+        runs,
     });
     let finds = |name: &str| request.search.finds(name);
     let (mut rows, matched) = comparison.rows((!request.search.is_empty()).then_some(&finds), request.limit);
@@ -193,6 +216,7 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &Comp
         (comparison.is_truncated, Warning::Truncated),
         (comparison.is_warming_up, Warning::WarmingUp),
         (comparison.has_unsampled_growth, Warning::Unsampled),
+        (comparison.other_reading.is_some(), Warning::TwoReadings),
     ];
     let total_ratio = if comparison.is_of_runs { sums[1] / sums[0] } else { right.mean / left.mean };
     let summary = |side: Summary, whole: Amount, profiled: f64| SideSummary {
@@ -222,6 +246,8 @@ fn report(comparer: Comparer, sums: [f64; 2], sides: &[Parts; 2], request: &Comp
         matched,
         rows,
         breakdown: comparison.breakdown(request.limit),
+        other_reading: comparison.other_reading,
+        benchmark_advice: benchmark_advice.filter(|_| comparison.is_of_runs).map(str::to_owned),
         swapped: false,
     }
 }

@@ -7,6 +7,7 @@
 mod dominant;
 mod own_code;
 mod replacements;
+mod runs;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -16,7 +17,9 @@ use flamestore_model::frame::is_closure;
 
 use crate::keys::{Key, Keys, Layout};
 use crate::locator::{CauseSite, Locator, MOST_OF_CHANGE};
-use crate::noise::{Noise, Sums, deviance};
+use crate::noise::{LARGE_CHANGE, Noise, Sums, deviance};
+use crate::runtime::runtime_work_in;
+use crate::setting::Runs;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
 use own_code::Lead;
@@ -39,6 +42,8 @@ const GROSS_COST: f64 = 0.25;
 pub(crate) const STEADIER: f64 = 3.0;
 /// A smaller part of the baseline does not show the change that all functions share.
 const MIN_REFERENCE: f64 = 0.15;
+/// The size of the constant reference, in baselines.
+const CONSTANT_REFERENCE: f64 = 100.0;
 /// Two opposite changes are one move if their self values cancel to this degree.
 const MIN_CANCELLED: f64 = 0.75;
 /// The number of functions of a change whose self values are compared for that.
@@ -80,6 +85,8 @@ pub(crate) struct Causes {
     pub(crate) rest: Vec<Sides<f64>>,
     /// The left value of further unexplained stacks, which did not follow the requests.
     pub(crate) background: f64,
+    /// The search has chosen the unexplained stacks as the load of two runs, so they need no further test.
+    pub(crate) is_load_known: bool,
     /// These have an entry for each function.
     pub(crate) explained: Vec<Explained>,
     pub(crate) tests: Vec<Test>,
@@ -133,7 +140,7 @@ impl Candidate {
 }
 
 /// The result of a round.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 struct Attribution {
     best: Candidate,
     /// The function that is responsible, and its main caller.
@@ -155,6 +162,31 @@ impl Attribution {
         excess(self.best.values(), scale)
     }
 
+    /// Returns whether the opposite change has about the same size, and is the same work.
+    fn is_cancelled_by(&self, other: &Attribution, scale: f64) -> bool {
+        let sizes = [self, other].map(|one| one.change(scale).abs());
+        let mut cancelled = 0.0;
+        for (function, change) in &self.leaves {
+            if let Some((_, opposite)) =
+                other.leaves.iter().find(|(leaf, opposite)| leaf == function && change * opposite < 0.0)
+            {
+                cancelled += change.abs().min(opposite.abs());
+            }
+        }
+        let of_leaves = |one: &Attribution| one.leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
+        let has_same_work = cancelled >= MIN_CANCELLED * of_leaves(self).max(of_leaves(other))
+            || self.has_exchanged_function_with(other);
+        sizes[0].min(sizes[1]) >= MIN_CANCELLED * sizes[0].max(sizes[1]) && has_same_work
+    }
+
+    /// Returns whether the stacks of a function have vanished at one place, and appeared at another.
+    fn has_exchanged_function_with(&self, other: &Attribution) -> bool {
+        let holds_most =
+            |one: &Attribution, function| one.part_within(function).is_some_and(|part| part >= MIN_CANCELLED);
+        [self, other].iter().all(|one| one.best.values().has_empty_side())
+            && (holds_most(self, other.function) || holds_most(other, self.function))
+    }
+
     /// Returns the part of the change that a function has, if it is large.
     fn part_within(&self, function: u32) -> Option<f64> {
         self.within.iter().find(|(other, _)| *other == function).map(|(_, part)| *part)
@@ -168,14 +200,23 @@ struct LargestChange {
     attribution: Option<usize>,
 }
 
+#[derive(Clone)]
 struct Search<'a> {
     stacks: &'a Stacks,
     names: &'a [Arc<str>],
     keys: &'a Keys,
     layout: &'a Layout,
-    locator: Locator<'a>,
+    locator: &'a Locator<'a>,
     noise: &'a Noise,
     expected_scale: f64,
+    /// The caller weighs several readings, so a round need not judge which stacks are the load.
+    is_of_runs: bool,
+    /// The stacks against which a key is tested. `None` stands for all others.
+    reference: Option<Sums>,
+    /// The factor on the noise of the keys that are tested.
+    tolerance: f64,
+    /// By node: whether its stacks are work of the runtime outside of own code.
+    is_runtime: Vec<bool>,
     /// The values of the nodes and of the keys, without the stacks that are explained.
     self_values: Vec<Sums>,
     sums: Vec<Sums>,
@@ -191,19 +232,38 @@ struct Search<'a> {
     background: f64,
 }
 
+/// Returns the causes of one reading. Two runs can have a second one, which fits as well.
+///
 /// Both sides must have stacks. `expected_scale` is the ratio of the totals at equal cost.
-pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: &Noise, expected_scale: f64) -> Causes {
+pub(crate) fn find(
+    stacks: &Stacks,
+    names: &[Arc<str>],
+    keys: &mut Keys,
+    noise: &Noise,
+    expected_scale: f64,
+    runs: Runs,
+) -> (Causes, Option<Causes>) {
     let layout = keys.layout(stacks);
+    let locator = Locator::new(stacks, &layout, names);
     let self_values: Vec<Sums> = stacks.self_values.iter().map(|value| Sums::of(*value)).collect();
     let sums = layout.sums(keys, stacks, &self_values);
+    let mut is_runtime =
+        runtime_work_in(&stacks.parent, &stacks.function, |node| &names[stacks.function[node] as usize]);
+    for (node, is_runtime) in is_runtime.iter_mut().enumerate() {
+        *is_runtime &= !noise.compares_amounts && locator.owner(node).is_none();
+    }
     let mut search = Search {
         stacks,
         names,
         keys,
         layout: &layout,
-        locator: Locator::new(stacks, &layout, names),
+        locator: &locator,
         noise,
         expected_scale,
+        is_of_runs: false,
+        reference: None,
+        tolerance: 1.0,
+        is_runtime,
         totals: (0..keys.functions() as u32).map(|function| sums[keys.total(function)]).collect(),
         sums,
         self_values,
@@ -213,22 +273,33 @@ pub(crate) fn find(stacks: &Stacks, names: &[Arc<str>], keys: &mut Keys, noise: 
         rounds_left: (WORK / (stacks.len() + keys.all.len())).clamp(MIN_ROUNDS, MAX_ROUNDS),
         background: 0.0,
     };
-    if !search.remove_dominant_places() && !search.remove_dominant() {
-        while let Some(requests) = search.remove_causes() {
-            search.remove_background(&requests);
-        }
-        if search.rounds_left == 0 {
-            search.add_changes_of_self_values();
+    if search.remove_dominant_places() || search.remove_dominant() {
+        return (search.finish(), None);
+    }
+    if runs != Runs::No && !noise.compares_amounts {
+        let mut readings = search.clone().readings(runs).into_iter();
+        if let Some(first) = readings.next() {
+            return (first, readings.next());
         }
     }
-    search.finish()
+    search.remove_all_causes();
+    (search.finish(), None)
 }
 
 impl Search<'_> {
+    fn remove_all_causes(&mut self) {
+        while let Some(requests) = self.remove_causes() {
+            self.remove_background(&requests);
+        }
+        if self.rounds_left == 0 {
+            self.add_changes_of_self_values();
+        }
+    }
+
     /// Runs rounds until no cause is left. If all requests have changed together, it stops and returns their nodes.
     fn remove_causes(&mut self) -> Option<Vec<bool>> {
         while self.rounds_left > 0 {
-            let candidates: Vec<Candidate> = (0..self.keys.all.len()).filter_map(|key| self.candidate(key)).collect();
+            let candidates = self.candidates();
             let best = self.choose(&candidates).or_else(|| self.growth_beside_constants(&candidates))?;
             self.rounds_left -= 1;
             match self.follow(best, &candidates) {
@@ -239,17 +310,70 @@ impl Search<'_> {
         None
     }
 
+    /// Runs one round, in which all requests can be a cause too.
+    fn remove_one_cause(&mut self) {
+        let candidates = self.candidates();
+        if let Some(best) = self.choose(&candidates) {
+            let members = self.layout.members(self.keys, self.stacks, best.key);
+            self.remove(self.own_function_of(best, &members).unwrap_or(best), &candidates);
+        }
+    }
+
+    /// Adds stacks to the root that have kept their cost, and are so large that the real ones hardly move their ratio.
+    fn add_constant_reference(&mut self) {
+        let constant = self.constant_reference();
+        self.self_values[ROOT as usize] += constant;
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
+    }
+
+    fn constant_reference(&self) -> Sums {
+        let before = CONSTANT_REFERENCE * self.whole().before;
+        Sums::of(Sides { before, after: before * self.expected_scale })
+    }
+
     /// Finds the causes among the stacks beside the requests, and then keeps only the requests.
     fn remove_background(&mut self, is_request: &[bool]) {
-        let mut requests = vec![Sums::ZERO; self.self_values.len()];
-        for node in (0..requests.len()).filter(|node| is_request[*node]) {
-            requests[node] = std::mem::take(&mut self.self_values[node]);
-        }
-        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
+        let requests = self.take_stacks(is_request);
         self.remove_causes();
         self.background += self.whole().before;
-        self.self_values = requests;
+        self.self_values.fill(Sums::ZERO);
+        self.add_stacks(&requests);
+    }
+
+    /// Takes the stacks of some nodes out of the search. Returns their values by node.
+    fn take_stacks(&mut self, is_taken: &[bool]) -> Vec<Sums> {
+        let mut taken = vec![Sums::ZERO; self.self_values.len()];
+        for node in (0..taken.len()).filter(|node| is_taken[*node]) {
+            taken[node] = std::mem::take(&mut self.self_values[node]);
+        }
         self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
+        taken
+    }
+
+    fn add_stacks(&mut self, values: &[Sums]) {
+        for (sum, value) in self.self_values.iter_mut().zip(values) {
+            *sum += *value;
+        }
+        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
+    }
+
+    fn is_large_enough_for_load(&self, values: Sides<f64>) -> bool {
+        let all = self.totals[ROOT as usize];
+        !values.has_empty_side() && (values.before / all.before).max(values.after / all.after) >= LARGE_CHANGE
+    }
+
+    /// Returns the remaining stacks that show the load, in the order of a depth-first walk. The work of the runtime counts only
+    /// if too little else remains.
+    fn stacks_of_load(&self) -> Vec<Sums> {
+        let mut nodes = self.stacks.preorder();
+        nodes.retain(|node| self.self_values[*node as usize] != Sums::ZERO);
+        let values = |node: &u32| self.self_values[*node as usize];
+        let of_program = Vec::from_iter(nodes.iter().filter(|node| !self.is_runtime[**node as usize]).map(values));
+        if self.is_large_enough_for_load(Sums::total(&of_program).values()) {
+            of_program
+        } else {
+            nodes.iter().map(values).collect()
+        }
     }
 
     fn functions(&self) -> std::ops::Range<u32> {
@@ -264,12 +388,16 @@ impl Search<'_> {
         self.sums[self.keys.total(ROOT)]
     }
 
+    fn candidates(&self) -> Vec<Candidate> {
+        (0..self.keys.all.len()).filter_map(|key| self.candidate(key)).collect()
+    }
+
     /// Returns a key if its change is beyond sampling noise.
     fn candidate(&self, key: usize) -> Option<Candidate> {
         let set = self.sums[key];
         let whole = self.whole();
         let noise = self.noise;
-        let rest = whole.without(set);
+        let rest = self.reference.unwrap_or(whole.without(set));
         // The factors allow for rounding errors.
         let has_rest = rest.before > whole.before * 1e-9 && rest.after > whole.after * 1e-9;
         if set.size() == 0.0 || !has_rest || self.keys.all[key].function() == ROOT {
@@ -277,8 +405,9 @@ impl Search<'_> {
         }
         let deviance = deviance(set, rest);
         let penalty = if matches!(self.keys.all[key], Key::Total(_)) { 0.0 } else { CALL_PENALTY * noise.weight };
-        if deviance >= noise.threshold * noise.weight {
-            Some(Candidate { key, set, rest, dispersion: noise.dispersion(key, set, rest), score: deviance - penalty })
+        if deviance >= noise.threshold * noise.weight * self.tolerance {
+            let dispersion = noise.dispersion(key, set, rest) * self.tolerance;
+            Some(Candidate { key, set, rest, dispersion, score: deviance - penalty })
         } else {
             None
         }
@@ -291,8 +420,12 @@ impl Search<'_> {
 
     /// Most of the baseline has not changed if it has kept its cost far better than the rest, such as the threads of a runtime.
     /// Many stacks that are nearly the whole program are a cause only if the few others have kept their cost.
+    /// Stacks that have vanished are never the load.
     fn is_reference(&self, candidate: &Candidate) -> bool {
         let Candidate { set, rest, .. } = candidate;
+        if self.is_of_runs || set.values().has_empty_side() {
+            return false;
+        }
         let set_change = self.cost_change(set.after / set.before);
         let rest_change = self.cost_change(rest.after / rest.before);
         let is_program = rest.before < MIN_REFERENCE * self.totals[ROOT as usize].before
@@ -462,7 +595,8 @@ impl Search<'_> {
     }
 
     fn finish(mut self) -> Causes {
-        let rest = self.whole();
+        let of_load = self.stacks_of_load();
+        let rest = Sums::total(&of_load);
         let noise = self.noise;
         let scale = rest.after / rest.before;
         // Each attribution was tested against stacks that still had the later ones.
@@ -479,7 +613,7 @@ impl Search<'_> {
         let mut moved: BTreeMap<usize, u32> =
             moved.into_iter().map(|(a, b)| (a, self.attributions[b].function)).collect();
         let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
-        moved.extend(self.subtract_replaced(&changes, scale));
+        moved.extend(self.subtract_replaced(&changes, rest));
         self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
 
         let mut found: Vec<Cause> = Vec::new();
@@ -537,14 +671,13 @@ impl Search<'_> {
         }
         let has_moved =
             |function: u32| explained[function as usize].cause.is_some_and(|cause| found[cause].moved.is_some());
-        let values_of = |node: u32| self.self_values[node as usize].values();
-        let rest = self.stacks.preorder().into_iter().map(values_of).filter(|values| *values != Sides::ZERO).collect();
         Causes {
             grown: self.grown(scale, has_moved),
             found,
             scale,
-            rest,
-            background: self.background,
+            rest: of_load.iter().map(|sums| sums.values()).collect(),
+            background: self.background + self.whole().without(rest).before,
+            is_load_known: false,
             explained,
             tests,
         }
@@ -575,18 +708,7 @@ impl Search<'_> {
     /// Pairs the attributions whose work only moved: the same functions do it, below another caller.
     fn moved(&self, attributions: &[usize], scale: f64) -> BTreeMap<usize, usize> {
         let change = |i: usize| self.attributions[i].change(scale);
-        let cancels = |a: usize, b: usize| {
-            let opposite = |(function, change): &(u32, f64)| {
-                let (_, other) = self.attributions[b].leaves.iter().find(|(other, _)| other == function)?;
-                (change * other < 0.0).then(|| change.abs().min(other.abs()))
-            };
-            let size = |i: usize| self.attributions[i].leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
-            let smaller = change(a).abs().min(change(b).abs());
-            let larger = change(a).abs().max(change(b).abs());
-            smaller >= MIN_CANCELLED * larger
-                && self.attributions[a].leaves.iter().filter_map(opposite).sum::<f64>()
-                    >= MIN_CANCELLED * size(a).max(size(b))
-        };
+        let cancels = |a: usize, b: usize| self.attributions[a].is_cancelled_by(&self.attributions[b], scale);
         let with_leaves = attributions.iter().copied().filter(|i| !self.attributions[*i].leaves.is_empty());
         let (grown, mut shrunk): (Vec<usize>, Vec<usize>) = with_leaves.partition(|i| change(*i) > 0.0);
         let mut pairs = BTreeMap::new();

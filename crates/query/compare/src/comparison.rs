@@ -12,12 +12,17 @@ use crate::keys::{Key, Keys};
 use crate::load::Rest;
 use crate::locator::CauseSite;
 use crate::moves::{self, Moves};
-use crate::noise::Noise;
+use crate::noise::{Noise, sampling_error};
 use crate::setting::{Runs, Setting};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, Stacks, excess};
-use flamestore_report::{Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Row, RowKind};
+use flamestore_report::{
+    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, OtherReading, Row, RowKind,
+};
 
+/// A cause changes the cost of an instance by at least this part. Waiting and levels have no such floor, because idle threads
+/// or constant memory can be nearly all of them.
+pub const MIN_CAUSE: f64 = 0.007;
 /// A function changed like a cause if their changes differ by at most this part.
 const ALIKE: f64 = 0.1;
 /// A change within noise is a near miss if its test reaches this part of the threshold.
@@ -82,6 +87,8 @@ pub struct Comparison {
     /// Whether a growth is no cause because it [may be missed time](may_be_missed), or may have come from the start-up.
     pub has_unsampled_growth: bool,
     pub explanation: Explanation,
+    /// Another explanation of two runs, which fits as well.
+    pub other_reading: Option<OtherReading>,
     ranked: Vec<Ranked>,
     names: Vec<Arc<str>>,
     keys: Keys,
@@ -92,6 +99,8 @@ pub struct Comparison {
     moved_with_start_up: Vec<u32>,
     /// The ratio between the sides for code that did not change.
     scale: f64,
+    /// The smallest change of a cause.
+    floor: f64,
 }
 
 impl Comparison {
@@ -113,6 +122,7 @@ impl Comparison {
             is_warming_up: false,
             has_unsampled_growth: false,
             explanation: Explanation::default(),
+            other_reading: None,
             ranked: Vec::new(),
             names,
             keys,
@@ -120,37 +130,53 @@ impl Comparison {
             profiled,
             moved_with_start_up: Vec::new(),
             scale: 1.0,
+            floor: if noise.compares_amounts { 0.0 } else { MIN_CAUSE },
         };
         let whole = this.total(ROOT);
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
             this.change = Some(whole.ratio() / profiled.ratio() - 1.0);
             this.noise = noise.of_cost;
-            this.is_of_runs = setting.runs != Runs::No && this.are_runs(setting.runs, &stacks, noise);
+            this.is_of_runs = this.are_runs(setting.runs, &stacks, noise);
             let expected = this.expected_scale();
             let moves = moves::undo(stacks, &this.names, &mut this.keys, &this.sums, noise, expected);
-            let causes = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected);
-            this.find_load(&causes, noise);
-            this.moved_with_start_up = this.find_moves_with_start_up(&causes);
-            this.is_warming_up = setting.may_warm_up
-                && causes.found.iter().any(|cause| this.stands(cause, causes.scale) && this.compiles_more(cause));
-            this.has_unsampled_growth = causes
-                .found
-                .iter()
-                .any(|cause| this.is_unsampled(cause, causes.scale) && this.change_of(cause.values) > 0.0);
-            this.explanation = Explanation::new(&moves, &causes, &this.names);
-            this.ranked = this.classify(&moves, &causes, noise);
+            let runs = if this.is_of_runs { setting.runs } else { Runs::No };
+            let (causes, other) = causes::find(&moves.stacks, &this.names, &mut this.keys, noise, expected, runs);
+            if let Some(other) = other {
+                this.adopt(&moves, &other, noise, setting);
+                let count = this.ranked.iter().take_while(|row| row.kind.is_cause()).count();
+                this.other_reading = Some(OtherReading { common: this.common, rows: this.rows(None, count).0 });
+            }
+            this.adopt(&moves, &causes, noise, setting);
         } else {
             let by_size = |function| Ranked { rank: this.total(function).sum(), ..Ranked::unchanged(function) };
-            this.ranked = (0..this.keys.functions() as u32).map(by_size).collect();
+            this.ranked = this.sorted((0..this.keys.functions() as u32).map(by_size).collect());
         }
-        let mut ranked = std::mem::take(&mut this.ranked);
-        ranked.retain(|row| row.function != ROOT && this.total(row.function) != Sides::ZERO);
+        this
+    }
+
+    /// Makes one reading the result.
+    fn adopt(&mut self, moves: &Moves, causes: &Causes, noise: &Noise, setting: &Setting) {
+        self.find_load(causes, noise);
+        self.moved_with_start_up = self.find_moves_with_start_up(causes);
+        self.is_warming_up = false;
+        self.is_warming_up = setting.may_warm_up
+            && causes.found.iter().any(|cause| self.stands(cause, causes) && self.compiles_more(cause));
+        self.has_unsampled_growth = causes
+            .found
+            .iter()
+            .any(|cause| self.is_unsampled(cause, causes.scale) && self.change_of(cause.values) > 0.0);
+        self.explanation = Explanation::new(moves, causes, &self.names);
+        self.ranked = self.sorted(self.classify(moves, causes, noise));
+    }
+
+    fn sorted(&self, mut ranked: Vec<Ranked>) -> Vec<Ranked> {
+        ranked.retain(|row| row.function != ROOT && self.total(row.function) != Sides::ZERO);
         let group = |row: &Ranked| (row.kind as u8).max(RowKind::Faster as u8);
-        let name = |row: &Ranked| &this.names[row.function as usize];
+        let name = |row: &Ranked| &self.names[row.function as usize];
         ranked.sort_unstable_by(|a, b| {
             group(a).cmp(&group(b)).then(b.rank.total_cmp(&a.rank)).then_with(|| name(a).cmp(name(b)))
         });
-        Comparison { ranked, ..this }
+        ranked
     }
 
     /// Returns the ratio between the sides at equal cost.
@@ -160,11 +186,17 @@ impl Comparison {
 
     /// Tells runs that end from recordings of a service that have different lengths.
     fn are_runs(&mut self, runs: Runs, stacks: &Stacks, noise: &Noise) -> bool {
+        match runs {
+            Runs::No => return false,
+            Runs::WithoutDuration | Runs::Benchmark => return true,
+            Runs::Perhaps | Runs::Likely => {}
+        }
         let lengths = self.profiled.ratio();
         let rate_change = |scale: f64| (scale / lengths).ln().abs();
         let steady = noise.of_cost.max(STEADY_COST);
         let has_other_cost = rate_change(self.total(ROOT).ratio()) > steady;
-        let mut scale_of_rest = |expected| causes::find(stacks, &self.names, &mut self.keys, noise, expected).scale;
+        let mut scale_of_rest =
+            |expected| causes::find(stacks, &self.names, &mut self.keys, noise, expected, Runs::No).0.scale;
         // A slower service needs more in each second, and its other functions keep their rates. A slower run takes longer.
         if has_other_cost && rate_change(scale_of_rest(lengths)) <= steady {
             return false;
@@ -181,7 +213,14 @@ impl Comparison {
         let expected = self.expected_scale();
         let common = self.scale_with_unsampled(causes) / expected - 1.0;
         self.scale = causes.scale;
+        self.common = 0.0;
         if common.abs() <= noise.of_cost {
+            return;
+        }
+        if causes.is_load_known {
+            if common.ln_1p().abs() > sampling_error(causes.rest.iter().copied().sum(), noise.weight) {
+                self.common = common;
+            }
             return;
         }
         let changed = causes.found.iter().filter(|cause| self.is_measured(cause, causes.scale));
@@ -205,9 +244,7 @@ impl Comparison {
         if unsampled.peek().is_none() {
             return causes.scale;
         }
-        let mut sum = Sides::ZERO;
-        causes.rest.iter().chain(unsampled.map(|cause| &cause.values)).for_each(|values| sum += *values);
-        sum.ratio()
+        causes.rest.iter().copied().chain(unsampled.map(|cause| cause.values)).sum::<Sides<f64>>().ratio()
     }
 
     pub fn verdict(&self) -> Conclusion {
@@ -330,7 +367,7 @@ impl Comparison {
             }
             let explained = causes.explained[function as usize];
             if let Some(cause) = explained.cause
-                && self.stands(&causes.found[cause], causes.scale)
+                && self.stands(&causes.found[cause], causes)
             {
                 let explained = self.change_of(explained.values);
                 let cause = &causes.found[cause];
@@ -352,10 +389,14 @@ impl Comparison {
             }
             // Near misses come first. No change is as large as their rank.
             let rank = if evidence >= NEAR_MISS * noise.threshold { evidence * f64::from(u32::MAX) } else { row.rank };
-            Ranked { noise: limit.max(change.abs()), rank, ..row }
+            Ranked { noise: limit.max(change.abs()).max(self.floor), rank, ..row }
         };
         let mut ranked: Vec<Ranked> = (0..self.keys.functions() as u32).map(classify).collect();
-        for cause in causes.found.iter().filter(|cause| self.stands(cause, causes.scale)) {
+        for cause in causes.found.iter().filter(|cause| self.is_too_small(cause)) {
+            // It is certain, so it precedes the near misses.
+            ranked[shown(cause.function) as usize].rank = f64::MAX * self.change_of(cause.values).abs();
+        }
+        for cause in causes.found.iter().filter(|cause| self.stands(cause, causes)) {
             let function = shown(cause.function);
             let change = self.change_of(cause.values);
             let (kind, related) = match cause.moved {
@@ -383,16 +424,32 @@ impl Comparison {
         excess(cause.values, self.expected_scale()) / excess(cause.values, rest) >= MIN_MEASURED
     }
 
-    /// Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
-    fn stands(&self, cause: &Cause, rest: f64) -> bool {
+    fn is_too_small(&self, cause: &Cause) -> bool {
+        cause.moved.is_none() && self.change_of(cause.values).abs() < self.floor
+    }
+
+    fn stands(&self, cause: &Cause, causes: &Causes) -> bool {
         let is_warm_up = self.is_warming_up && self.compiles_more(cause);
-        if is_warm_up || self.is_unsampled(cause, rest) {
+        if is_warm_up || self.is_too_small(cause) || self.is_unsampled(cause, causes.scale) {
             return false;
         }
-        let is_rest_reference = self.scale == rest;
-        cause.moved.is_some()
-            || self.is_measured(cause, rest)
-            || (is_rest_reference && excess(cause.values, rest) > 0.0)
+        cause.moved.is_some() || self.is_measured(cause, causes.scale) || self.is_hidden_by_load(cause, causes)
+    }
+
+    /// Returns whether a cause that has about kept its cost has changed nevertheless.
+    fn is_hidden_by_load(&self, cause: &Cause, causes: &Causes) -> bool {
+        let has_grown = |cause: &Cause| excess(cause.values, causes.scale) > 0.0;
+        if !causes.is_load_known {
+            // Code that has kept its cost is no saving, whatever the rest does. Only less load can hide a growth.
+            return self.scale == causes.scale && has_grown(cause);
+        }
+        // Most of a run of fixed time keeps its amount, whatever it costs. So does the set-up, but it causes no fewer iterations.
+        let whole = self.total(ROOT);
+        let is_most = (cause.values.before / whole.before).max(cause.values.after / whole.after) > 0.5;
+        let is_explained = causes.found.iter().any(|other| {
+            self.is_measured(other, causes.scale) && !self.is_too_small(other) && has_grown(other) == has_grown(cause)
+        });
+        !is_explained && (is_most || has_grown(cause))
     }
 
     fn is_missed(&self, cause: &Cause, rest: f64) -> bool {

@@ -6,7 +6,8 @@
 //! 1. [`Comparer`] joins the stacks of both sides into one tree, and records how functions vary within a side.
 //! 2. `noise` estimates how large a difference chance can cause.
 //! 3. `moves` undoes renaming and inlining, so that the same code has the same stacks on both sides.
-//! 4. `causes` finds the functions that explain the remaining difference, and `locator` the own code that has it.
+//! 4. `causes` finds the functions that explain the remaining difference, and `locator` the own code that has it. For two
+//!    runs, it weighs several readings of which stacks are unchanged. The work of the `runtime` is no evidence for any.
 //! 5. `load` tests whether most of the remaining work moved together.
 //! 6. [`Comparison`] ranks all functions and returns the rows of a [`Report`](flamestore_report::Report).
 
@@ -20,6 +21,7 @@ mod load;
 mod locator;
 mod moves;
 mod noise;
+mod runtime;
 mod sample_weight;
 mod setting;
 mod sides;
@@ -29,9 +31,10 @@ mod stacks;
 pub use call_sites::{CallSite, CallTree, call_sites};
 pub use causes::MAX_CALLER_SHARE;
 pub use comparer::{Comparer, Located};
-pub use comparison::{Comparison, may_be_missed};
+pub use comparison::{Comparison, MIN_CAUSE, may_be_missed};
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
+pub use runtime::runtime_work;
 pub use sample_weight::{HEAP_SAMPLE_BYTES, sample_value};
 pub use setting::{Runs, Setting};
 pub use sides::{Side, Sides};

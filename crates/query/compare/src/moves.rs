@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_model::frame::{is_anonymous, is_closure, names_of};
 use foldhash::HashMap;
 
 use crate::keys::{Key, Keys};
@@ -51,7 +52,9 @@ pub(crate) fn undo(
         scale,
         min_value: MIN_EXPECTED_SAMPLES * noise.weight,
     };
-    undoing.rename(&undoing.pairs_by_name(names));
+    undoing.rename(&undoing.pairs_by_name(names, stem));
+    // A function that has moved to another package, class or file can have other callers too.
+    undoing.rename(&undoing.of_similar_size(undoing.pairs_by_name(names, unqualified)));
     let mut landings = undoing.landings();
     for _ in 0..MAX_RENAMED_DEPTH {
         let pairs = undoing.pairs_by_place(&landings);
@@ -124,12 +127,12 @@ impl Undoing {
         excess(self.totals[function as usize], self.scale).abs()
     }
 
-    /// Pairs old and new names that differ only in numbers, such as hashes, line numbers and versions.
-    fn pairs_by_name(&self, names: &[Arc<str>]) -> Vec<[u32; 2]> {
+    /// Pairs old and new names that have the same `part`.
+    fn pairs_by_name(&self, names: &[Arc<str>], part: fn(&str) -> String) -> Vec<[u32; 2]> {
         let mut groups: BTreeMap<String, Sides<Vec<u32>>> = BTreeMap::new();
         for function in 1..self.totals.len() as u32 {
             if let Some(side) = self.only_side(function).filter(|_| self.expected(function) >= self.min_value) {
-                groups.entry(stem(&names[function as usize])).or_default()[side].push(function);
+                groups.entry(part(&names[function as usize])).or_default()[side].push(function);
             }
         }
         groups.values().filter_map(only_pair).collect()
@@ -137,8 +140,12 @@ impl Undoing {
 
     /// Pairs old and new names that have the same main caller and main callee.
     fn pairs_by_place(&self, landings: &Landings) -> Vec<[u32; 2]> {
-        let pairs = self.by_place(landings).into_values().filter_map(|group| only_pair(&group));
-        pairs.filter(|[old, new]| (self.size(*old) / self.size(*new)).ln().abs() <= MAX_RENAMED_RATIO.ln()).collect()
+        self.of_similar_size(self.by_place(landings).values().filter_map(only_pair).collect())
+    }
+
+    fn of_similar_size(&self, mut pairs: Vec<[u32; 2]>) -> Vec<[u32; 2]> {
+        pairs.retain(|[old, new]| (self.size(*old) / self.size(*new)).ln().abs() <= MAX_RENAMED_RATIO.ln());
+        pairs
     }
 
     /// Groups the one-sided functions by the key that gets most of their work, and by side.
@@ -323,6 +330,16 @@ fn stem(name: &str) -> String {
     let is_hash = |word: &&str| word.len() >= 8 && word.bytes().skip(2).all(|c| c.is_ascii_hexdigit());
     let words = name.split(|c: char| !c.is_alphanumeric()).filter(|word| !is_hash(word));
     words.flat_map(|word| word.chars().filter(|c| !c.is_ascii_digit()).chain([' '])).collect()
+}
+
+/// Returns the last identifier of a name, without its signature. A closure has no such name of its own, so it keeps the whole.
+fn unqualified(name: &str) -> String {
+    let [.., bare] = names_of(name);
+    let last = bare.rsplit(|c: char| !c.is_alphanumeric() && c != '_').find(|word| !word.is_empty());
+    match last {
+        Some(word) if !is_closure(name) && !is_anonymous(name) => word.to_owned(),
+        _ => name.to_owned(),
+    }
 }
 
 #[cfg(test)]

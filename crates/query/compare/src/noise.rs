@@ -15,7 +15,7 @@ use crate::stacks::{ROOT, Stacks, excess};
 /// The intended probability that a comparison of equal programs names any cause.
 const FALSE_ALARMS: f64 = 0.01;
 /// A key with fewer samples cannot reach the threshold, so it does not count as a test.
-const MIN_TESTED_SAMPLES: f64 = 10.0;
+pub(crate) const MIN_TESTED_SAMPLES: f64 = 10.0;
 /// The weight of the typical dispersion against that of a key itself, in degrees of freedom.
 const TYPICAL_FREEDOM: f64 = 4.0;
 /// The right side counts with at most this multiple of the baseline's dispersion. A regression that begins within its
@@ -54,6 +54,12 @@ impl Sums {
     /// Returns the sums of a single stack.
     pub(crate) fn of(values: Sides<f64>) -> Sums {
         Sums { before: values.before, after: values.after, squares: values.sum().powi(2) }
+    }
+
+    pub(crate) fn total(all: &[Sums]) -> Sums {
+        let mut total = Sums::ZERO;
+        all.iter().for_each(|sums| total += *sums);
+        total
     }
 
     pub(crate) fn values(self) -> Sides<f64> {
@@ -255,8 +261,7 @@ impl Noise {
     ) -> Noise {
         let whole = stacks.totals(&stacks.self_values)[ROOT as usize];
         let tests = keys.iter().filter(|values| values.sum() >= MIN_TESTED_SAMPLES * weight).count();
-        let sampling = 1.96 * (weight / whole.before + weight / whole.after).sqrt();
-        let mut of_cost = sampling.max(heap.map_or(0.0, |heap| heap.cost_noise(whole.before)));
+        let mut of_cost = sampling_error(whole, weight).max(heap.map_or(0.0, |heap| heap.cost_noise(whole.before)));
         // New instances can differ more than old ones. But a change within the time of the right side is no noise.
         if !splits.by_time.is_shared {
             of_cost = of_cost.max(splits.by_time.cost_noise(false));
@@ -315,6 +320,11 @@ impl Noise {
             None
         }
     }
+}
+
+/// Returns the relative change of some stacks that sampling causes in 1 of 20 comparisons. `weight` is the value of a sample.
+pub(crate) fn sampling_error(values: Sides<f64>, weight: f64) -> f64 {
+    1.96 * (weight / values.before + weight / values.after).sqrt()
 }
 
 /// Returns the value that χ² with one degree of freedom exceeds in any of the tests with the probability

@@ -30,4 +30,8 @@ pub enum Runs {
     Perhaps,
     /// They are runs unless the cost has changed, and those stacks have kept their rate.
     Likely,
+    /// They have no duration from which a rate could follow.
+    WithoutDuration,
+    /// They have the frames of a benchmark tool.
+    Benchmark,
 }

@@ -1,5 +1,6 @@
 //! A value for each side of a comparison.
 
+use std::iter::Sum;
 use std::ops::{AddAssign, Index, IndexMut, SubAssign};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -93,6 +94,12 @@ impl AddAssign for Sides<f64> {
     fn add_assign(&mut self, other: Self) {
         self.before += other.before;
         self.after += other.after;
+    }
+}
+
+impl Sum for Sides<f64> {
+    fn sum<I: Iterator<Item = Self>>(all: I) -> Self {
+        all.fold(Sides::ZERO, |sum, one| Sides { before: sum.before + one.before, after: sum.after + one.after })
     }
 }
 

@@ -50,9 +50,25 @@ pub struct Report {
     /// The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub breakdown: Option<Breakdown>,
+    /// A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning
+    /// `two-readings`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub other_reading: Option<OtherReading>,
+    /// How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub benchmark_advice: Option<String>,
     /// The right side of the request became the baseline, which is `left` here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swapped: bool,
+}
+
+/// An explanation of [two runs](comparison.md#runs).
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct OtherReading {
+    /// The relative change of the work that it takes as unchanged.
+    pub common: f64,
+    /// Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply.
+    pub rows: Vec<Row>,
 }
 
 /// The measured costs of one instance on both sides.
@@ -148,6 +164,8 @@ pub enum Warning {
     WarmingUp,
     /// A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
     Unsampled,
+    /// The runs also fit `otherReading`, so it is undecided which functions have changed.
+    TwoReadings,
     /// A warning of a later version.
     #[serde(other)]
     Unknown,

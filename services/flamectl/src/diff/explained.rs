@@ -19,8 +19,8 @@ pub(crate) fn fetch(client: &Client, left: &Selection, right: &Selection, limit:
 }
 
 /// Returns the functions that explain a growth, with their changes in percent of the baseline.
-pub(crate) fn slower(report: &Report) -> impl Iterator<Item = (&Row, f64)> {
-    report.rows.iter().filter(|row| row.kind == RowKind::Slower).map(|row| (row, row.change * 100.0))
+pub(crate) fn slower(rows: &[Row]) -> impl Iterator<Item = (&Row, f64)> {
+    rows.iter().filter(|row| row.kind == RowKind::Slower).map(|row| (row, row.change * 100.0))
 }
 
 /// Returns the change of the cost of an instance in percent, or 0 if it is within noise.

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use crate::diff::Compared;
 use crate::diff::changes::Pair;
-use crate::diff::verdict::Verdict;
+use crate::diff::verdict::{Outcome, Verdict};
 use crate::merged::Selection;
 
 /// Writes an object with both selections and their totals, the functions of both sides, and the conditions. The
@@ -35,10 +35,7 @@ pub(crate) fn write(
         .iter()
         .map(|row| json!({"name": row.name, "self": pair(row.own), "total": pair(row.total)}))
         .collect();
-    let conditions: Vec<Value> = verdicts
-        .iter()
-        .map(|v| json!({"condition": v.condition, "holds": v.holds, "for": v.found, "known": v.is_known}))
-        .collect();
+    let conditions: Vec<Value> = verdicts.iter().map(condition).collect();
     let profile_type = &compared.right.profile_type;
     let mut object = json!({
         "profileType": profile_type.to_string(),
@@ -56,6 +53,15 @@ pub(crate) fn write(
     }
     serde_json::to_writer_pretty(&mut *out, &object)?;
     writeln!(out)
+}
+
+fn condition(verdict: &Verdict) -> Value {
+    let Verdict { condition, found, is_known, .. } = verdict;
+    let mut object = json!({"condition": condition, "holds": verdict.holds(), "for": found, "known": is_known});
+    if verdict.outcome == Outcome::Undecided {
+        object["undecided"] = true.into();
+    }
+    object
 }
 
 fn pair(pair: Pair) -> Value {

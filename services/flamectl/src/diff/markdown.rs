@@ -7,7 +7,7 @@ use flamestore_model::measure::Column;
 use flamestore_report::{CostChange, Report, Warning};
 
 use super::table::result;
-use super::verdict::Verdict;
+use super::verdict::{Outcome, Verdict};
 use crate::columns::plain;
 use crate::merged::Selection;
 
@@ -31,11 +31,15 @@ pub(super) fn write(
         let noise = report.is_of_runs().then(|| format!(" (noise ±{:.1}%)", report.noise * 100.0));
         writeln!(out, "{total}{}\n", noise.unwrap_or_default())?;
     }
+    if let Some([first, second]) = report.readings(code) {
+        writeln!(out, "- {first}\n- {second}\n")?;
+    }
     for verdict in verdicts {
-        let word = match (verdict.holds, verdict.is_known) {
-            (true, _) => "**Failed**",
-            (false, false) => "**Warning**",
-            (false, true) => "Passed",
+        let word = match verdict.outcome {
+            Outcome::Holds => "**Failed**",
+            Outcome::Undecided => "**Undecided**",
+            Outcome::Passes if verdict.is_known => "Passed",
+            Outcome::Passes => "**Warning**",
         };
         writeln!(out, "{word} {}: {}\n", code(&verdict.condition), code(&verdict.says))?;
     }

@@ -4,7 +4,7 @@ use std::io::{self, Write};
 
 use flamestore_model::QuantityKind;
 use flamestore_model::measure::{Column, Gauge, gaps, instances};
-use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, Warning, signed};
+use flamestore_report::{Conclusion, CostChange, Report, Row, RowKind, TWO_READINGS, Warning, signed};
 
 use crate::columns::{Lines, plain};
 use crate::merged::Selection;
@@ -47,6 +47,9 @@ pub(crate) fn write(
         writeln!(out, "{total}")?;
     }
     writeln!(out, "{}", result(report))?;
+    for reading in report.readings(|name| plain(name).to_string()).into_iter().flatten() {
+        writeln!(out, "  {reading}")?;
+    }
     if report.warnings.contains(&Warning::Truncated) {
         writeln!(
             out,
@@ -157,6 +160,9 @@ fn names(rows: &[&Row]) -> String {
 }
 
 pub(super) fn result(report: &Report) -> String {
+    if report.other_reading.is_some() {
+        return TWO_READINGS.to_owned();
+    }
     let count = |kind: RowKind| report.rows.iter().filter(|row| row.kind == kind).count();
     let alike = format!("most functions {} alike", if report.common > 0.0 { "grew" } else { "shrank" });
     let slower = count(RowKind::Slower);

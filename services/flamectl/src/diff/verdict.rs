@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use flamestore_model::measure::{Measure, percent};
-use flamestore_report::{Report, RowKind, signed};
+use flamestore_report::{OtherReading, Report, Row, RowKind, signed};
 
 use crate::columns::plain;
 use crate::diff::changes::{Change, Changes, Pair};
@@ -18,11 +18,25 @@ const MAX_NAMED: usize = 5;
 /// Two percentages that differ by less are equal.
 const ROUNDING: f64 = 1e-6;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Outcome {
+    Holds,
+    Passes,
+    /// It holds in only one of two readings.
+    Undecided,
+}
+
+impl Outcome {
+    fn of(holds: bool) -> Outcome {
+        if holds { Outcome::Holds } else { Outcome::Passes }
+    }
+}
+
 /// The result of a condition.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Verdict {
     pub(crate) condition: String,
-    pub(crate) holds: bool,
+    pub(crate) outcome: Outcome,
     /// Functions for which the condition is true, the largest change first. `total` means the whole profile.
     pub(crate) found: Vec<String>,
     /// False if neither side has the function of the condition.
@@ -31,16 +45,23 @@ pub(crate) struct Verdict {
     pub(crate) says: String,
 }
 
+impl Verdict {
+    pub(crate) fn holds(&self) -> bool {
+        self.outcome == Outcome::Holds
+    }
+}
+
 /// Writes a line for each result, after an empty line.
 pub(crate) fn write(out: &mut dyn Write, verdicts: &[Verdict], paint: Paint) -> io::Result<()> {
     if !verdicts.is_empty() {
         writeln!(out)?;
     }
     for verdict in verdicts {
-        let word = match (verdict.holds, verdict.is_known) {
-            (true, _) => paint.bad("FAIL"),
-            (false, false) => paint.bad("warn"),
-            (false, true) => paint.good("ok  "),
+        let word = match verdict.outcome {
+            Outcome::Holds => paint.bad("FAIL"),
+            Outcome::Undecided => paint.bad("undecided"),
+            Outcome::Passes if verdict.is_known => paint.good("ok  "),
+            Outcome::Passes => paint.bad("warn"),
         };
         writeln!(out, "{word} {}: {}", verdict.condition, plain(&verdict.says))?;
     }
@@ -93,15 +114,29 @@ fn pair_of(change: &Change, column: Column) -> Pair {
     }
 }
 
+/// Two readings must agree on a condition.
 fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
-    let (slower, cost) = (explained::slower(report).map(|(_, change)| change).sum::<f64>(), explained::cost(report));
+    let first = judge_reading(condition, finding, report, &report.rows, report.common);
+    let Some(OtherReading { rows, common }) = &report.other_reading else { return first };
+    let second = judge_reading(condition, finding, report, rows, *common);
+    if first.outcome == second.outcome {
+        return first;
+    }
+    let holding = if first.outcome == Outcome::Holds { first } else { second };
+    let says = format!("true in only one of the two readings: {}", holding.says);
+    Verdict { outcome: Outcome::Undecided, found: Vec::new(), says, ..holding }
+}
+
+fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows: &[Row], common: f64) -> Verdict {
+    let slower: f64 = explained::slower(rows).map(|(_, change)| change).sum();
+    let cost = explained::cost(report);
     let is_of_cost =
         finding == Finding::Cost || (finding == Finding::Regression && report.concurrent && cost > slower + ROUNDING);
     let change = signed(report.change.unwrap_or(0.0));
     let of_cost = format!("cost per instance {change}{}", if cost == 0.0 { ", within noise" } else { "" });
     // Unlike the table, a condition must not depend on the load.
-    let load = if report.common == 0.0 { "" } else { " at equal load" };
-    let named: Vec<String> = explained::slower(report)
+    let load = if common == 0.0 { "" } else { " at equal load" };
+    let named: Vec<String> = explained::slower(rows)
         .map(|(row, change)| format!("{} (+{change:.2}%{load})", row.path().join(" → ")))
         .collect();
     let word = report.word(RowKind::Slower);
@@ -109,9 +144,9 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
     let says = match (is_of_cost, named.is_empty()) {
         (true, true) => of_cost,
         (true, false) => format!("{of_cost}; {word}: {}", listed(&named)),
-        (false, true) if report.is_of_runs() && report.common > 0.0 => format!(
+        (false, true) if report.is_of_runs() && common > 0.0 => format!(
             "{none}; most grew alike by {}, which may be the machine or a longer recording: 'total>N%' fails on that",
-            signed(report.common)
+            signed(common)
         ),
         (false, true) if cost > 0.0 && !report.is_of_runs() => format!("{none}; {of_cost}, which may be load"),
         (false, true) => none,
@@ -119,8 +154,14 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
     };
     let holds = condition.is.holds(if is_of_cost { cost } else { slower }, condition.number);
     let whole = is_of_cost.then_some("total");
-    let found = whole.into_iter().chain(explained::slower(report).map(|(row, _)| &*row.name)).filter(|_| holds);
-    Verdict { condition: condition.to_string(), holds, found: found.map(str::to_owned).collect(), is_known: true, says }
+    let found = whole.into_iter().chain(explained::slower(rows).map(|(row, _)| &*row.name)).filter(|_| holds);
+    Verdict {
+        condition: condition.to_string(),
+        outcome: Outcome::of(holds),
+        found: found.map(str::to_owned).collect(),
+        is_known: true,
+        says,
+    }
 }
 
 /// Evaluates a condition that is true if it is true for any of the `tested` sums.
@@ -160,7 +201,13 @@ fn judge_sums(
         None => listed(&tested.iter().map(|(name, pair)| format!("{name} ({})", show(*pair))).collect::<Vec<_>>()),
     };
     let found: Vec<String> = tested.into_iter().map(|(name, _)| name.to_owned()).collect();
-    Ok(Verdict { condition: condition.to_string(), holds: !found.is_empty(), found, is_known: true, says })
+    Ok(Verdict {
+        condition: condition.to_string(),
+        outcome: Outcome::of(!found.is_empty()),
+        found,
+        is_known: true,
+        says,
+    })
 }
 
 /// Joins the first texts, and counts the others.
@@ -187,11 +234,11 @@ mod tests {
     #[test]
     fn growth_that_no_function_explains_is_a_regression_only_at_the_same_time() {
         // A function adds 20 %.
-        assert!(judge("regression>19%").holds && judge("slower>19%").holds && !judge("regression>21%").holds);
+        assert!(judge("regression>19%").holds() && judge("slower>19%").holds() && !judge("regression>21%").holds());
         assert_eq!(judge("regression>19%").says, "shop.Price (+20.00%)");
         let holds = |change: f64, concurrent: bool| {
             let report = Report { change: Some(change), noise: 0.1, concurrent, rows: Vec::new(), ..report() };
-            ["regression>5%", "cost>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().holds)
+            ["regression>5%", "cost>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().holds())
         };
         assert_eq!(holds(0.2, true), [true, true, false]);
         assert_eq!(holds(0.2, false), [false, true, false]);
@@ -217,7 +264,7 @@ mod tests {
             ("* self>40pp", false),
             ("* self>20pp", true),
         ] {
-            assert_eq!(judge(text).holds, holds, "{text}");
+            assert_eq!(judge(text).holds(), holds, "{text}");
         }
     }
 
@@ -235,7 +282,7 @@ mod tests {
     #[test]
     fn a_function_that_neither_side_knows_trips_nothing_and_is_named() {
         let verdict = judge("main.typo self>5%");
-        assert!(!verdict.holds);
+        assert!(!verdict.holds());
         assert_eq!(verdict.says, "neither side knows main.typo");
     }
 

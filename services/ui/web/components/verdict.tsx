@@ -1,14 +1,21 @@
 import type { ComponentChildren } from 'preact';
-import type { Breakdown } from '../api/answers';
+import type { Breakdown, ComparisonRow } from '../api/answers';
 import { type Amounts, amountsOfEach, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
-import { columnUnit, formatChange, formatDifference, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
+import { columnUnit, formatChange, formatDifference, formatShare, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
 import { Estimate } from './estimate';
 import { Marks } from './marks';
 import { formatInstances, formatScaling } from './side-summary';
 
 /** The number of instances has changed if one side has so many times those of the other. */
 const NOTABLE_SCALING = 1.05;
+/** Maximum number of functions in the sentence of a reading. */
+const NAMED_CAUSES = 3;
+
+interface Reading {
+  common: number;
+  rows: readonly Pick<ComparisonRow, 'name' | 'caller' | 'kind'>[];
+}
 
 interface Outcome {
   text: string;
@@ -17,7 +24,8 @@ interface Outcome {
 }
 
 /** The verdict of a comparison in a few words. */
-function outcomeOf({ verdict, change, noise, concurrent, left, rows }: Comparison): Outcome {
+function outcomeOf({ verdict, change, noise, concurrent, left, rows, otherReading }: Comparison): Outcome {
+  if (otherReading) return { text: 'undecided', tone: 'quiet' };
   if (verdict === 'no-data') return { text: left.coverage === 0 ? 'no baseline' : 'nothing to compare', tone: 'quiet' };
   if (verdict === 'unchanged') {
     if (change !== null && Math.abs(change) > noise)
@@ -43,7 +51,7 @@ function reasonOfRest(comparison: Comparison): string | undefined {
   if (!comparison.breakdown) return undefined;
   const { before, after } = comparison.breakdown.rest;
   if (comparison.areRuns)
-    return after > before ? 'a longer run or a slower machine' : 'a shorter run or a faster machine';
+    return after > before ? 'more iterations or a slower machine' : 'fewer iterations or a faster machine';
   const scaling = scalingOf(comparison);
   return scaling === (after > before ? 'fewer' : 'more') ? `load spread over ${scaling} instances` : undefined;
 }
@@ -90,6 +98,14 @@ function explain(comparison: Comparison, unit: Unit): string {
   return type.cumulative ? `${text}, as with ${reasonOfRest(comparison) ?? 'a change of load'}` : text;
 }
 
+/** One explanation of two runs, such as `parse is slower, and the second run did 50 % less work`. */
+function describeReading({ rows, common }: Reading): string {
+  const causes = rows.filter(({ kind }) => kind === 'slower' || kind === 'faster').slice(0, NAMED_CAUSES);
+  const changes = causes.map(({ name, caller, kind }) => `${shortName(caller || name)} is ${kind}`).join(', ');
+  const work = common === 0 ? 'the same' : `${formatShare(Math.abs(common), 1)} ${common > 0 ? 'more' : 'less'}`;
+  return `${changes || 'no function changed'}, and the second run did ${work} work`;
+}
+
 interface Props {
   comparison: Comparison;
   growthLink: string;
@@ -99,7 +115,7 @@ interface Props {
 
 /** The change of the total or of the cost for each instance, and its explanation. */
 export function Verdict({ comparison, growthLink, size }: Props) {
-  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings } = comparison;
+  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, otherReading, benchmarkAdvice } = comparison;
   if (verdict === 'no-data') return null;
   const { tone } = outcomeOf(comparison);
   const each = amountsOfEach(comparison);
@@ -117,7 +133,7 @@ export function Verdict({ comparison, growthLink, size }: Props) {
     <header class="card-head verdict">
       {size || <h2 class={agrees || tone === 'quiet' ? tone : ''}>{formatChange(lead.before, lead.after)}</h2>}
       <span>
-        {size && 'Measured, with any change of the load: '}
+        {size && 'In the times that are shown: '}
         {leadsWithTotal ? describeTotal(comparison) : ofEach}
       </span>
       {(left.isEstimate || right.isEstimate) && <Estimate />}
@@ -131,6 +147,12 @@ export function Verdict({ comparison, growthLink, size }: Props) {
         </a>
       )}
       <Marks of={[left, right]} />
+      {otherReading && (
+        <span class="warning">
+          Undecided: either {describeReading(comparison)}, as the table shows. Or {describeReading(otherReading)}.
+        </span>
+      )}
+      {benchmarkAdvice && <span class="incomplete">{benchmarkAdvice}</span>}
       {warnings.includes('warming-up') && (
         <span class="incomplete">
           The runtime compiles more than before, as it does after a start. That is not counted as a cause.

@@ -6,7 +6,6 @@ use flamestore_model::frame::{CodeKind, Frame, OwnCode};
 
 use super::{Candidate, STEADY_COST, Search};
 use crate::noise::{LARGE_CHANGE, Sums, deviance};
-use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
 /// The changes are spread unless this many functions hold this part of them together.
@@ -18,8 +17,6 @@ const MIN_FOLLOWED: f64 = 0.25;
 const MIN_STEADY_SAMPLES: f64 = 100.0;
 /// The waiting of own code explains a change if it has at least this part of the change of the other threads.
 const MIN_PART_OF_PLACES: f64 = 0.25;
-/// The size of the constant reference, in baselines. The real stacks then hardly move its ratio.
-const REFERENCE: f64 = 100.0;
 
 impl Search<'_> {
     /// Like [`Search::remove_dominant`], among the waiting of own code. The threads of libraries follow it, such as one for each
@@ -50,8 +47,7 @@ impl Search<'_> {
         if !self.noise.compares_amounts || !self.lacks_reference() {
             return false;
         }
-        let before = REFERENCE * self.whole().before;
-        let constant = Sums::of(Sides { before, after: before * self.expected_scale });
+        let constant = self.constant_reference();
         let candidate = |search: &Self, function: u32| {
             let key = search.keys.total(function);
             let set = search.sums[key];
@@ -64,8 +60,7 @@ impl Search<'_> {
         }
         // The smaller function goes first, so that a caller does not take the stacks of its callee.
         dominant.sort_by(|a, b| self.totals[*a as usize].size().total_cmp(&self.totals[*b as usize].size()));
-        self.self_values[ROOT as usize] += constant;
-        self.sums = self.layout.sums(self.keys, self.stacks, &self.self_values);
+        self.add_constant_reference();
         for function in dominant {
             self.remove(candidate(self, function), &[]);
         }

@@ -36,17 +36,21 @@ impl Search<'_> {
         if is_of_all_requests && !self.has_unmoved_own_code(best, &members) {
             return Lead::AllRequests(members);
         }
+        let handler = || if is_of_all_requests { self.handler_like(best, candidates) } else { None };
+        Lead::Cause(self.own_function_of(best, &members).or_else(handler).unwrap_or(best))
+    }
+
+    /// Returns the own function below or above a candidate that has its change. `members` marks the nodes of the candidate.
+    pub(super) fn own_function_of(&self, best: Candidate, members: &[bool]) -> Option<Candidate> {
         let includes = |node: usize| members[node] && self.self_values[node] != Sums::ZERO;
-        let changed = Changed { function: Sides::both(key.function()), includes: &includes, scale: best.scale() };
-        let own = match self.locator.innermost(&changed) {
-            Some(inner) => self.in_place_of(best, inner),
-            None if is_of_all_requests => self.handler_like(best, candidates),
-            // The own caller is the cause if the change is more evident in all of its stacks.
-            None => (self.locator.site(&changed).caller)
-                .and_then(|caller| self.in_place_of(best, caller))
-                .filter(|caller| caller.score > best.score + TIE * best.dispersion),
-        };
-        Lead::Cause(own.unwrap_or(best))
+        let function = Sides::both(self.keys.all[best.key].function());
+        let changed = Changed { function, includes: &includes, scale: best.scale() };
+        if let Some(inner) = self.locator.innermost(&changed) {
+            return self.in_place_of(best, inner);
+        }
+        // The own caller is the cause if the change is more evident in all of its stacks.
+        let caller = self.in_place_of(best, self.locator.site(&changed).caller?)?;
+        (caller.score > best.score + TIE * best.dispersion).then_some(caller)
     }
 
     /// Returns whether much own code, within the changed stacks or beside them, has not followed them. Load would change it too.

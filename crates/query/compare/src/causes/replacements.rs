@@ -11,7 +11,7 @@ pub(crate) const MIN_PART: f64 = 0.1;
 /// request mix rarely does that.
 const MAX_REMAINING: f64 = 0.75;
 /// The squared z-score of their change.
-const MIN_EVIDENCE: f64 = 4.0;
+pub(super) const MIN_EVIDENCE: f64 = 4.0;
 
 /// An attribution, with its own function if both sides have that.
 struct Owned<'a> {
@@ -30,11 +30,11 @@ impl Owned<'_> {
 
 impl Search<'_> {
     /// Reduces each attribution to its part of the change below its place. Returns those of which only noise remains, each with
-    /// its place.
-    pub(super) fn subtract_replaced(&mut self, attributions: &[usize], scale: f64) -> Vec<(usize, u32)> {
-        let rest = self.whole();
+    /// its place. `rest` has the stacks that show the load.
+    pub(super) fn subtract_replaced(&mut self, attributions: &[usize], rest: Sums) -> Vec<(usize, u32)> {
+        let scale = rest.values().ratio();
         let owned: Vec<Owned<'_>> = attributions.iter().map(|i| self.owned(*i, scale)).collect();
-        let parts: Vec<f64> = owned.iter().map(|one| self.replaced_part(one, &owned, scale)).collect();
+        let parts: Vec<f64> = owned.iter().map(|one| self.replaced_part(one, &owned, rest)).collect();
         let mut moved = Vec::new();
         for (i, part) in attributions.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
             let attribution = &mut self.attributions[*i];
@@ -63,7 +63,8 @@ impl Search<'_> {
     }
 
     /// Returns the part of the change of an attribution that the other stacks of its place make up for.
-    fn replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], scale: f64) -> f64 {
+    fn replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], rest: Sums) -> f64 {
+        let scale = rest.values().ratio();
         let attribution = one.attribution;
         let place = attribution.place;
         let sign = attribution.change(scale).signum();
@@ -92,7 +93,7 @@ impl Search<'_> {
         let is_replaced = self.is_specific(place)
             && (is_small || has_other_cost)
             && scaled.before.min(scaled.after) <= MAX_REMAINING * scaled.before.max(scaled.after)
-            && deviance(others, self.whole()) >= MIN_EVIDENCE * self.noise.weight
+            && deviance(others, rest) >= MIN_EVIDENCE * self.noise.weight
             && !self.locator.are_all_requests(place, &self.locator.within(Sides::both(place)));
         if is_replaced && together != 0.0 { (-excess(others.values(), scale) / together).min(1.0) } else { 0.0 }
     }

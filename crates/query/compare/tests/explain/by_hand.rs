@@ -180,6 +180,22 @@ fn work_that_another_caller_took_over_has_moved() {
 }
 
 #[test]
+fn a_function_that_has_moved_to_another_package_and_thread_is_no_new_work() {
+    let before = "serve;push;handler.sanitize;insertionSort 600, serve;push 2000, serve;scrape 5000, loop;store 2400";
+    let after = "serve;push 2000, serve;scrape 5000, loop;store 2400, loop;check;storage.sanitize;pdqsort 620";
+    assert_eq!(compare(before, after).verdict(), Conclusion::Unchanged, "{:?}", findings(&compare(before, after)));
+}
+
+#[test]
+fn more_garbage_collection_is_no_load() {
+    let stacks = |search: u32, collection: u32| {
+        format!("m;search {search}, m;a 300, m;b 300, runtime.gcBgMarkWorker;runtime.gcDrain {collection}")
+    };
+    let comparison = compare(&stacks(300, 100), &stacks(900, 130));
+    assert_eq!((findings(&comparison), comparison.explanation.scale), (vec!["search Slower +60.0%".to_owned()], 1.0));
+}
+
+#[test]
 fn a_rename_does_not_hide_a_regression() {
     let comparison = compare("m;old;x 600, m;old;y 400, m;rest 9000", "m;new;x 1200, m;new;y 800, m;rest 9000");
     assert_eq!(findings(&comparison), ["new Slower +10.0% (old)", "old Moved -10.0% (new)"]);
@@ -191,12 +207,15 @@ fn a_rename_does_not_hide_a_regression() {
 }
 
 #[test]
-fn the_largest_change_is_first_however_small_its_function() {
+fn a_certain_change_below_the_floor_is_the_first_row_of_noise() {
     let side = |smallest: u32| {
         (0..2000).map(|n| format!("m;f{n} {}, ", 100 + n)).collect::<String>() + &format!("m;small {smallest}")
     };
-    let (rows, matched) = compare(&side(10), &side(100)).rows(None, 1);
-    assert_eq!((&*rows[0].name, rows[0].kind, matched), ("small", RowKind::Slower, 2001));
+    let first = |after: u32| compare(&side(10), &side(after)).rows(None, 1).0.remove(0);
+    // The baseline has 2,199,010 samples, so 0.7 % are 15,393.
+    let below = first(15_000);
+    assert_eq!((&*below.name, below.kind, below.noise), ("small", RowKind::Noise, 0.007));
+    assert_eq!(first(16_000).kind, RowKind::Slower);
 }
 
 #[test]

@@ -7,3 +7,4 @@ mod fleet;
 mod own_code;
 mod programs;
 mod random;
+mod runs;

@@ -10,6 +10,12 @@ use super::{CostChange, Report, Row, RowKind, Warning};
 /// Numbers of instances differ if their ratio is larger.
 const MAX_INSTANCE_RATIO: f64 = 1.05;
 
+/// Maximum number of functions in the sentence of a reading.
+const MAX_NAMED: usize = 3;
+
+/// The result of a comparison that has another reading.
+pub const TWO_READINGS: &str = "undecided: the runs fit two readings, and the table shows the first";
+
 /// A line of a comparison that is no function.
 pub struct SumLine {
     pub kind: &'static str,
@@ -97,9 +103,41 @@ impl Report {
         lines
     }
 
+    /// Returns a sentence for each of two readings that fit equally well. `shown` formats the name of a function.
+    pub fn readings(&self, shown: impl Fn(&str) -> String) -> Option<[String; 2]> {
+        let other = self.other_reading.as_ref()?;
+        let first = self.reading(&self.rows, self.common, &shown);
+        let second = self.reading(&other.rows, other.common, &shown);
+        Some([format!("Either {first}."), format!("Or {second}.")])
+    }
+
+    fn reading(&self, rows: &[Row], common: f64, shown: impl Fn(&str) -> String) -> String {
+        let causes = Vec::from_iter(rows.iter().filter(|row| row.kind.is_cause()));
+        let mut clauses = Vec::new();
+        for row in causes.iter().take(MAX_NAMED) {
+            let path = Vec::from_iter(row.path().into_iter().map(&shown)).join(" → ");
+            clauses.push(format!("{path} is {} ({})", self.word(row.kind), signed(row.change)));
+        }
+        match causes.len() {
+            0 => clauses.push("no function changed".to_owned()),
+            count if count > MAX_NAMED => clauses.push(format!("{} more functions changed", count - MAX_NAMED)),
+            _ => {}
+        }
+        let work = match common {
+            0.0 => "the same work".to_owned(),
+            _ => format!("{:.0}% {} work", 100.0 * common.abs(), if common > 0.0 { "more" } else { "less" }),
+        };
+        format!("{}, and the second run did {work}", clauses.join(", "))
+    }
+
     /// Returns the limits of the comparison.
-    pub fn caveats(&self) -> Vec<&'static str> {
-        let mut caveats = Vec::new();
+    pub fn caveats(&self) -> Vec<&str> {
+        let mut caveats = Vec::from_iter(self.benchmark_advice.as_deref());
+        if self.other_reading.is_some() && caveats.is_empty() {
+            caveats.push(
+                "If the runs have a fixed time, give both the same number of iterations instead, and compare again.",
+            );
+        }
         if self.warnings.contains(&Warning::WarmingUp) {
             caveats.push(
                 "The runtime compiles more than before, as it does after a start. That is not counted as a cause.",
@@ -138,10 +176,10 @@ impl Report {
         let is_spread = self.has_other_instances() && together.ln().abs() < self.common.ln_1p().abs();
         match (self.quantity, has_grown) {
             (_, true) if self.is_of_runs() => {
-                "(a longer run or recording, or a slower machine: most functions grew alike)"
+                "(more iterations, a longer recording or a slower machine: most functions grew alike)"
             }
             (_, false) if self.is_of_runs() => {
-                "(a shorter run or recording, or a faster machine: most functions shrank alike)"
+                "(fewer iterations, a shorter recording or a faster machine: most functions shrank alike)"
             }
             (QuantityKind::Rate, true) if is_spread => "(the load is spread over fewer instances)",
             (QuantityKind::Rate, false) if is_spread => "(the load is spread over more instances)",
