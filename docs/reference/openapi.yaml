@@ -2059,6 +2059,7 @@ components:
       description: "Shares and changes are fractions: 0.2 means 20 %. A *cost* is the [rate or gauge](quantities.md) of one running instance, so the number of pods, the length of the ranges and missing data do not change it. [Idle time](quantities.md#instances-and-gaps) counts as zero."
       required: [profileType, unit, quantity, left, right, change, noise, common, concurrent, verdict, warnings, functions, matched, rows]
       properties:
+        benchmarkAdvice: { type: string, description: "How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default." }
         breakdown: { $ref: "#/components/schemas/Breakdown", description: "The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3." }
         change: { type: [number, "null"], description: "The relative change of the cost. It is `null` if a side is empty." }
         common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
@@ -2067,6 +2068,7 @@ components:
         left: { $ref: "#/components/schemas/SideSummary" }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         noise: { type: number, description: "A `change` up to this size is noise." }
+        otherReading: { $ref: "#/components/schemas/OtherReading", description: "A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning `two-readings`." }
         profileType: { type: string }
         quantity: { type: string, enum: [rate, level], description: "`rate` is the unit per second, and `level` is a gauge." }
         right: { $ref: "#/components/schemas/SideSummary" }
@@ -2103,8 +2105,8 @@ components:
         total: { $ref: "#/components/schemas/Amounts", description: "The stacks that contain the function. Recursion counts once." }
     ComparisonWarning:
       type: string
-      enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, unknown]
-      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `unknown`: A warning of a later version."
+      enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, two-readings, unknown]
+      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed. `unknown`: A warning of a later version."
     Conclusion:
       type: string
       enum: [unchanged, grew-alike, shrank-alike, changed, no-data]
@@ -2219,7 +2221,7 @@ components:
       description: "The one size of a finding, which every page, command and alert repeats."
       required: [text]
       properties:
-        change: { type: number, description: "The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function. Missing for a leak, and for waiting that is new." }
+        change: { type: number, description: "The increase that this cause alone brings at equal load, as a part of the baseline: of the cost of an affected instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero." }
         text: { type: string, description: "Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`." }
     GrowthReport:
       type: object
@@ -2285,6 +2287,16 @@ components:
         namesType: { type: boolean, description: "The title is a better name for the figure than that of its profile type." }
         text: { type: string }
         title: { type: string }
+    MeasuredChange:
+      type: object
+      description: "Each figure is a part of the former cost of an instance. The four parts add up to `change`."
+      required: [change, function, runtime, otherFunctions, rest]
+      properties:
+        change: { type: number, description: "The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount." }
+        function: { type: number, description: "The growth of the function beyond the load." }
+        otherFunctions: { type: number, description: "The same for the other causes that began with it." }
+        rest: { type: number, description: "The load, and changes that no cause explains. Profiles cannot tell these apart." }
+        runtime: { type: number, description: "The growth of the runtime's work beyond the load, such as garbage collection and scheduling." }
     MissingNames:
       type: object
       required: [unit, total, unnamedSelf, unnamedTotal, uploadsEnabled, functionsOnly, binaries, omittedBinaries]
@@ -2297,6 +2309,13 @@ components:
         unnamedSelf: { type: integer, format: int64, description: "The value of the stacks that end in a frame without a name." }
         unnamedTotal: { type: integer, format: int64, description: "The value of the stacks that have a frame without a name." }
         uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
+    OtherReading:
+      type: object
+      description: "An explanation of [two runs](comparison.md#runs)."
+      required: [common, rows]
+      properties:
+        common: { type: number, description: "The relative change of the work that it takes as unchanged." }
+        rows: { type: array, items: { $ref: "#/components/schemas/ComparisonRow" }, description: "Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply." }
     Price:
       type: object
       description: "The [price](../using/advice.md#prices) of one core or one byte."
@@ -2338,10 +2357,12 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
+        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
+        parts: { type: string, description: "The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
         previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
         profileType: { type: string }
         remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }
@@ -2369,7 +2390,7 @@ components:
         fromMs: { type: integer, format: int64 }
         lockRegressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings about locks. They are in `regressions` instead if no other type was examined." }
         lockServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for `lockRegressions`." }
-        noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices." }
+        noticeServices: { type: array, items: { $ref: "#/components/schemas/ServiceCheck" }, description: "The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its search for notices has failed." }
         notices: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings that are only listed: those about further measures, and young, short or gradual changes." }
         partial: { type: boolean, description: "Regressions may be missing, because a service is `partial` or `skipped`. A skipped entry of `lockServices` or `noticeServices` does not count." }
         regressions: { type: array, items: { $ref: "#/components/schemas/Regression" }, description: "The findings, the most expensive first. Costs in cores come before costs in bytes." }
@@ -2529,11 +2550,13 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
+        measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
         openedAtMs: { type: integer, format: int64 }
+        parts: { type: string, description: "The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
         previousVersion: { type: string, description: "The version before it, if a deploy brought the regression." }
         profileType: { type: string }
         remedy: { type: string, description: "The remedy of a rule of advice, if its work has most of the change." }

@@ -126,8 +126,12 @@ serve (shop.py:8);price (shop.py:50) 6000`;
   ];
   await send(server, times(3, pod));
   const rows = await analyse(page, 'two', at - HOUR, 2 * HOUR);
-  await expect(rows).toHaveText([/two needs 100 % more CPU.* cart/, /two needs 50 % more CPU.* price/]);
+  await expect(rows).toHaveText([
+    /two needs 150 % more CPU since.* cart/,
+    /two needs 150 % more CPU \(\+50 % from this cause\).* price/,
+  ]);
   await rows.last().click();
+  await expect(page.locator('.finding-head .parts')).toHaveText(/\+50 % in price.*, \+100 % in other causes\.$/);
   await expect(page.locator('.finding-head .cause')).toContainText('at shop.py:50');
   await openEvidence(page);
   await expect(await pointAt(page, 0.75, shares(page))).toContainText('2: 20 %');

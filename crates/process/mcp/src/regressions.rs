@@ -62,6 +62,7 @@ impl Toolbox {
         notes.extend(checks(&report));
         notes.extend(report.other_measures().map(|others| arguments.shown(&others)));
         let Some(first) = report.regressions.first() else {
+            notes.insert(0, format!("{}.", arguments.shown(&report.all_clear())));
             notes.push(LIMITS_OF_SEARCH.to_owned());
             let next = arguments.only(&["service", "labels"]).with_period(period);
             let tool = if next.get("service").is_some() { Tool::Compare } else { Tool::Services };
@@ -72,6 +73,7 @@ impl Toolbox {
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();
         notes.extend(commits.map(|commits| format!("Commits of the first: {}", commits.url)));
         notes.extend(first.cause_and_line().map(|cause| format!("Cause of the first: {}", arguments.shown(&cause))));
+        notes.extend(first.parts.iter().map(|parts| format!("Parts of the first: {}", arguments.shown(parts))));
         notes.extend(first.remedy.iter().map(|remedy| format!("Advice for the first: {remedy}")));
         if first.function != ALL_FUNCTIONS {
             notes.push(format!("Lines of the first: {} {}", Tool::Lines.name(), own_lines(first)?.json()));

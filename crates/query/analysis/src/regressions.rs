@@ -121,7 +121,7 @@ impl Session {
         let mut described = history.regressions(selected, from_ms, until_ms).await?;
         described.found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
         let limits = limits_of(&history, &described);
-        let Described { found, sufficiency, .. } = described;
+        let Described { found, sufficiency, notices_error, .. } = described;
         let (notices, regressions): (Vec<Regression>, Vec<Regression>) =
             found.into_iter().map(|(_, regression)| regression).partition(|one| one.is_notice);
         let deploys =
@@ -141,12 +141,16 @@ impl Session {
             Sufficiency::TooFewSamples => (CheckStatus::Insufficient, Some("the profiles have too few samples")),
         };
         let services = vec![subject.check(status, reason.map(str::to_owned))];
+        let skipped_notices = notices_error.map(|fault| {
+            subject.check(CheckStatus::Skipped, Some(format!("the search for notices failed: {}", fault.message)))
+        });
         Ok(RegressionReport {
             from_ms,
             until_ms,
             regressions,
             notices,
             services,
+            notice_services: Vec::from_iter(skipped_notices),
             deploys,
             partial,
             ..RegressionReport::default()

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
 use flamestore_model::time::MINUTE_MS;
-use flamestore_report::regressions::{InstanceCount, Waiting};
+use flamestore_report::regressions::{InstanceCount, MeasuredChange, Waiting};
 
 use crate::detection::Sufficiency;
 use crate::finding::{Evidence, Finding};
@@ -26,7 +26,8 @@ use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::places::{AmountsByPlace, Neighbour};
 use crate::reader::Reader;
-use crate::statistics::Share;
+use crate::statistics::{MAX_PART_OF_RISE, Share};
+use crate::timeline::Timeline;
 
 /// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
 const MIN_WAIT_FACTOR: f64 = 5.0;
@@ -85,6 +86,7 @@ pub(crate) struct RisenPlace {
     /// The additional amount of an instance, and the amount that the instance would have without that.
     added: f64,
     baseline: f64,
+    measured: Option<MeasuredChange>,
     evidence: Evidence,
 }
 
@@ -101,6 +103,7 @@ impl RiseSides<'_> {
             neighbour,
             added: amounts.after - amounts.before,
             baseline: self.totals.before,
+            measured: None,
             evidence: Evidence::Waiting(waiting),
         }
     }
@@ -124,8 +127,7 @@ pub(crate) async fn findings<H: History>(
         let sides = read_sides(reader, fleet, rise).await?;
         for place in risen_places(&sides) {
             let cause = finding(fleet, &sides, place);
-            let is_open = |known: &Finding| known.ended_ms.is_none_or(|ended_ms| cause.since_ms < ended_ms);
-            if !found.iter().any(|known| known.function == cause.function && is_open(known)) {
+            if !found.iter().any(|known| known.identity().is_continued_by(&cause.identity())) {
                 found.push(cause);
             }
         }
@@ -166,12 +168,18 @@ fn finding(fleet: &Fleet, sides: &RiseSides<'_>, place: RisenPlace) -> Finding {
         version,
         ended_ms: rise.ended_ms,
         change: place.added / place.baseline.max(1.0),
+        measured: place.measured,
         cost: place.added * sides.affected,
         instances: InstanceCount { affected: sides.affected as u32, total: total as u32 },
         effects: Vec::new(),
         scopes: Sides { before: rise.before.clone(), after: rise.after.clone() },
         evidence: place.evidence,
     }
+}
+
+/// Returns the time from which an amount has fallen back.
+fn end_of_rise(timeline: &Timeline, levels: Sides<f64>) -> Option<i64> {
+    timeline.falls(levels, MAX_PART_OF_RISE, LASTING_MS).next().map(|at| timeline.points[at].from_ms)
 }
 
 /// Returns the places that have gained the demanded amount, each with its amounts.

@@ -2,7 +2,7 @@
 
 use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
-use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount};
+use flamestore_report::regressions::{ALL_FUNCTIONS, InstanceCount, MeasuredChange};
 
 use crate::ShareEstimate;
 use crate::amounts::LASTING_MS;
@@ -36,7 +36,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     if shared.length() < LASTING_MS || new.name().is_none() {
         return Ok(None);
     }
-    let explained = taken_over + contrast.suspects.iter().map(|suspect| suspect.change).sum::<f64>();
+    let explained = taken_over + contrast.certain_suspects().map(|suspect| suspect.change).sum::<f64>();
     let loads = |scope: &HistoryScope| [old, new].map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
     let change_in = |scope: &HistoryScope| {
         let [before, after] = loads(scope);
@@ -66,6 +66,7 @@ pub(crate) async fn slower_everywhere<H: History>(
     let sampling = 1.0 / olds[0].samples;
     let variance = ((squares / freedom - sampling) * (1.0 + 4.0 / freedom)).max(MIN_DEVIATION.powi(2)) + sampling;
     let error = (variance * (1.0 / before.instances() + 1.0 / news.len().max(1) as f64)).sqrt();
+    let total = after.per_instance() / before.per_instance() - 1.0;
     Ok((change.ln_1p() >= CLEAR_SCORE * error).then(|| Finding {
         function: ALL_FUNCTIONS.to_owned(),
         version: new.name(),
@@ -77,6 +78,7 @@ pub(crate) async fn slower_everywhere<H: History>(
             after: ShareEstimate { share: 1.0, error: 0.0 },
         },
         change,
+        measured: Some(MeasuredChange::new(total, total - explained, 0.0, explained)),
         cost: before.per_instance() * change * after.instances(),
         instances: InstanceCount {
             affected: (after.instances().round() as u32).max(1),

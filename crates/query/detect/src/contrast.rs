@@ -11,11 +11,12 @@ mod scatter;
 
 use std::sync::Arc;
 
-use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, Sides};
+use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, Sides, runtime_work};
 use flamestore_flamegraph::Tree;
-use flamestore_report::regressions::InstanceCount;
+use flamestore_report::regressions::{InstanceCount, MeasuredChange};
 
 use crate::cause_site::{Site, compiling};
+use crate::effects::{runtime_change, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
 use crate::finding::{Evidence, Finding};
 use crate::function_shares::{FunctionShares, Key};
@@ -28,8 +29,6 @@ use crate::window::Window;
 use hypothesis::Hypothesis;
 use proposal::Proposal;
 
-/// A regression makes an instance more expensive by at least this part.
-pub(crate) const MIN_CHANGE: f64 = 0.007;
 /// The relative deviation that is assumed even if none is measured.
 pub(crate) const MIN_DEVIATION: f64 = 0.012;
 /// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
@@ -52,6 +51,8 @@ pub(crate) struct Contrast {
     pub(crate) moved: Vec<(Key, Option<Key>)>,
     /// The ratio between the sides of what the unchanged stacks cost in an instance.
     pub(crate) load_ratio: f64,
+    /// The shares of the runtime's work outside of the causes.
+    runtime: Sides<Share>,
 }
 
 impl Contrast {
@@ -68,7 +69,14 @@ impl Contrast {
         }
         let explanation = contrast.explain(reader, trees.as_ref(), OwnCodeUse::Ignored);
         contrast.note_moves_and_load(&explanation);
-        let hypotheses = contrast.hypotheses(reader, grid, trees.as_ref(), explanation);
+        let is_runtime = trees.as_ref().map(runtime_work);
+        let proposal =
+            Proposal { contrast: &contrast, grid, trees: trees.as_ref(), is_runtime: &is_runtime, explanation };
+        let hypotheses = contrast.hypotheses(reader, proposal);
+        let of_program = hypotheses.iter().filter(|it| it.suspect.site.work.is_none());
+        let explained = Vec::from_iter(of_program.flat_map(|it| &it.suspect.keys).copied());
+        contrast.runtime =
+            Sides::from_fn(|side| runtime_share(&trees[side], &is_runtime[side], &explained, &contrast.shares[side]));
         drop(trees);
         contrast.suspects = instances::confirm(reader, grid, &contrast, hypotheses).await?;
         Ok(contrast)
@@ -87,7 +95,17 @@ impl Contrast {
             windows.after = window;
             (trees, shares) = reader.sides([&windows.before.scope, &windows.after.scope]).await?;
         }
-        Ok((Contrast { windows, shares, suspects: Vec::new(), moved: Vec::new(), load_ratio: 1.0 }, trees))
+        Ok((
+            Contrast {
+                windows,
+                shares,
+                suspects: Vec::new(),
+                moved: Vec::new(),
+                load_ratio: 1.0,
+                runtime: Sides::default(),
+            },
+            trees,
+        ))
     }
 
     fn explain<H: History>(&self, reader: &Reader<'_, H>, trees: Sides<&Tree>, own_code: OwnCodeUse) -> Explanation {
@@ -104,14 +122,8 @@ impl Contrast {
     }
 
     /// Returns the causes that both trees support, each with its own code.
-    fn hypotheses<H: History>(
-        &self,
-        reader: &Reader<'_, H>,
-        grid: &Grid,
-        trees: Sides<&Tree>,
-        explanation: Explanation,
-    ) -> Vec<Hypothesis> {
-        let mut proposal = Proposal { contrast: self, grid, trees, explanation };
+    fn hypotheses<H: History>(&self, reader: &Reader<'_, H>, mut proposal: Proposal<'_>) -> Vec<Hypothesis> {
+        let trees = proposal.trees;
         let mut located = located_hypotheses(&proposal, reader.max_bytes);
         // Only a search that knows the own code can tell more requests from slower ones.
         if located.iter().any(|(_, located)| located.wraps_all_requests) {
@@ -158,9 +170,33 @@ impl Contrast {
                 total: (instances.round() as u32).max(1),
             },
             scopes: scopes.map(if has_versions { HistoryScope::clone } else { without_version }),
-            evidence: Evidence::Share { work: suspect.site.work },
+            measured: Some(self.measured_change(suspect)),
+            evidence: Evidence::Share { work: suspect.site.work, is_certain: suspect.is_certain },
             ..Finding::default()
         }
+    }
+
+    /// Divides the change of the cost of an instance that has a suspect.
+    fn measured_change(&self, suspect: &Suspect) -> MeasuredChange {
+        let cost_ratio = self.cost_ratio();
+        let of_mean_instance = suspect.part * cost_ratio;
+        let function = of_mean_instance / suspect.affected;
+        let others =
+            self.suspects.iter().filter(|other| other.function != suspect.function && other.site.work.is_none());
+        let other_functions = others.map(|other| other.part * cost_ratio).sum();
+        let mut runtime = runtime_change(self.runtime, cost_ratio, self.load_ratio);
+        if suspect.site.work.is_some() {
+            runtime = (runtime - of_mean_instance).max(0.0);
+        }
+        MeasuredChange::new(cost_ratio - 1.0 - of_mean_instance + function, function, runtime, other_functions)
+    }
+
+    pub(crate) fn certain_suspects(&self) -> impl Iterator<Item = &Suspect> {
+        self.suspects.iter().filter(|suspect| suspect.is_certain)
+    }
+
+    fn is_of_deploy(&self) -> bool {
+        self.windows.before.scope.version != self.windows.after.scope.version
     }
 
     /// Returns the caller of a suspect, if the first side has it and it is small enough to tell about its callees.

@@ -4,11 +4,11 @@ use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::fleet::usual_length;
 use crate::function_shares::Key;
-use crate::grid::{Point, Trace, divide};
+use crate::grid::divide;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::median;
 use crate::suspect::Suspect;
+use crate::timeline::Timeline;
 
 /// A rise that is over sooner is a spike or a job, unless a rollback ends it.
 pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;
@@ -17,7 +17,7 @@ pub(crate) const PRECISION_MS: i64 = 5 * MINUTE_MS;
 /// The number of parts that each round of the search reads.
 const PARTS: i64 = 6;
 /// A share is back if it has less than this part of the rise.
-const BACK: f64 = 0.4;
+pub(crate) const BACK: f64 = 0.4;
 
 /// Returns the time within a scope at which the share of some keys went from one level to another.
 pub(crate) async fn locate<H: History>(
@@ -47,24 +47,18 @@ pub(crate) async fn locate<H: History>(
 
 /// Returns the cells between which a share fell back for good. Drift and the jobs of other functions also lower a share,
 /// so the fall must be sudden and last, or the share must stay low until the end.
-pub(crate) fn recovery(points: &[Point], suspect: &Suspect) -> Option<HistoryScope> {
-    let progress: Vec<f64> = points.iter().map(|point| suspect.progress(point.share.value)).collect();
-    let is_back = |at: &usize| {
-        let (point, later) = (points[*at], &progress[*at..]);
-        let noise = (point.share.sensitivity().max(suspect.rise()) / point.share.samples).sqrt() / suspect.rise();
-        let next = points[*at..].iter().take_while(|other| other.from_ms < point.from_ms + 2 * MIN_DURATION_MS).count();
-        let earlier = if *at < 2 { 1.0 } else { progress[at - 2] };
-        let stays = median(later[..next].iter().copied()).is_some_and(|level| level < BACK && earlier - level > 0.5);
-        let is_sudden = earlier - later[0] > 0.5 && (later.len() > 2 || later[0] + 3.0 * noise < 1.0);
-        later[0] < BACK && ((is_sudden && stays) || (later.len() > 2 && later.iter().all(|level| *level < BACK)))
-    };
-    let at = (0..points.len()).find(is_back)?;
+pub(crate) fn recovery(timeline: &Timeline, suspect: &Suspect) -> Option<HistoryScope> {
+    let points = &timeline.points;
+    let progress = |at: usize| suspect.progress(points[at].value);
+    let is_sudden = |at: usize| at.checked_sub(2).map_or(1.0, progress) - progress(at) > 0.5;
+    let stays_low = |at: usize| points.len() - at > 2 && (at..points.len()).all(|later| progress(later) < BACK);
+    let at = timeline.falls(suspect.levels, BACK, 2 * MIN_DURATION_MS).find(|at| is_sudden(*at) || stays_low(*at))?;
     Some(HistoryScope::all(points[at.saturating_sub(1)].from_ms, points[at].until_ms))
 }
 
 /// Returns whether the level before a rise was only a dip: the share had been as high for most of the hours before.
-pub(crate) fn follows_dip(trace: &Trace, time_ms: i64, suspect: &Suspect) -> bool {
-    let length = MIN_DURATION_MS.max(2 * trace.step_ms);
-    let is_high = |length: i64| trace.median(time_ms - length, time_ms).is_some_and(|s| suspect.progress(s) > 0.7);
+pub(crate) fn follows_dip(timeline: &Timeline, time_ms: i64, suspect: &Suspect) -> bool {
+    let length = MIN_DURATION_MS.max(2 * timeline.step_ms);
+    let is_high = |length: i64| timeline.median(time_ms - length, time_ms).is_some_and(|s| suspect.progress(s) > 0.7);
     is_high(length) && is_high(3 * length)
 }

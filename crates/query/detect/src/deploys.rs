@@ -5,7 +5,7 @@ use flamestore_model::time::MINUTE_MS;
 
 use crate::canary::{self, slower_everywhere};
 use crate::contrast::{Contrast, LOWER_LOAD};
-use crate::course::{MIN_DURATION_MS, locate, recovery};
+use crate::course::{BACK, MIN_DURATION_MS, locate, recovery};
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::Key;
@@ -14,6 +14,7 @@ use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{LIKELY_SCORE, MAX_PART_OF_RISE, Share};
 use crate::suspect::Suspect;
+use crate::timeline::Point;
 use crate::window::{SIDE_MS, Windows};
 
 /// Maximum number of deploys that are compared. The latest ones are.
@@ -46,7 +47,7 @@ impl Deploy {
             profiled(&fleet.spans[self.new]) / profiled(&fleet.whole).max(1.0)
         };
         let spread = || part(scope.until_ms - MIN_AGE_MS) - part(scope.from_ms - MIN_AGE_MS);
-        let is_known = !self.contrast.suspects.is_empty() || !self.contrast.moved.is_empty();
+        let is_known = self.contrast.certain_suspects().next().is_some() || !self.contrast.moved.is_empty();
         is_known && !self.has_other_change && spread() * self.contrast.rise(&[key]) >= 0.6 * rise
     }
 
@@ -124,7 +125,7 @@ async fn compare_at<H: History>(
         } else if belongs_to_version(reader, windows.fleet, grid, &deploy, &suspect).await? {
             deploy.contrast.suspects.push(suspect);
         } else {
-            deploy.has_other_change = true;
+            deploy.has_other_change |= suspect.is_certain;
         }
     }
     Ok(Some(deploy))
@@ -182,12 +183,15 @@ async fn follow<H: History>(
 
     // It can also end while its version runs. Cells show that if the version has nearly all instances.
     let profiled = |span: &VersionSpan, from_ms, until_ms| fleet.load(span, from_ms, until_ms).profiled;
-    let mut points = keys.as_ref().map_or(Vec::new(), |keys| grid.trace(keys).points);
-    points.retain(|p| {
-        let carried: f64 = carriers.iter().map(|span| profiled(span, p.from_ms, p.until_ms)).sum();
-        carried >= 0.9 * profiled(&fleet.whole, p.from_ms, p.until_ms)
-    });
-    if let Some((scope, keys)) = recovery(&points, suspect).zip(keys) {
+    let is_carried = |point: &Point| {
+        let carried: f64 = carriers.iter().map(|span| profiled(span, point.from_ms, point.until_ms)).sum();
+        carried >= 0.9 * profiled(&fleet.whole, point.from_ms, point.until_ms)
+    };
+    let mut timeline = grid.timeline(keys.as_deref().unwrap_or_default());
+    timeline.points.retain(is_carried);
+    if let Some(keys) = keys
+        && let Some(scope) = recovery(&timeline, suspect)
+    {
         let time_ms = locate(reader, scope, &keys, [suspect.levels.after, suspect.levels.before]).await?;
         if time_ms - new.from_ms < MIN_DURATION_MS {
             return Ok(None);
@@ -258,7 +262,7 @@ async fn belongs_to_version<H: History>(
         return Ok(false);
     }
     let Sides { before: low, after: high } = deploy.contrast.shares_of(&suspect.keys);
-    let lacks = |share: Share| suspect.progress(share.value) < 0.4 && high.score(share, 0.0) < -LIKELY_SCORE;
+    let lacks = |share: Share| suspect.progress(share.value) < BACK && high.score(share, 0.0) < -LIKELY_SCORE;
     let has = |share: Share| suspect.has_risen(share.value) && low.score(share, 0.0) > LIKELY_SCORE;
     let last_ms = before.scope.until_ms;
     let mut scopes = vec![
@@ -282,7 +286,7 @@ async fn belongs_to_version<H: History>(
         return Ok(false);
     }
     let is_young = new.until_ms - new.from_ms < MIN_DURATION_MS;
-    Ok(!(is_young && grid.trace(&suspect.keys).rises_daily(new.from_ms, suspect.rise())))
+    Ok(!(is_young && grid.timeline(&suspect.keys).is_daily(new.from_ms, suspect.levels, 0)))
 }
 
 /// Returns the spans that have a regression of the first deploy. Also returns its keys, unless its code moved.

@@ -25,8 +25,8 @@ pub const BASELINE_MS: i64 = 26 * HOUR_MS;
 /// Times are limited to this, so that their sums do not overflow.
 const MAX_TIME_MS: i64 = 1_000_000 * DAY_MS;
 
-#[derive(Debug, Clone, Default, PartialEq)]
-pub struct Detection {
+#[derive(Debug, Clone, PartialEq)]
+pub struct Detection<E> {
     /// The most expensive one is first.
     pub regressions: Vec<Finding>,
     /// The findings that are [notices](Finding::is_notice).
@@ -34,8 +34,23 @@ pub struct Detection {
     pub sufficiency: Sufficiency,
     /// Not all episodes were examined.
     pub has_more_episodes: bool,
+    /// The error that has ended the search for episodes and creeps. Alerts and gates depend on the regressions, so these stay.
+    pub notices_error: Option<E>,
     /// That of the latest deploy.
     pub load_change: Option<LoadChange>,
+}
+
+impl<E> Detection<E> {
+    pub(crate) fn of(regressions: Vec<Finding>, sufficiency: Sufficiency) -> Self {
+        Detection {
+            regressions,
+            notices: Vec::new(),
+            sufficiency,
+            has_more_episodes: false,
+            notices_error: None,
+            load_change: None,
+        }
+    }
 }
 
 /// Whether the absence of regressions means something.
@@ -58,10 +73,12 @@ pub async fn detect<H: History>(
     from_ms: i64,
     until_ms: i64,
     max_bytes: usize,
-) -> Result<Detection, H::Error> {
+) -> Result<Detection<H::Error>, H::Error> {
     let from_ms = from_ms.clamp(0, MAX_TIME_MS);
     let until_ms = until_ms.clamp(0, MAX_TIME_MS);
-    let Some(fleet) = read_fleet(history, from_ms, until_ms).await? else { return Ok(Detection::default()) };
+    let Some(fleet) = read_fleet(history, from_ms, until_ms).await? else {
+        return Ok(Detection::of(Vec::new(), Sufficiency::NoData));
+    };
     let mut reader = Reader::new(history, measure, max_bytes);
     let mut detection = match measure.method {
         Method::Shares { .. } => of_shares(&mut reader, &fleet, from_ms).await?,
@@ -103,46 +120,46 @@ fn select(mut found: Vec<Finding>, method: Method, from_ms: i64) -> Vec<Finding>
     found
 }
 
-async fn of_locks<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Detection, H::Error> {
+async fn of_locks<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Detection<H::Error>, H::Error> {
     let rises = locks::rises(fleet, reader.measure);
     let regressions = amounts::findings(reader, fleet, rises, locks::risen_places).await?;
-    Ok(Detection { regressions, sufficiency: amounts::sufficiency(fleet), ..Detection::default() })
+    Ok(Detection::of(regressions, amounts::sufficiency(fleet)))
 }
 
 async fn of_waiting<H: History>(
     reader: &mut Reader<'_, H>,
     fleet: &Fleet,
     from_ms: i64,
-) -> Result<Detection, H::Error> {
+) -> Result<Detection<H::Error>, H::Error> {
     let grid = Grid::read(reader, fleet).await?;
     let rises = Episodes::of_waiting(fleet, &grid, reader.measure).rises(reader, from_ms, |_| false).await?;
-    Ok(Detection {
-        regressions: amounts::findings(reader, fleet, rises.examined, waiting::risen_places).await?,
-        sufficiency: amounts::sufficiency(fleet),
-        has_more_episodes: rises.has_more,
-        ..Detection::default()
-    })
+    let regressions = amounts::findings(reader, fleet, rises.examined, waiting::risen_places).await?;
+    Ok(Detection { has_more_episodes: rises.has_more, ..Detection::of(regressions, amounts::sufficiency(fleet)) })
 }
 
-async fn of_shares<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet, from_ms: i64) -> Result<Detection, H::Error> {
+async fn of_shares<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+    from_ms: i64,
+) -> Result<Detection<H::Error>, H::Error> {
     // Without a deploy, only a step can be found, and none is old enough yet.
     if fleet.spans.len() < 2 && fleet.whole.until_ms - fleet.whole.from_ms < steps::MIN_AGE_MS {
-        return Ok(Detection { sufficiency: Sufficiency::TooShort, ..Detection::default() });
+        return Ok(Detection::of(Vec::new(), Sufficiency::TooShort));
     }
     let grid = Grid::read(reader, fleet).await?;
     let windows = Windows::new(fleet, &grid);
     let deploys = deploys::compare(reader, windows, &grid).await?;
-    let mut regressions = deploys::regressions(reader, fleet, &grid, &deploys).await?;
-    regressions.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
-    // Alerts and gates depend on the regressions, so a failed search for notices must not discard them.
-    let (mut notices, has_more_episodes) =
-        episodes_and_creeps(reader, fleet, &grid, from_ms, &regressions).await.unwrap_or((Vec::new(), true));
-    notices.extend(regressions.extract_if(.., |one| one.is_notice()));
-
-    let sufficiency = sufficiency_of_shares(fleet, &grid, &deploys);
+    let mut found = deploys::regressions(reader, fleet, &grid, &deploys).await?;
+    found.extend(steps::regressions(reader, windows, &grid, &deploys).await?);
+    let mut detection = Detection::of(Vec::new(), sufficiency_of_shares(fleet, &grid, &deploys));
+    match episodes_and_creeps(reader, fleet, &grid, from_ms, &found).await {
+        Ok(result) => (detection.notices, detection.has_more_episodes) = result,
+        Err(error) => detection.notices_error = Some(error),
+    }
+    detection.notices.extend(distinct(found.extract_if(.., |one| one.is_notice()).collect()));
     let latest = deploys.last().filter(|deploy| deploy.contrast.windows.after.scope.until_ms > from_ms);
-    let load_change = latest.and_then(|deploy| deploy.load_change(fleet, &regressions));
-    Ok(Detection { regressions, notices, sufficiency, has_more_episodes, load_change })
+    detection.load_change = latest.and_then(|deploy| deploy.load_change(fleet, &found));
+    Ok(Detection { regressions: found, ..detection })
 }
 
 fn sufficiency_of_shares(fleet: &Fleet, grid: &Grid, deploys: &[Deploy]) -> Sufficiency {
@@ -205,7 +222,6 @@ fn distinct(mut found: Vec<Finding>) -> Vec<Finding> {
 
 /// Returns whether a later finding is the first one again: the same function, from the same old level.
 fn includes(first: &Finding, later: &Finding) -> bool {
-    let is_open = first.ended_ms.is_none_or(|ended_ms| later.since_ms <= ended_ms);
     let is_further = later.shares.before.share > (first.shares.before.share + first.shares.after.share) / 2.0;
-    first.function == later.function && is_open && (!is_further || first.version == later.version)
+    first.identity().is_continued_by(&later.identity()) && (!is_further || first.version == later.version)
 }

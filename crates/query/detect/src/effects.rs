@@ -1,10 +1,14 @@
 //! Attributes work of the runtime, such as garbage collection, to the findings that cause it.
 
+use flamestore_compare::{MIN_CAUSE, Sides};
+use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::time::HOUR_MS;
 use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
 
 use crate::finding::Finding;
+use crate::function_shares::{FunctionShares, Key, values_without};
+use crate::statistics::{LIKELY_SCORE, Share};
 
 /// A cause with a smaller part of the cost of an effect does not explain it.
 const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
@@ -12,6 +16,21 @@ const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 const MIN_COMPILATION: f64 = 0.05;
 /// More JIT compilation that ends within this time is a warm-up.
 pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
+
+/// Returns the share of a tree that is work of the runtime, and belongs to none of some keys. `shares` are those of the tree.
+pub(crate) fn runtime_share(tree: &Tree, is_runtime: &[bool], explained: &[Key], shares: &FunctionShares) -> Share {
+    let values = values_without(tree, explained).into_iter().zip(is_runtime);
+    let sum: f64 = values.filter(|(_, is_runtime)| **is_runtime).map(|(value, _)| value).sum();
+    Share { value: sum / shares.total, samples: shares.samples }
+}
+
+/// Returns the part of the former cost of an instance by which the runtime's work has grown beyond the load, or 0 if sampling
+/// explains that. The ratios are those of the cost of an instance, and of its unchanged stacks.
+pub(crate) fn runtime_change(shares: Sides<Share>, cost_ratio: f64, load_ratio: f64) -> f64 {
+    let expected = Share { value: shares.before.value * load_ratio / cost_ratio, ..shares.before };
+    let change = (shares.after.value - expected.value) * cost_ratio;
+    if change >= MIN_CAUSE && expected.score(shares.after, 0.0) >= LIKELY_SCORE { change } else { 0.0 }
+}
 
 /// Turns the findings about work of the runtime into effects of the first cause that began with them. The findings must be
 /// sorted by cost, and stay so.

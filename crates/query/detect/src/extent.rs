@@ -2,7 +2,7 @@
 
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::leaks::{Leak, LeakReading, Process};
+use crate::leaks::{Leak, Process};
 use crate::levels::GaugeReadings;
 use crate::lives::Instance;
 
@@ -10,8 +10,6 @@ use crate::lives::Instance;
 const READ_INSTANCES: usize = 8;
 /// An instance has a leak if it gains this part of the growth from one third of the time to the next.
 const MIN_AFFECTED: f64 = 0.1;
-/// A share above this can hardly grow, so the bytes of such a function are compared.
-const DOMINANT_SHARE: f64 = 0.5;
 
 pub(crate) struct AffectedInstances {
     /// The part of the instances of the same span.
@@ -72,12 +70,7 @@ async fn has_leak<H: History>(
     let Some(timeline) = Fleet::read(history, scope).await? else { return Ok(false) };
     let thirds =
         GaugeReadings::read_parts(history, process.common_caller.as_deref(), &timeline, &scope.parts(3)).await?;
-    let readings: Vec<LeakReading> = thirds.0.iter().map(|level| LeakReading::of(level, &leak.function)).collect();
-    Ok(readings.windows(2).any(|pair| has_gained(&pair[0], &pair[1], leak)))
-}
-
-fn has_gained(earlier: &LeakReading, later: &LeakReading, Leak { before, after, .. }: &Leak) -> bool {
-    let is_dominant = earlier.share().max(before.share()) > DOMINANT_SHARE;
-    let has_more_share = later.share() - earlier.share() >= MIN_AFFECTED * (after.share() - before.share());
-    later.held - earlier.held >= MIN_AFFECTED * (after.held - before.held) && (is_dominant || has_more_share)
+    // Its share says nothing, because it falls beside a faster leak.
+    let min_gain = MIN_AFFECTED * (leak.after.held - leak.before.held);
+    Ok(thirds.of(&leak.function).windows(2).any(|pair| pair[1].1 - pair[0].1 >= min_gain))
 }

@@ -4,7 +4,9 @@ mod stored;
 
 use flamestore_compare::Sides;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
-use flamestore_report::regressions::{InstanceCount, RegressionKind, RuntimeEffect, ShareEstimate, Waiting};
+use flamestore_report::regressions::{
+    Identity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::history::HistoryScope;
@@ -29,6 +31,8 @@ pub struct Finding {
     pub shares: Sides<ShareEstimate>,
     /// The part that it adds to the cost of an affected instance, at equal load.
     pub change: f64,
+    /// The change of the cost of an affected instance, and its parts. Waiting and leaks have none.
+    pub measured: Option<MeasuredChange>,
     /// The additional rate or level of all affected instances.
     pub cost: f64,
     pub instances: InstanceCount,
@@ -46,6 +50,8 @@ pub enum Evidence {
     Share {
         /// Set if the function is work of the runtime, and no other cause explains that.
         work: Option<RuntimeWork>,
+        /// False if it has much of what a deploy has added, but the other functions scatter too much for an alert.
+        is_certain: bool,
     },
     /// A version costs more than the one beside it, and no function explains that.
     AllFunctions,
@@ -71,7 +77,7 @@ pub struct LeakEvidence {
 
 impl Default for Evidence {
     fn default() -> Self {
-        Evidence::Share { work: None }
+        Evidence::Share { work: None, is_certain: true }
     }
 }
 
@@ -88,7 +94,7 @@ impl Finding {
     pub fn is_notice(&self) -> bool {
         match &self.evidence {
             Evidence::Episode | Evidence::Creep => true,
-            Evidence::Share { .. } => self.is_step_of_scheduler(),
+            Evidence::Share { is_certain, .. } => !is_certain || self.is_step_of_scheduler(),
             Evidence::AllFunctions | Evidence::Waiting(_) | Evidence::Leak(_) => false,
         }
     }
@@ -100,7 +106,7 @@ impl Finding {
 
     /// Returns the work of the runtime that the function is.
     pub fn work(&self) -> Option<RuntimeWork> {
-        if let Evidence::Share { work } = self.evidence { work } else { None }
+        if let Evidence::Share { work, .. } = self.evidence { work } else { None }
     }
 
     pub fn waiting(&self) -> Option<Waiting> {
@@ -109,6 +115,21 @@ impl Finding {
 
     pub fn leak(&self) -> Option<&LeakEvidence> {
         if let Evidence::Leak(leak) = &self.evidence { Some(leak) } else { None }
+    }
+
+    /// Returns the facts that tell it from other findings of its profile type.
+    pub fn identity(&self) -> Identity<'_> {
+        Identity {
+            profile_type: "",
+            function: &self.function,
+            place: self.place(),
+            work: self.work(),
+            version: self.version.as_deref(),
+            since_ms: self.since_ms,
+            ended_ms: self.ended_ms,
+            is_leak: self.leak().is_some(),
+            is_gradual: self.evidence == Evidence::Creep,
+        }
     }
 
     /// Returns the part of its later amount that the function would have without the change.

@@ -65,24 +65,15 @@ impl FunctionShares {
 
     /// Summarises the stacks that belong to none of the keys. `sample` is the value of one sample.
     pub(crate) fn without(tree: &Tree, skipped: &[Key], sample: f64) -> FunctionShares {
-        let (parents, names) = (tree.parents(), tree.name_ids());
-        let mut keys = vec![None; tree.name_count()];
-        let mut key_of =
-            |node: usize| *keys[names[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)));
-        let mut self_values: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
-        self_values[0] = 0.0;
-        if !skipped.is_empty() {
-            let mut is_skipped = vec![false; parents.len()];
-            for node in 1..parents.len() {
-                let (parent, function) = (parents[node] as usize, key_of(node));
-                let keys = [function, key_of(parent).call(function)];
-                is_skipped[node] = is_skipped[parent] || keys.iter().any(|key| skipped.contains(key));
-                if is_skipped[node] || skipped.contains(&function.self_value()) {
-                    self_values[node] = 0.0;
-                }
-            }
-        }
-        let (totals, walk) = walk(tree, &self_values);
+        FunctionShares::of_values(tree, &values_without(tree, skipped), sample)
+    }
+
+    /// Summarises a tree with other self values.
+    pub(crate) fn of_values(tree: &Tree, self_values: &[f64], sample: f64) -> FunctionShares {
+        let parents = tree.parents();
+        let names = tree.name_ids();
+        let mut key_of = key_of_node(tree);
+        let (totals, walk) = walk(tree, self_values);
         let total = totals[0];
 
         // By name: the sum with callees, the self value, and one of its nodes.
@@ -142,6 +133,33 @@ impl FunctionShares {
     pub(crate) fn bytes(&self) -> usize {
         self.keys.len() * (size_of::<Key>() + size_of::<f32>())
     }
+}
+
+/// Returns the self values of a tree, with 0 for the stacks that belong to one of some keys.
+pub(crate) fn values_without(tree: &Tree, skipped: &[Key]) -> Vec<f64> {
+    let mut values: Vec<f64> = tree.self_values().iter().map(|value| (*value).max(0) as f64).collect();
+    values[0] = 0.0;
+    if skipped.is_empty() {
+        return values;
+    }
+    let mut key_of = key_of_node(tree);
+    let mut is_skipped = vec![false; values.len()];
+    for node in 1..values.len() {
+        let parent = tree.parents()[node] as usize;
+        let function = key_of(node);
+        let keys = [function, key_of(parent).call(function)];
+        is_skipped[node] = is_skipped[parent] || keys.iter().any(|key| skipped.contains(key));
+        if is_skipped[node] || skipped.contains(&function.self_value()) {
+            values[node] = 0.0;
+        }
+    }
+    values
+}
+
+/// Returns a function that gives the key of the function of a node, and hashes each name once.
+fn key_of_node(tree: &Tree) -> impl FnMut(usize) -> Key {
+    let mut keys = vec![None; tree.name_count()];
+    move |node| *keys[tree.name_ids()[node] as usize].get_or_insert_with(|| Key::total(tree.name_of(node as u32)))
 }
 
 /// A sum of nodes, in which a stack counts once, also if it is recursive.

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use flamestore_model::time::{DAY_MS, HOUR_MS};
+use flamestore_model::time::HOUR_MS;
 
 use crate::fleet::{Fleet, VersionSpan, floor_to, usual_length};
 use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
-use crate::statistics::{Share, excess_variance, median};
+use crate::statistics::excess_variance;
+use crate::timeline::{Point, Timeline};
 
 /// Maximum numbers of cells of up to an hour, and of longer ones.
 const MAX_SHORT_CELLS: i64 = 50;
@@ -27,31 +28,10 @@ pub(crate) struct Grid {
     costs: Vec<f64>,
 }
 
-/// The share of some keys in a cell.
-#[derive(Debug, Clone, Copy)]
-pub(crate) struct Point {
-    pub(crate) from_ms: i64,
-    pub(crate) until_ms: i64,
-    pub(crate) share: Share,
-    mix: (usize, f64),
-}
-
-/// The share of some keys over time.
-#[derive(Debug)]
-pub(crate) struct Trace {
-    pub(crate) step_ms: i64,
-    pub(crate) points: Vec<Point>,
-}
-
 /// Divides a scope at the multiples of a step.
 pub(crate) fn divide(scope: &HistoryScope, step_ms: i64) -> Vec<HistoryScope> {
     let starts = (floor_to(scope.from_ms, step_ms)..scope.until_ms).step_by(step_ms as usize);
     starts.map(|start| scope.during(start.max(scope.from_ms), (start + step_ms).min(scope.until_ms))).collect()
-}
-
-/// Returns how much earlier or later than on the day before a daily job can seem to start.
-pub(crate) fn daily_reach_ms(step_ms: i64) -> i64 {
-    step_ms.max(HOUR_MS) * 3 / 2
 }
 
 impl Grid {
@@ -107,61 +87,36 @@ impl Grid {
         })
     }
 
-    pub(crate) fn trace(&self, keys: &[Key]) -> Trace {
-        let point = |((scope, cell), mix): (&(HistoryScope, Arc<FunctionShares>), &(usize, f64))| Point {
-            mix: *mix,
+    /// Returns the share of some keys in each cell.
+    pub(crate) fn timeline(&self, keys: &[Key]) -> Timeline {
+        let point = |(scope, cell): &(HistoryScope, Arc<FunctionShares>)| Point {
             from_ms: scope.from_ms,
             until_ms: scope.until_ms,
-            share: cell.share(keys),
+            value: cell.share(keys).value,
+            samples: cell.samples,
         };
-        Trace { step_ms: self.step_ms, points: self.cells.iter().zip(&self.mixes).map(point).collect() }
-    }
-}
-
-impl Trace {
-    /// Returns the relative variance of the difference between two times, beyond that of sampling.
-    pub(crate) fn variance(&self, lag_ms: f64) -> f64 {
-        self.variance_beside(lag_ms, i64::MIN)
+        Timeline { step_ms: self.step_ms, points: self.cells.iter().map(point).collect() }
     }
 
-    /// Like [`Trace::variance`], but without a step at a known time.
-    pub(crate) fn variance_beside(&self, lag_ms: f64, step_ms: i64) -> f64 {
-        let at = |cells: usize| {
-            // A rollout can fill much of a short history, so both cells must have the same versions.
-            let is_alike = |(a, b): &(&Point, &Point)| a.mix.0 == b.mix.0 && (a.mix.1 - b.mix.1).abs() < 0.05;
-            let pairs = self.points.iter().zip(self.points.iter().skip(cells)).filter(is_alike);
-            let pairs = pairs.filter(|(a, b)| !(a.from_ms..b.until_ms).contains(&step_ms));
-            excess_variance(pairs.map(|(a, b)| [a.share, b.share]))
-        };
+    /// Returns the relative variance of the difference between two times of [a timeline](Grid::timeline), beyond that of sampling.
+    /// A step at a known time does not count.
+    pub(crate) fn variance(&self, timeline: &Timeline, lag_ms: f64, step_at_ms: Option<i64>) -> f64 {
+        let points = &timeline.points;
         // At longer lags, a single step would be in more than a fifth of the pairs.
         let lag = lag_ms / self.step_ms as f64;
-        let cells = (lag.round() as usize).clamp(1, (self.points.len() / 6).max(1));
+        let cells = (lag.round() as usize).clamp(1, (points.len() / 6).max(1));
+        let mut pairs = Vec::new();
+        for later in cells..points.len() {
+            let earlier = later - cells;
+            // A rollout can fill much of a short history, so both cells must have the same versions.
+            let [(span, part), (later_span, later_part)] = [self.mixes[earlier], self.mixes[later]];
+            let has_step =
+                step_at_ms.is_some_and(|time_ms| (points[earlier].from_ms..points[later].until_ms).contains(&time_ms));
+            if span == later_span && (part - later_part).abs() < 0.05 && !has_step {
+                pairs.push([points[earlier].share(), points[later].share()]);
+            }
+        }
         // The variance of a random walk grows with the lag.
-        at(cells) * (lag / cells as f64).max(0.25)
-    }
-
-    /// Returns the cells that lie mostly within a time range.
-    pub(crate) fn within(&self, from_ms: i64, until_ms: i64) -> &[Point] {
-        let position = |time: i64| self.points.partition_point(|point| (point.from_ms + point.until_ms) / 2 < time);
-        &self.points[position(from_ms)..position(until_ms.max(from_ms))]
-    }
-
-    pub(crate) fn median(&self, from_ms: i64, until_ms: i64) -> Option<f64> {
-        median(self.within(from_ms, until_ms).iter().map(|point| point.share.value))
-    }
-
-    /// Returns whether the share also rose at about this time of the day before or after, and was low again between.
-    pub(crate) fn rises_daily(&self, time_ms: i64, rise: f64) -> bool {
-        let reach = daily_reach_ms(self.step_ms);
-        let values = |from_ms: i64, until_ms: i64| self.within(from_ms, until_ms).iter().map(|point| point.share.value);
-        [time_ms - DAY_MS, time_ms + DAY_MS].into_iter().any(|other_ms| {
-            let low = values(other_ms - reach - self.step_ms, other_ms).reduce(f64::min);
-            let high = values(other_ms - self.step_ms / 2, other_ms + reach).reduce(f64::max);
-            // The share before the later rise must be that before the earlier one. Otherwise there are two steps.
-            let own_low = values(time_ms - reach - self.step_ms, time_ms).reduce(f64::min);
-            let (Some(low), Some(high), Some(own_low)) = (low, high, own_low) else { return false };
-            let kept = if other_ms < time_ms { own_low - low } else { low - own_low };
-            high - low >= 0.5 * rise && kept < 0.5 * (high - low).min(rise)
-        })
+        excess_variance(pairs) * (lag / cells as f64).max(0.25)
     }
 }

@@ -23,7 +23,10 @@ use crate::reader::Reader;
 /// Maximum number of earlier processes through which a leak is followed.
 const MAX_TRACED: usize = 8;
 
-pub(crate) async fn regressions<H: History>(reader: &mut Reader<'_, H>, fleet: &Fleet) -> Result<Detection, H::Error> {
+pub(crate) async fn regressions<H: History>(
+    reader: &mut Reader<'_, H>,
+    fleet: &Fleet,
+) -> Result<Detection<H::Error>, H::Error> {
     let history = reader.history;
     let ranker = Ranker { history, measure: reader.measure, fleet, demands: Demands::FINDING };
     let ranked = ranker.rank().await?;
@@ -59,7 +62,7 @@ pub(crate) async fn regressions<H: History>(reader: &mut Reader<'_, H>, fleet: &
         found.push(finding);
     }
     let sufficiency = if processes.is_empty() { Sufficiency::TooShort } else { Sufficiency::Enough };
-    Ok(Detection { regressions: found, sufficiency, ..Detection::default() })
+    Ok(Detection::of(found, sufficiency))
 }
 
 /// One process can show a part of a leak whose common caller another one shows. A much larger leak is no such part.

@@ -48,12 +48,8 @@ pub(crate) struct LeakReading {
 }
 
 impl LeakReading {
-    pub(crate) fn of(level: &GaugeReading, function: &str) -> LeakReading {
+    fn of(level: &GaugeReading, function: &str) -> LeakReading {
         LeakReading { scope: level.scope.clone(), held: level.places.amount(function), total: level.value }
-    }
-
-    pub(crate) fn share(&self) -> f64 {
-        self.held / self.total
     }
 }
 

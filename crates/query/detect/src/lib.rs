@@ -8,7 +8,8 @@
 //! - `deploys` and `steps` find the times at which something may have changed, and choose two sides for each.
 //! - `contrast` lets `flamestore-compare` name the causes of the difference, and tests them against the noise.
 //! - `cause_site` finds the own code that calls a cause, and `canary` versions that are slower in all functions.
-//! - `course` follows a cause through the later data, to tell transients from regressions and to find their end.
+//! - `timeline` tells when a share or an amount rose, whether it has fallen back, and whether it is periodic. `course` follows a
+//!   cause through it, to tell transients from regressions and to find their times.
 //! - `lives` ranks all instances by their totals, `leaks` finds levels that keep growing in the steepest, and `extent` the other
 //!   instances that have them. `growth` and `onset` make findings of these, and [`growth_report()`] a list for one service.
 //! - `amounts` finds places that wait much longer, short episodes and a slow creep. `places` divides its amounts and those of leaks.
@@ -46,6 +47,7 @@ mod spread;
 mod statistics;
 mod steps;
 mod suspect;
+mod timeline;
 mod window;
 
 pub use allocations::{Allocator, allocator};

@@ -8,7 +8,6 @@ use flamestore_report::regressions::Waiting;
 use serde::{Deserialize, Serialize};
 
 use crate::amounts::{locks, waiting};
-use crate::canary;
 use crate::contrast::MIN_SAMPLES;
 use crate::finding::{Evidence, Finding, LeakEvidence};
 use crate::fleet::{Fleet, VersionSpan};
@@ -18,6 +17,7 @@ use crate::lives::MIN_LIFE_MS;
 use crate::pre_check::WINDOW_MS;
 use crate::reader::{by_function, shares_of, shares_of_all};
 use crate::statistics::{CLEAR_SCORE, MAX_PART_OF_RISE, Share};
+use crate::{canary, timeline};
 
 /// A recheck reads at least this many profiles: two show that a version has ended, and the last can be missing.
 const RECENT_PROFILES: i64 = 4;
@@ -73,8 +73,7 @@ fn is_version(span: &VersionSpan, version: &Option<String>) -> bool {
 
 /// Returns the part of the rise of a finding that a share has.
 fn progress(known: &Finding, share: Share) -> f64 {
-    let Sides { before, after } = known.shares;
-    (share.value - before.share) / (after.share - before.share)
+    timeline::progress(known.shares.map(|estimate| estimate.share), share.value)
 }
 
 impl<'a, H: History> Recent<'a, H> {

@@ -1,19 +1,20 @@
 //! Finds the times at which a function became slower without a deploy.
 
-use flamestore_compare::Sides;
+use flamestore_compare::{MIN_CAUSE, Sides};
 use flamestore_model::time::{DAY_MS, MINUTE_MS};
 
-use crate::contrast::{Contrast, MIN_CHANGE, MIN_DEVIATION};
-use crate::course::{MIN_DURATION_MS, PRECISION_MS, follows_dip, locate, recovery};
+use crate::contrast::{Contrast, MIN_DEVIATION};
+use crate::course::{BACK, MIN_DURATION_MS, PRECISION_MS, follows_dip, locate, recovery};
 use crate::deploys::Deploy;
 use crate::finding::Finding;
 use crate::fleet::{Fleet, VersionSpan};
 use crate::function_shares::Key;
-use crate::grid::{Grid, Point, Trace};
+use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::{CLEAR_SCORE, Share};
 use crate::suspect::Suspect;
+use crate::timeline::Point;
 use crate::window::Windows;
 
 /// Maximum number of rises that are located.
@@ -52,8 +53,7 @@ pub(crate) async fn regressions<H: History>(
     grid: &Grid,
     deploys: &[Deploy],
 ) -> Result<Vec<Finding>, H::Error> {
-    let mut rises: Vec<ShareRise> =
-        grid.keys(MIN_CHANGE).into_iter().flat_map(|k| rises(k, &grid.trace(&[k]))).collect();
+    let mut rises: Vec<ShareRise> = grid.keys(MIN_CAUSE).into_iter().flat_map(|k| rises(grid, k)).collect();
     rises.retain(|rise| !deploys.iter().any(|it| it.explains(windows.fleet, rise.key, &rise.scope, rise.size())));
     rises.sort_by(|a, b| b.score.total_cmp(&a.score));
     let (mut compared, mut located, mut found) = (Vec::<Contrast>::new(), 0, Vec::new());
@@ -94,9 +94,11 @@ fn shows(contrast: &Contrast, rise: &ShareRise) -> bool {
 }
 
 /// Returns the lasting rises of a key.
-fn rises(key: Key, trace: &Trace) -> Vec<ShareRise> {
-    let (points, mut all) = (&trace.points, Vec::<ShareRise>::new());
-    let pooled = |points: &[Point]| Share::pooled(points.iter().map(|point| point.share));
+fn rises(grid: &Grid, key: Key) -> Vec<ShareRise> {
+    let timeline = grid.timeline(&[key]);
+    let points = &timeline.points;
+    let mut all = Vec::new();
+    let pooled = |points: &[Point]| Share::pooled(points.iter().map(Point::share));
     // Each shape is the number of cells of a side, and of the cells between the sides, which contain the step.
     let samples = pooled(points).samples / points.len().max(1) as f64;
     let shapes = [(1, 0), (1, 1), (3, 1), (9, 1), (27, 1)].into_iter();
@@ -107,18 +109,22 @@ fn rises(key: Key, trace: &Trace) -> Vec<ShareRise> {
             let after = &points[first + between..(first + between + width).min(points.len())];
             let (low, high) = (pooled(before), pooled(after));
             let size = high.value - low.value;
-            if size < 0.8 * MIN_CHANGE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < CLEAR_SCORE {
+            if size < 0.8 * MIN_CAUSE * (1.0 - low.value) || low.score(high, MIN_DEVIATION.powi(2)) < CLEAR_SCORE {
                 continue;
             }
-            let lag_ms = (width.min(2) + between) as f64 * trace.step_ms as f64;
-            let score =
-                low.score(high, *variance.get_or_insert_with(|| trace.variance(lag_ms)) + MIN_DEVIATION.powi(2));
+            let lag_ms = (width.min(2) + between) as f64 * timeline.step_ms as f64;
+            let score = low.score(
+                high,
+                *variance.get_or_insert_with(|| grid.variance(&timeline, lag_ms, None)) + MIN_DEVIATION.powi(2),
+            );
             let scope = HistoryScope::all(points[first - 1].from_ms, after[0].until_ms);
-            let length = (MIN_DURATION_MS + trace.step_ms).max(3 * trace.step_ms);
-            let later = trace.median(after[0].from_ms, after[0].from_ms + length).unwrap_or(high.value);
+            let length = (MIN_DURATION_MS + timeline.step_ms).max(3 * timeline.step_ms);
+            let later = timeline.median(after[0].from_ms, after[0].from_ms + length).unwrap_or(high.value);
             let time_ms = points[first].from_ms;
-            let earlier = trace.median(time_ms - length, time_ms).unwrap_or(low.value);
-            if score >= CLEAR_SCORE && later - earlier.max(low.value) >= 0.5 * size && !trace.rises_daily(time_ms, size)
+            let earlier = timeline.median(time_ms - length, time_ms).unwrap_or(low.value);
+            if score >= CLEAR_SCORE
+                && later - earlier.max(low.value) >= 0.5 * size
+                && !timeline.is_daily(time_ms, [low.value, high.value].into(), 0)
             {
                 all.push(ShareRise { key, scope, levels: [low.value, high.value], score });
             }
@@ -154,19 +160,20 @@ async fn confirm<H: History>(
     suspect: &Suspect,
 ) -> Result<Option<Finding>, H::Error> {
     let Sides { before, after } = &contrast.windows;
-    let (trace, end_ms) = (grid.trace(&suspect.keys), fleet.whole.until_ms);
+    let timeline = grid.timeline(&suspect.keys);
+    let end_ms = fleet.whole.until_ms;
     // The time was found for another key, which may have risen a little earlier or later.
     let around = after.scope.during(before.scope.from_ms, after.scope.until_ms);
     let since_ms = locate(reader, around, &suspect.keys, [suspect.levels.before, suspect.levels.after]).await?;
     let age = fleet.load(&fleet.whole, since_ms, end_ms).covered_ms as i64;
-    if age < MIN_AGE_MS || trace.rises_daily(since_ms, suspect.rise()) || follows_dip(&trace, since_ms, suspect) {
+    if age < MIN_AGE_MS || timeline.is_daily(since_ms, suspect.levels, 0) || follows_dip(&timeline, since_ms, suspect) {
         return Ok(None);
     }
     // A service that pauses each night can have other work in the morning than in the evening.
     let follows_pause =
         fleet.last_before(since_ms - PRECISION_MS).is_none_or(|last_ms| since_ms - last_ms >= MIN_DURATION_MS);
-    let day_before = trace.median(since_ms - DAY_MS, since_ms - DAY_MS + MIN_DURATION_MS.max(grid.step_ms));
-    if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > 0.4) {
+    let day_before = timeline.median(since_ms - DAY_MS, since_ms - DAY_MS + MIN_DURATION_MS.max(grid.step_ms));
+    if follows_pause && day_before.is_none_or(|share| suspect.progress(share) > BACK) {
         return Ok(None);
     }
     let may_be_renamed = after.scope.version.as_deref() == Some("") && suspect.caller_change < suspect.change / 2.0;
@@ -174,13 +181,13 @@ async fn confirm<H: History>(
         return Ok(None);
     }
     let mut ended_ms = None;
-    if let Some(scope) = recovery(trace.within(since_ms + grid.step_ms / 2, end_ms), suspect) {
+    if let Some(scope) = recovery(&timeline.during(since_ms + grid.step_ms / 2, end_ms), suspect) {
         let scope = scope.during(scope.from_ms.max(since_ms), scope.until_ms);
         ended_ms = Some(locate(reader, scope, &suspect.keys, [suspect.levels.after, suspect.levels.before]).await?);
     } else if age < MIN_DURATION_MS {
         // The grid is too coarse for the last minutes.
         let last = reader.shares(&HistoryScope::all(end_ms - MIN_AGE_MS / 3, end_ms)).await?;
-        ended_ms = Some(end_ms).filter(|_| suspect.progress(last.share(&suspect.keys).value) < 0.4);
+        ended_ms = Some(end_ms).filter(|_| suspect.progress(last.share(&suspect.keys).value) < BACK);
     }
     if ended_ms.is_some_and(|ended_ms| ended_ms - since_ms < MIN_DURATION_MS) {
         return Ok(None);

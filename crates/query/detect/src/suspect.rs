@@ -7,6 +7,7 @@ use flamestore_compare::Sides;
 use crate::ShareEstimate;
 use crate::cause_site::Site;
 use crate::function_shares::Key;
+use crate::timeline::progress;
 
 /// A function that is slower beyond noise.
 #[derive(Debug, Clone)]
@@ -25,6 +26,8 @@ pub(crate) struct Suspect {
     pub(crate) caller_change: f64,
     /// The shares of the whole function. The first includes the work that it has replaced.
     pub(crate) shares: Sides<ShareEstimate>,
+    /// It exceeds the scatter of the other functions. Otherwise it is only the largest part of what a deploy has added.
+    pub(crate) is_certain: bool,
     /// The part of the instances of the second side that have the change.
     pub(crate) affected: f64,
     /// The relative variance between instances that the count of the affected ones allows for.
@@ -38,7 +41,7 @@ impl Suspect {
 
     /// Returns the part of the rise that a share has: 0 at the old level, and 1 at the new one.
     pub(crate) fn progress(&self, share: f64) -> f64 {
-        (share - self.levels.before) / self.rise()
+        progress(self.levels, share)
     }
 
     /// Returns whether a share is clearly nearer to the new level than to the old one.

@@ -20,7 +20,8 @@ pub mod spans;
 pub mod targets;
 pub mod wording;
 
-pub use comparison::words::{SumLine, signed};
+pub use comparison::words::{SumLine, TWO_READINGS, signed};
 pub use comparison::{
-    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, Report, Row, RowKind, SideSummary, Warning,
+    Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, OtherReading, Report, Row, RowKind,
+    SideSummary, Warning,
 };

@@ -1,5 +1,6 @@
 //! The response of `/api/v1/regressions`.
 
+mod relation;
 mod words;
 
 use std::cmp::Ordering;
@@ -12,6 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model_schemas::variants;
+pub use relation::{Identity, Relation, SAME_START_MS};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -31,7 +33,8 @@ pub struct RegressionReport {
     /// The findings that are only listed: those about further measures, and young, short or gradual changes.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notices: Vec<Regression>,
-    /// The entries of `services` for the further measures, which can only have notices.
+    /// The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its
+    /// search for notices has failed.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notice_services: Vec<ServiceCheck>,
     /// The measures that services send, and for which there is no search.
@@ -128,8 +131,6 @@ pub const ALL_FUNCTIONS: &str = "(all functions)";
 pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. It also misses one \
     that a saving beside it offsets, and one that looks like load: most functions grew alike, or a function kept its cost \
     while each instance got less load. A comparison shows those.";
-/// The estimated start of one regression can differ by this much between analyses.
-pub const SAME_START_MS: u64 = 30 * 60_000;
 /// The unit of a cost in CPU time.
 pub const CORES: &str = "cores";
 /// The unit of a cost in memory.
@@ -146,7 +147,7 @@ pub struct Regression {
     pub group: String,
     pub kind: RegressionKind,
     /// The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-    /// than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
+    /// than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_notice: bool,
     pub service: String,
@@ -224,6 +225,13 @@ pub struct Regression {
     pub topic: Option<Topic>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
+    /// The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
+    /// waiting, and if a version up to 0.6 has made the finding.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measured: Option<MeasuredChange>,
+    /// The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub parts: Option<String>,
     /// The service and the size, such as `catalog needs 76 % more CPU since 1.1`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub headline: Option<String>,
@@ -258,10 +266,44 @@ pub enum Topic {
 pub struct Size {
     /// Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`.
     pub text: String,
-    /// The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function.
-    /// Missing for a leak, and for waiting that is new.
+    /// The increase that this cause alone brings at equal load, as a part of the baseline: of the cost of an affected
+    /// instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub change: Option<f64>,
+}
+
+/// Each figure is a part of the former cost of an instance. The four parts add up to `change`.
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MeasuredChange {
+    /// The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount.
+    pub change: f64,
+    /// The growth of the function beyond the load.
+    pub function: f64,
+    /// The growth of the runtime's work beyond the load, such as garbage collection and scheduling.
+    pub runtime: f64,
+    /// The same for the other causes that began with it.
+    pub other_functions: f64,
+    /// The load, and changes that no cause explains. Profiles cannot tell these apart.
+    pub rest: f64,
+}
+
+impl MeasuredChange {
+    /// Returns the parts that the same shares give with another change of the total.
+    pub fn with_change(self, change: f64) -> Self {
+        let factor = (1.0 + change) / (1.0 + self.change);
+        MeasuredChange::new(change, factor * self.function, factor * self.runtime, factor * self.other_functions)
+    }
+
+    pub fn new(change: f64, function: f64, runtime: f64, other_functions: f64) -> Self {
+        MeasuredChange {
+            change,
+            function,
+            runtime,
+            other_functions,
+            rest: change - function - runtime - other_functions,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
@@ -309,22 +351,6 @@ impl Regression {
     /// Such a finding alerts, or fails a gate, only on request.
     pub fn is_about_lock(&self) -> bool {
         is_id_of_lock_time(&self.profile_type)
-    }
-
-    /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the
-    /// one that is listed first stays.
-    pub fn is_echo_of(&self, other: &Regression) -> bool {
-        let is_growth = |one: &Regression| one.kind == RegressionKind::Growth;
-        let has_same_deploy = self.version.is_some() && self.version == other.version;
-        self.is_notice
-            && (!other.is_notice || other.cmp_by_cost(self).is_lt())
-            && (&self.service, &self.container, &self.workload) == (&other.service, &other.container, &other.workload)
-            && (self.state == RegressionState::Resolved) == (other.state == RegressionState::Resolved)
-            && (has_same_deploy || self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS)
-            && self.place() == other.place()
-            && is_growth(self) == is_growth(other)
-            && self.is_gradual == other.is_gradual
-            && (!other.is_about_lock() || self.call.as_ref().is_some_and(|call| call.contains("Lock")))
     }
 
     /// Returns the own code that has the change, if there is some.
@@ -412,7 +438,7 @@ pub struct ServiceCheck {
 }
 
 impl ServiceCheck {
-    fn subject(&self) -> (&str, Option<&str>, Option<&str>, &str) {
+    pub(crate) fn subject(&self) -> (&str, Option<&str>, Option<&str>, &str) {
         (&self.service, self.container.as_deref(), self.workload.as_deref(), &self.profile_type)
     }
 
@@ -461,17 +487,4 @@ pub struct DeployMark {
     pub time_ms: i64,
     /// The end of the version's data that follows, within the range.
     pub last_ms: i64,
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_creep_is_no_echo_of_one_of_its_steps() {
-        let step = Regression { function: "main.route".into(), ..Regression::default() };
-        let notice = Regression { is_notice: true, ..step.clone() };
-        assert!(notice.is_echo_of(&step));
-        assert!(!Regression { is_gradual: true, ..notice }.is_echo_of(&step));
-    }
 }

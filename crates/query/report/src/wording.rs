@@ -1,6 +1,6 @@
 //! The words for findings, so that the API, MCP and flamectl agree.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_model::meaning::Meaning;
 use flamestore_model::measure::{Gauge, Measure};
@@ -70,6 +70,34 @@ impl Regression {
 }
 
 impl RegressionReport {
+    /// Returns the start of an answer without findings, for a report [in one list](RegressionReport::in_one_list). It names what
+    /// was not judged first, so that it is no all-clear for that.
+    pub fn all_clear(&self) -> String {
+        let unjudged = Vec::from_iter(self.services.iter().filter(|check| check.status != CheckStatus::Examined));
+        if unjudged.len() == self.services.len() {
+            return "Nothing could be examined".to_owned();
+        }
+        let mut services = BTreeMap::<String, BTreeSet<String>>::new();
+        for check in unjudged {
+            let is_about_notices =
+                self.services.iter().any(|it| it.status == CheckStatus::Examined && it.subject() == check.subject());
+            let measure = measure_name(&check.profile_type);
+            let title = if is_about_notices { format!("Notices about {measure}") } else { measure };
+            services.entry(title).or_default().insert(check.program_name());
+        }
+        let mut clauses = Vec::new();
+        for (measure, names) in services {
+            match &Vec::from_iter(names)[..] {
+                [only] => clauses.push(format!("{measure} of {only}")),
+                several => clauses.push(format!("{measure} of {} services", several.len())),
+            }
+        }
+        if clauses.is_empty() {
+            return "No regressions".to_owned();
+        }
+        format!("Not judged: {}. No regressions in the rest", clauses.join(", "))
+    }
+
     /// Says which measures were examined, for a report [in one list](RegressionReport::in_one_list).
     pub fn examined_measures(&self) -> String {
         let examined = self.services.iter().filter(|check| check.status == CheckStatus::Examined);

@@ -29,7 +29,7 @@ pub(super) fn write(
     if rows.is_empty() {
         let range = MillisRange { from_ms: report.from_ms, until_ms: report.until_ms };
         let is_examined = report.services.iter().any(|check| check.status == CheckStatus::Examined);
-        writeln!(out, "{} from {range}", if is_examined { "No regressions" } else { "Nothing could be examined" })?;
+        writeln!(out, "{} from {range}", plain(&report.all_clear()))?;
         if is_examined {
             writeln!(out, "{}", paint.faint(&plain(&report.examined_measures())))?;
             writeln!(out, "{}", paint.faint(LIMITS_OF_SEARCH))?;
@@ -45,6 +45,9 @@ pub(super) fn write(
         writeln!(out, "{}", if is_alarming { paint.bad(&text) } else { text })?;
         if let (Some(size), Some(cause)) = (&regression.size, regression.cause_and_line()) {
             writeln!(out, "  {}: {}", plain(&size.text), plain(&cause))?;
+        }
+        if let Some(parts) = &regression.parts {
+            writeln!(out, "  {}", plain(parts))?;
         }
         if let Some(remedy) = &regression.remedy {
             writeln!(out, "  {}", plain(remedy))?;

@@ -174,6 +174,8 @@ export interface Commits {
  * [Idle time](quantities.md#instances-and-gaps) counts as zero.
  */
 export interface ComparisonReport {
+  /** How to fix the iterations, if the stacks are those of a benchmark tool that runs for a fixed time by default. */
+  benchmarkAdvice?: string;
   /** The amounts that add up. They are absent if a side is empty, and from servers up to version 0.3. */
   breakdown?: Breakdown;
   /** The relative change of the cost. It is `null` if a side is empty. */
@@ -192,6 +194,11 @@ export interface ComparisonReport {
   matched: number;
   /** A `change` up to this size is noise. */
   noise: number;
+  /**
+   * A second explanation of two runs, which fits as well as `common` and `rows`. It comes with the warning
+   * `two-readings`.
+   */
+  otherReading?: OtherReading;
   profileType: string;
   /** `rate` is the unit per second, and `level` is a gauge. */
   quantity: 'rate' | 'level';
@@ -273,9 +280,10 @@ export interface ComparisonRow {
  * `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
  * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
  * `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
+ * `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed.
  * `unknown`: A warning of a later version.
  */
-export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'unknown';
+export type ComparisonWarning = 'left-incomplete' | 'right-incomplete' | 'unequal-sides' | 'truncated' | 'warming-up' | 'unsampled' | 'two-readings' | 'unknown';
 
 /**
  * `changed`: Some function is slower or faster.
@@ -451,8 +459,8 @@ export interface EndpointRow {
 /** The one size of a finding, which every page, command and alert repeats. */
 export interface FindingSize {
   /**
-   * The increase as a part of the baseline: of the cost of an affected instance, or of the waiting of the function.
-   * Missing for a leak, and for waiting that is new.
+   * The increase that this cause alone brings at equal load, as a part of the baseline: of the cost of an affected
+   * instance, or of the waiting of the function. Missing for a leak, and if the baseline is near zero.
    */
   change?: number;
   /** Such as `76 % more CPU`, `grows by 320 MiB an hour` or `waits 6 times as long`. */
@@ -552,6 +560,20 @@ export interface Mark {
   title: string;
 }
 
+/** Each figure is a part of the former cost of an instance. The four parts add up to `change`. */
+export interface MeasuredChange {
+  /** The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount. */
+  change: number;
+  /** The growth of the function beyond the load. */
+  function: number;
+  /** The same for the other causes that began with it. */
+  otherFunctions: number;
+  /** The load, and changes that no cause explains. Profiles cannot tell these apart. */
+  rest: number;
+  /** The growth of the runtime's work beyond the load, such as garbage collection and scheduling. */
+  runtime: number;
+}
+
 export interface MissingNames {
   /** At most 100 binaries, by `self` and then by `total`. */
   binaries: UnnamedBinary[];
@@ -569,6 +591,14 @@ export interface MissingNames {
   unnamedTotal: number;
   /** The server accepts debug information. */
   uploadsEnabled: boolean;
+}
+
+/** An explanation of [two runs](comparison.md#runs). */
+export interface OtherReading {
+  /** The relative change of the work that it takes as unchanged. */
+  common: number;
+  /** Its `slower` and `faster` functions. `limit`, `search` and `functions` do not apply. */
+  rows: ComparisonRow[];
 }
 
 /** The [price](../using/advice.md#prices) of one core or one byte. */
@@ -633,7 +663,7 @@ export interface Regression {
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
+   * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
   kind: RegressionKind;
@@ -641,6 +671,13 @@ export interface Regression {
   label?: ConfiningLabel;
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
+  /**
+   * The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
+   * waiting, and if a version up to 0.6 has made the finding.
+   */
+  measured?: MeasuredChange;
+  /** The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
+  parts?: string;
   /** The version before it, if a deploy brought the regression. */
   previousVersion?: string;
   profileType: string;
@@ -687,7 +724,10 @@ export interface RegressionReport {
   lockRegressions?: Regression[];
   /** The entries of `services` for `lockRegressions`. */
   lockServices?: ServiceCheck[];
-  /** The entries of `services` for the further measures, which can only have notices. */
+  /**
+   * The entries of `services` for the further measures, which can only have notices. Another measure has an entry if its
+   * search for notices has failed.
+   */
   noticeServices?: ServiceCheck[];
   /** The findings that are only listed: those about further measures, and young, short or gradual changes. */
   notices?: Regression[];
@@ -912,7 +952,7 @@ export interface TrackedRegression {
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, memory in use and locks, or it is too young, too short or too gradual for a regression.
+   * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
   kind: RegressionKind;
@@ -920,7 +960,14 @@ export interface TrackedRegression {
   label?: ConfiningLabel;
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
+  /**
+   * The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and
+   * waiting, and if a version up to 0.6 has made the finding.
+   */
+  measured?: MeasuredChange;
   openedAtMs: number;
+  /** The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`. */
+  parts?: string;
   /** The version before it, if a deploy brought the regression. */
   previousVersion?: string;
   profileType: string;

@@ -35,9 +35,14 @@ export interface Report {
   unexaminedTypes: answers.UnexaminedType[];
 }
 
-/** The services of which at least one measure was examined, and the others. */
+/**
+ * The services that were searched for slower code, and the others. Locks, leaks and further measures count only for a
+ * service without another rate.
+ */
 export function countExamined({ checks, otherChecks }: Report): { examined: number; others: number } {
-  const all = [...checks, ...otherChecks];
+  const ofRates = checks.filter((check) => profileType(check.profileType).cumulative);
+  const withRates = new Set(ofRates.map(({ service }) => service));
+  const all = [...ofRates, ...[...checks, ...otherChecks].filter(({ service }) => !withRates.has(service))];
   const count = (some: readonly answers.ServiceCheck[]) => new Set(some.map(({ service }) => service)).size;
   const examined = count(all.filter(({ status }) => status === 'examined'));
   return { examined, others: count(all) - examined };

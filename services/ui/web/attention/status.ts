@@ -10,6 +10,8 @@ import type { Loaded } from '../state/load';
 import { utc } from '../state/session';
 import { now } from '../state/time';
 
+const describeUnjudged = (services = 0) => (services > 0 ? `Not judged: ${countOf(services, 'service')}. ` : '');
+
 export function describeStored({ data, error }: Loaded<Current>): string {
   // The page tells of a lost connection once.
   if (error) return `The stored regressions are not available. ${isUnreachable(error) ? '' : error.message}`;
@@ -22,17 +24,19 @@ export function describeStored({ data, error }: Loaded<Current>): string {
   const judged = data.services?.judged;
   if (judged === 0 && isClear) return 'No service has enough recent profiles to find a regression.';
   const services = judged ? countOf(judged, 'service') : 'the services';
-  return isClear ? `No regression in ${services}, examined ${when}.` : `Examined ${services} ${when}.`;
+  const unjudged = describeUnjudged(data.services?.notJudged);
+  return isClear ? `${unjudged}No regression in ${services}, examined ${when}.` : `Examined ${services} ${when}.`;
 }
 
 export function describeAnalysis({ period, report, error }: Analysis): string {
   if (error) return 'The search for regressions failed.';
   if (!report) return 'Looking for regressions…';
-  const { examined } = countExamined(report);
+  const { examined, others } = countExamined(report);
   const services = countOf(examined, 'service');
   const time = formatPeriod(period, utc.value);
   if (report.regressions.length > 0) return `Examined ${services} for ${time}.`;
-  return examined > 0 ? `No regression in ${services} for ${time}.` : `No service could be examined for ${time}.`;
+  if (examined === 0) return `No service could be examined for ${time}.`;
+  return `${describeUnjudged(others)}No regression in ${services} for ${time}.`;
 }
 
 export function describeAdvice({ data, error, loading, ask }: FleetAdvice): string {

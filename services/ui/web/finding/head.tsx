@@ -30,9 +30,9 @@ function describeCause(regression: Regression): string {
   return `${[shortCause(regression), ...line, ...describeConfinement(regression)].join(', ')}.`;
 }
 
-/** The answer: one sentence with one size, then the line and the remedy. `children` are its actions. */
+/** The answer: one sentence with one size, then the line, the parts of the size and the remedy. `children` are its actions. */
 export function FindingHead({ regression, children }: { regression: Regression; children: ComponentChildren }) {
-  const { topic, state, sinceMs, headline, cause, remedy } = regression;
+  const { topic, state, sinceMs, headline, cause, parts, remedy } = regression;
   return (
     <header class="card finding-head">
       <div>
@@ -43,6 +43,7 @@ export function FindingHead({ regression, children }: { regression: Regression; 
       </div>
       <h1>{headline}</h1>
       {cause && <p class="cause">{describeCause(regression)}</p>}
+      {parts && <p class="parts quiet">Of the change: {parts}.</p>}
       {remedy && (
         <p class="remedy">
           <b>What to do:</b> {remedy}

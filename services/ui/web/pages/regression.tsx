@@ -108,8 +108,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
           />
         </div>
         <p class="quiet">
-          The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}. Unlike
-          the size of the finding, its figures include changes of the load.{' '}
+          The difference compares {formatPeriod(comparison, utc.value)} with {formatPeriod(baseline, utc.value)}.{' '}
           <a href={href('diff', sides)} data-page>
             Change the comparison
           </a>

@@ -6,10 +6,9 @@ use std::sync::Arc;
 
 use flamestore_analysis::regressions::Candidate;
 use flamestore_detect::{Finding, Recheck};
-use flamestore_model::frame::{RuntimeWork, function_of};
 use flamestore_report::advice::AdviceReport;
 use flamestore_report::current::WatchedServices;
-use flamestore_report::regressions::{Regression, RegressionKind, RegressionState, SAME_START_MS};
+use flamestore_report::regressions::{Regression, RegressionKind, RegressionState, Relation, SAME_START_MS};
 use flamestore_report::wording::group;
 use serde::{Deserialize, Deserializer, Serialize};
 
@@ -178,8 +177,7 @@ impl Tracked {
             return;
         }
         let is_further_step = seen.kind == RegressionKind::Change
-            && seen.since_ms > self.regression.since_ms
-            && !starts_together(seen, &self.regression);
+            && seen.since_ms > self.regression.since_ms.saturating_add_unsigned(SAME_START_MS);
         match (state, &candidate.recheck) {
             (_, Recheck::Ended) => self.resolve(now_ms, now_ms),
             (RegressionState::Resolved, Recheck::Holds) => *self = Tracked::open(candidate, now_ms),
@@ -199,7 +197,7 @@ impl Tracked {
     /// Returns whether another finding can be this one with a different function or version.
     fn resembles(&self, other: &Regression) -> bool {
         let own = &self.regression;
-        own.state != RegressionState::Resolved && may_be_renamed(own, other)
+        own.state != RegressionState::Resolved && own.may_be(other)
     }
 
     /// Times from a clock that was ahead would delay the expiry, and keep a closed finding firing.
@@ -217,22 +215,8 @@ impl Tracked {
     }
 }
 
-/// Returns whether two analyses, of different time ranges, have found the same regression. Version 0.2 has stored functions
-/// with their lines. Work of the runtime is named by the function that does it, or by one that causes it.
 fn is_same_regression(a: &Regression, b: &Regression) -> bool {
-    let work = |one: &Regression| one.runtime_work.or_else(|| RuntimeWork::of(&one.function));
-    (&a.service, &a.container, &a.profile_type, &a.version) == (&b.service, &b.container, &b.profile_type, &b.version)
-        && (function_of(&a.function) == function_of(&b.function) || (work(a).is_some() && work(a) == work(b)))
-        && share_workload(a, b)
-        && starts_together(a, b)
-}
-
-fn may_be_renamed(own: &Regression, other: &Regression) -> bool {
-    (&own.service, &own.container, &own.profile_type) == (&other.service, &other.container, &other.profile_type)
-        && (function_of(&own.function) == other.function || own.version == other.version)
-        && (own.is_notice == other.is_notice || own.place() == other.place())
-        && share_workload(own, other)
-        && starts_together(own, other)
+    a.relation(b) == Relation::Same
 }
 
 /// Marks the open regressions that accepted findings stand for. If none has the function of such a finding, its cause has another
@@ -242,7 +226,7 @@ pub(crate) fn apply_acceptance(stored: &[Regression], regressions: &mut [Regress
         let is_replaced = !regressions.iter().any(|one| is_same_regression(accepted, one));
         for one in regressions.iter_mut().filter(|one| one.state == RegressionState::Open) {
             let fits_version = accepted.version.is_none() || accepted.version == one.version;
-            let is_renamed = is_replaced && fits_version && may_be_renamed(accepted, one) && !is_open_in(stored, one);
+            let is_renamed = is_replaced && fits_version && accepted.may_be(one) && !is_open_in(stored, one);
             if is_renamed || is_same_regression(accepted, one) {
                 one.state = RegressionState::Accepted;
             }
@@ -252,15 +236,6 @@ pub(crate) fn apply_acceptance(stored: &[Regression], regressions: &mut [Regress
 
 fn is_open_in(stored: &[Regression], regression: &Regression) -> bool {
     stored.iter().any(|known| known.state == RegressionState::Open && is_same_regression(known, regression))
-}
-
-/// Findings of versions up to 0.4 name no workload.
-fn share_workload(a: &Regression, b: &Regression) -> bool {
-    a.workload == b.workload || a.workload.is_none() || b.workload.is_none()
-}
-
-fn starts_together(a: &Regression, b: &Regression) -> bool {
-    a.since_ms.abs_diff(b.since_ms) <= SAME_START_MS
 }
 
 fn cmp_by_importance(a: &Regression, b: &Regression) -> Ordering {

@@ -2,10 +2,13 @@
 
 use flamestore_compare::Sides;
 use flamestore_detect::{Allocator, Evidence, Finding, HistoryScope};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
 use flamestore_model::Fault;
 use flamestore_model::frame::RuntimeWork;
 use flamestore_model::measure::Gauge;
-use flamestore_report::regressions::{CORES, QueryWindow, Regression, RegressionState, RuntimeEffect, Waiting};
+use flamestore_report::regressions::{
+    CORES, MeasuredChange, QueryWindow, Regression, RegressionState, RuntimeEffect, Waiting,
+};
 use flamestore_report::wording::{cost_unit, group, id};
 
 use super::history::StoredHistory;
@@ -52,6 +55,7 @@ impl StoredHistory<'_> {
             instances: found.instances,
             instance_names: found.leak().map_or(Vec::new(), |leak| leak.instance_names.clone()),
             call: found.call.clone(),
+            measured: self.measured(found).await?,
             is_gradual: found.evidence == Evidence::Creep,
             waiting: found.waiting().map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
             baseline: window(&found.scopes.before),
@@ -81,6 +85,25 @@ impl StoredHistory<'_> {
         regression.group = group(&regression);
         regression.put_into_words(found.change, remedy.map(|remedy| remedy.title));
         Ok(regression)
+    }
+
+    /// A slower job needs no more in a second, but takes longer. So the amounts of short runs are compared.
+    async fn measured(&self, found: &Finding) -> Result<Option<MeasuredChange>, Fault> {
+        let Some(of_rates) = found.measured else { return Ok(None) };
+        let before = self.amount_of_short_run(&found.scopes.before).await?;
+        let after = if before.is_some() { self.amount_of_short_run(&found.scopes.after).await? } else { None };
+        Ok(Some(before.zip(after).map_or(of_rates, |(before, after)| of_rates.with_change(after / before - 1.0))))
+    }
+
+    /// Returns the mean amount of the instances of a scope, if each is a short run.
+    async fn amount_of_short_run(&self, scope: &HistoryScope) -> Result<Option<f64>, Fault> {
+        let options =
+            QuantityOptions { group_by: Vec::from_iter(self.instance_label.clone()), ..QuantityOptions::default() };
+        let Quantities { total, groups, .. } = self.quantities(scope, options).await?;
+        let runs = if self.instance_label.is_some() { groups } else { vec![total] };
+        let is_short = |run: &QuantitySeries| run.summary.is_short_run;
+        let amount: f64 = runs.iter().map(|run| run.summary.amount).sum();
+        Ok((amount > 0.0 && runs.iter().all(is_short)).then(|| amount / runs.len() as f64))
     }
 
     /// Adds the endpoint, the instances and the label value that have a change.

@@ -214,7 +214,7 @@ impl StoredHistory<'_> {
         })
     }
 
-    pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection, Fault> {
+    pub(super) async fn detect(&self, from_ms: i64, until_ms: i64) -> Result<Detection<Fault>, Fault> {
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
         flamestore_detect::detect(self, self.measure(), from_ms, until_ms, self.session.max_bytes).await
     }
@@ -296,7 +296,7 @@ impl StoredHistory<'_> {
         quantity_query(&self.wanted(scope), asked, self.readable(scope), options)
     }
 
-    async fn quantities(&self, scope: &HistoryScope, options: QuantityOptions) -> Result<Quantities, Fault> {
+    pub(super) async fn quantities(&self, scope: &HistoryScope, options: QuantityOptions) -> Result<Quantities, Fault> {
         let query = self.quantity_query(scope, options);
         let is_whole_service = scope.version.is_none() && scope.instance.is_none() && self.readable(scope).is_some();
         let covers = |points: &&LoadedPoints| points.from_ms <= scope.from_ms && scope.until_ms <= points.until_ms;

@@ -3,7 +3,7 @@
 use flamestore_detect::{BASELINE_MS, Finding, HistoryScope, LoadChange, Sufficiency};
 use flamestore_flamegraph::quantity::QuantitySeries;
 use flamestore_model::Fault;
-use flamestore_report::regressions::{Regression, RegressionKind};
+use flamestore_report::regressions::{Regression, RegressionKind, Relation};
 
 use super::history::{StoredHistory, group_name};
 
@@ -17,6 +17,8 @@ pub(super) struct Described {
     /// `Enough` only if both had enough data.
     pub(super) sufficiency: Sufficiency,
     pub(super) has_more_episodes: bool,
+    /// The reason why notices may be missing.
+    pub(super) notices_error: Option<Fault>,
     pub(super) load_change: Option<LoadChange>,
 }
 
@@ -47,9 +49,9 @@ impl StoredHistory<'_> {
         let mut described = Vec::new();
         if let Some(history) = rebuilds {
             let of_images = history.detect(from_ms, until_ms).await?;
-            for found in &of_images.regressions {
+            for found in of_images.regressions.iter().chain(&of_images.notices) {
                 if found.kind() == RegressionKind::Deploy {
-                    detection.regressions.retain(|other| !is_step_of(other, found));
+                    detection.regressions.retain(|other| found.is_notice() || !is_step_of(other, found));
                     described.push((found.clone(), history.describe(found, &of_images.regressions).await?));
                 }
             }
@@ -64,16 +66,17 @@ impl StoredHistory<'_> {
         for found in &detection.notices {
             match self.describe(found, &[]).await {
                 Ok(notice) => described.push((found.clone(), notice)),
-                Err(fault) => {
-                    tracing::warn!(%fault, "cannot describe a notice");
-                    detection.has_more_episodes = true;
-                }
+                Err(fault) => detection.notices_error = Some(fault),
             }
+        }
+        if let Some(fault) = &detection.notices_error {
+            tracing::warn!(service = self.subject.service, %fault, "cannot look for notices");
         }
         Ok(Described {
             found: described,
             sufficiency: detection.sufficiency,
             has_more_episodes: detection.has_more_episodes,
+            notices_error: detection.notices_error,
             load_change: detection.load_change,
         })
     }
@@ -88,7 +91,5 @@ fn current(versions: &[QuantitySeries]) -> Option<&str> {
 
 /// Within its version, a rebuild looks like a change without a deploy.
 fn is_step_of(found: &Finding, rebuild: &Finding) -> bool {
-    found.kind() == RegressionKind::Change
-        && found.function == rebuild.function
-        && (found.since_ms - rebuild.since_ms).abs() <= ROLLOUT_MS
+    found.kind() == RegressionKind::Change && found.identity().relation(&rebuild.identity()) == Relation::Echo
 }

@@ -7,7 +7,6 @@ use crate::fleet::Fleet;
 use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
-use crate::statistics::median;
 
 /// The share of a place on the last day, against that on the first. Whole days have the same mix of requests.
 const DEMAND: Demand = Demand { factor: 2.0, added: 0.05 };
@@ -22,11 +21,8 @@ pub(crate) fn rise<'a>(fleet: &'a Fleet, grid: &Grid) -> Option<Rise<'a>> {
     let days = (whole.until_ms - whole.from_ms) / DAY_MS;
     let from_ms = whole.until_ms - days * DAY_MS;
     let creeps = |key: Key| {
-        let of_day = |day: i64| {
-            let times = from_ms + day * DAY_MS..from_ms + (day + 1) * DAY_MS;
-            let cells = grid.cells.iter().filter(|(scope, _)| times.contains(&scope.from_ms));
-            median(cells.map(|(_, cell)| cell.share(&[key]).value))
-        };
+        let timeline = grid.timeline(&[key]);
+        let of_day = |day: i64| timeline.median(from_ms + day * DAY_MS, from_ms + (day + 1) * DAY_MS);
         let shares: Vec<f64> = (0..days).filter_map(of_day).collect();
         let [first, .., last] = shares[..] else { return false };
         let is_steady = shares.windows(2).all(|pair| (pair[1] - pair[0]).abs() <= MAX_PART_OF_DAY * (last - first));

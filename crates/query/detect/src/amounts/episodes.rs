@@ -5,16 +5,18 @@
 
 use std::sync::Arc;
 
-use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
+use flamestore_compare::Sides;
+use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
-use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise};
+use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise, end_of_rise};
 use crate::fleet::{Fleet, VersionSpan, usual_length};
 use crate::function_shares::{FunctionShares, Key};
-use crate::grid::{Grid, daily_reach_ms, divide};
+use crate::grid::{Grid, divide};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::Reader;
 use crate::statistics::MAX_PART_OF_RISE;
 use crate::steps::MAX_COMPARED;
+use crate::timeline::{Point, Timeline, progress};
 use crate::window::SIDE_MS;
 
 /// Longer waiting adds at least this many threads to an instance.
@@ -87,7 +89,7 @@ impl<'a> Episodes<'a> {
     ) -> Result<Rises<'a>, H::Error> {
         let unknown = (1..self.grid.cells.len()).filter(|at| !is_known(&self.grid.cells[*at].0));
         let mut suspects: Vec<RisenFunction> = unknown.flat_map(|at| self.suspects(at)).collect();
-        suspects.retain(|suspect| !self.is_periodic(suspect) && !self.has_ended_before(suspect, from_ms));
+        suspects.retain(|suspect| self.is_news(suspect, from_ms));
         suspects.sort_by(|a, b| b.weight().total_cmp(&a.weight()));
         let mut rises = Vec::new();
         let mut has_more = false;
@@ -105,8 +107,12 @@ impl<'a> Episodes<'a> {
         Ok(Rises { examined: rises, has_more })
     }
 
-    fn value(&self, (scope, cell): &TimedCell, key: Key) -> f64 {
-        cell.share(&[key]).value * self.total(scope)
+    /// Returns the value of a function in some cells of one length.
+    fn timeline(&self, cells: &[TimedCell], step_ms: i64, key: Key) -> Timeline {
+        let point = |(scope, cell): &TimedCell| {
+            Point::exact(scope.from_ms, scope.until_ms, cell.share(&[key]).value * self.total(scope))
+        };
+        Timeline { step_ms, points: cells.iter().map(point).collect() }
     }
 
     fn total(&self, scope: &HistoryScope) -> f64 {
@@ -138,23 +144,13 @@ impl<'a> Episodes<'a> {
         risen
     }
 
-    fn has_ended_before(&self, suspect: &RisenFunction, time_ms: i64) -> bool {
-        let mut later = self.grid.cells[suspect.cell..].iter().take_while(|(scope, _)| scope.until_ms <= time_ms);
-        later.any(|cell| {
-            self.value(cell, suspect.key) < suspect.usual + MAX_PART_OF_RISE * (suspect.value - suspect.usual)
-        })
-    }
-
-    /// Returns whether the function has also risen a day earlier or later, or twice before.
-    fn is_periodic(&self, suspect: &RisenFunction) -> bool {
-        let cells = &self.grid.cells;
-        let is_high = |cell: &TimedCell| self.value(cell, suspect.key) >= (suspect.usual + suspect.value) / 2.0;
-        let starts = (0..cells.len()).filter(|at| is_high(&cells[*at]) && (*at == 0 || !is_high(&cells[at - 1])));
-        let time_ms = cells[suspect.cell].0.from_ms;
-        let distances: Vec<i64> = starts.map(|at| time_ms - cells[at].0.from_ms).collect();
-        let is_daily = |distance: &i64| (distance.abs() - DAY_MS).abs() <= daily_reach_ms(self.grid.step_ms);
-        distances.iter().any(is_daily)
-            || distances.iter().filter(|distance| (1..DAY_MS).contains(*distance)).count() >= 2
+    /// Returns false for a periodic job, and for an episode that has ended before `from_ms`.
+    fn is_news(&self, suspect: &RisenFunction, from_ms: i64) -> bool {
+        let timeline = self.timeline(&self.grid.cells, self.grid.step_ms, suspect.key);
+        let time_ms = timeline.points[suspect.cell].from_ms;
+        let levels = Sides { before: suspect.usual, after: suspect.value };
+        let is_periodic = timeline.is_daily(time_ms, levels, 0) || timeline.has_risen_twice_before(time_ms, levels);
+        !is_periodic && end_of_rise(&timeline.during(time_ms, from_ms - timeline.step_ms / 2), levels).is_none()
     }
 
     /// Returns the values of a function in the parts of a time.
@@ -164,13 +160,13 @@ impl<'a> Episodes<'a> {
         key: Key,
         from_ms: i64,
         until_ms: i64,
-    ) -> Result<Vec<(HistoryScope, f64)>, H::Error> {
+    ) -> Result<Timeline, H::Error> {
         let scope = HistoryScope::all(from_ms.max(self.fleet.whole.from_ms), until_ms.min(self.fleet.whole.until_ms));
         // A profile counts whole in the part in which it starts, so shorter parts would only seem more exact.
         let shortest_ms = usual_length(self.fleet.profile_ms * 9 / 10, 1).max(2 * MINUTE_MS).max(self.fleet.step_ms);
         let step_ms = usual_length(scope.length(), MAX_PARTS).max(shortest_ms);
         let cells = reader.cells(divide(&scope, step_ms)).await?;
-        Ok(cells.iter().map(|cell| (cell.0.clone(), self.value(cell, key))).collect())
+        Ok(self.timeline(&cells, step_ms, key))
     }
 
     async fn rise<H: History>(
@@ -183,53 +179,40 @@ impl<'a> Episodes<'a> {
         // A short cell can end within a part, so that the first whole part of the episode follows it.
         let latest_ms = cell.until_ms.max(cell.from_ms + EARLIER_MS / 2);
         let parts = self.parts(reader, suspect.key, earliest_ms - HOUR_MS, latest_ms + self.lasting_ms).await?;
-        let mut starts = (2..parts.len()).filter(|at| (earliest_ms..latest_ms).contains(&parts[*at].0.from_ms));
-        let Some((at, usual, level)) = starts.find_map(|at| self.levels_around(&parts, at)) else { return Ok(None) };
-        let since_ms = parts[at].0.from_ms;
-        let ended_ms =
-            self.end(reader, suspect, since_ms + self.lasting_ms, usual + MAX_PART_OF_RISE * (level - usual)).await?;
+        let mut starts =
+            (2..parts.points.len()).filter(|at| (earliest_ms..latest_ms).contains(&parts.points[*at].from_ms));
+        let demand = Demand { factor: MIN_FACTOR_OF_PART, ..self.demand };
+        let rise_at = |at: usize| parts.rise_at(at, self.lasting_ms).filter(|levels| demand.is_met(*levels));
+        let Some((at, levels)) = starts.find_map(|at| Some((at, rise_at(at)?))) else { return Ok(None) };
+        let since_ms = parts.points[at].from_ms;
+        let ended_ms = self.end(reader, suspect.key, since_ms + self.lasting_ms, levels).await?;
         let until_ms = ended_ms.unwrap_or(i64::MAX).min(since_ms + SIDE_MS);
         let Some((span, replaced)) = self.spans(since_ms) else { return Ok(None) };
         // The part before the start can have a bit of the episode.
-        let baseline_ms = parts[at - 1].0.from_ms;
+        let baseline_ms = parts.points[at - 1].from_ms;
         let before = replaced.unwrap_or(span).scope(baseline_ms - HOUR_MS, baseline_ms);
         let has_baseline = before.length() >= LASTING_MS / 2;
         let after = span.scope(since_ms, until_ms);
         Ok(has_baseline.then_some(Rise { span, replaced, before, after, since_ms, ended_ms, demand: self.demand }))
     }
 
-    /// Returns a part with the levels before and after its start, if an episode starts there.
-    fn levels_around(&self, parts: &[(HistoryScope, f64)], at: usize) -> Option<(usize, f64, f64)> {
-        let (first, value) = &parts[at];
-        let lasting = parts[at..].iter().take_while(|(scope, _)| scope.from_ms < first.from_ms + self.lasting_ms);
-        let covered_ms: i64 = lasting.clone().map(|(scope, _)| scope.length()).sum();
-        let usual = parts[..at - 1].iter().map(|(_, value)| *value).fold(0.0, f64::max);
-        let level = lasting.clone().map(|(_, value)| *value).fold(f64::MAX, f64::min);
-        let is_whole = lasting.clone().all(|(_, later)| *value >= later / 2.0);
-        let has_risen = level >= MIN_FACTOR_OF_PART * usual && level - usual >= self.demand.added;
-        (has_risen && is_whole && covered_ms >= self.lasting_ms).then_some((at, usual, level))
-    }
-
-    /// Returns the time after `from_ms` from which a function stays below a limit.
+    /// Returns the time after `from_ms` at which a function has fallen back. The grid shows about when, and shorter parts exactly.
     async fn end<H: History>(
         &self,
         reader: &mut Reader<'_, H>,
-        suspect: &RisenFunction,
+        key: Key,
         from_ms: i64,
-        limit: f64,
+        levels: Sides<f64>,
     ) -> Result<Option<i64>, H::Error> {
-        let later = self.grid.cells.iter().filter(|(scope, _)| scope.from_ms >= from_ms);
-        let low = later
-            .filter(|(scope, _)| scope.length() >= LASTING_MS / 2)
-            .find(|cell| self.value(cell, suspect.key) < limit);
-        let until_ms = low.map_or(self.fleet.whole.until_ms, |(scope, _)| scope.until_ms);
-        let parts = self
-            .parts(reader, suspect.key, from_ms.max(until_ms - 3 * self.grid.step_ms - LASTING_MS), until_ms)
-            .await?;
-        let first_low = parts.iter().rev().take_while(|(_, value)| *value < limit).last();
-        let ended_ms =
-            first_low.map(|(scope, _)| scope.from_ms).filter(|ended_ms| until_ms - ended_ms >= LASTING_MS / 2);
-        Ok(ended_ms.or(low.map(|(scope, _)| scope.from_ms)))
+        let step_ms = self.grid.step_ms;
+        let later = &self.grid.cells[self.grid.cells.partition_point(|(scope, _)| scope.from_ms < from_ms)..];
+        let about_ms = end_of_rise(&self.timeline(later, step_ms, key), levels);
+        let until_ms = about_ms.map_or(self.fleet.whole.until_ms, |about_ms| about_ms + step_ms.max(LASTING_MS));
+        let parts = self.parts(reader, key, from_ms.max(until_ms - 3 * step_ms - LASTING_MS), until_ms).await?;
+        // A pause of some minutes is no end.
+        let last_high = parts.points.iter().rfind(|part| progress(levels, part.value) >= MAX_PART_OF_RISE);
+        let rest = parts.during(last_high.map_or(from_ms, |part| part.until_ms), until_ms);
+        Ok(end_of_rise(&rest, levels).or(about_ms))
     }
 
     /// Returns the span that has an episode, and the one that it has replaced if it began with it.

@@ -5,15 +5,18 @@
 
 use flamestore_compare::Sides;
 use flamestore_flamegraph::Tree;
-use flamestore_model::time::{DAY_MS, HOUR_MS};
+use flamestore_model::time::HOUR_MS;
 
-use super::{Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise, RiseSides, RisenPlace, gainers, idle};
+use super::{
+    Demand, LASTING_MS, MIN_RISE_FACTOR, MIN_WAIT_FACTOR, Rise, RiseSides, RisenPlace, end_of_rise, gainers, idle,
+};
 use crate::fleet::{Fleet, VersionSpan};
 use crate::history::{LoadPoint, ValueMeaning, highest};
 use crate::places::AmountsByPlace;
 use crate::statistics::MAX_PART_OF_RISE;
 use crate::statistics::quantile;
 use crate::steps::MAX_COMPARED;
+use crate::timeline::{Point, Timeline};
 
 /// A rise adds at least this many waiting threads to an instance.
 const MIN_THREADS: f64 = 0.05;
@@ -45,7 +48,10 @@ pub(crate) fn places(tree: &Tree, amount: f64) -> AmountsByPlace {
 pub(crate) fn lasting_total(fleet: &Fleet) -> f64 {
     let points = highest(fleet.spans.iter().flat_map(|span| &span.points));
     let recent = between(&points, fleet.whole.until_ms - 2 * LASTING_MS, fleet.whole.until_ms);
-    if recent.len() as i64 * fleet.step_ms >= LASTING_MS * 3 / 2 { level(recent, 0.25) } else { 0.0 }
+    if (recent.len() as i64 * fleet.step_ms) < LASTING_MS * 3 / 2 {
+        return 0.0;
+    }
+    quantile(recent.iter().map(LoadPoint::per_instance), 0.25).unwrap_or(0.0)
 }
 
 /// Returns the total from which an instance waits clearly longer than usual.
@@ -62,47 +68,46 @@ fn between(points: &[LoadPoint], from_ms: i64, until_ms: i64) -> &[LoadPoint] {
     &points[position(from_ms)..position(until_ms)]
 }
 
-fn level(points: &[LoadPoint], part: f64) -> f64 {
-    quantile(points.iter().map(LoadPoint::per_instance), part).unwrap_or(0.0)
+fn timeline<'a>(fleet: &Fleet, points: impl IntoIterator<Item = &'a LoadPoint>) -> Timeline {
+    let point = |point: &LoadPoint| Point::exact(point.time_ms, point.time_ms + fleet.step_ms, point.per_instance());
+    Timeline { step_ms: fleet.step_ms, points: points.into_iter().map(point).collect() }
 }
 
+/// The first minutes of a version are compared with its predecessor.
 fn rises_of<'a>(fleet: &'a Fleet, span: &'a VersionSpan, measure: ValueMeaning) -> Vec<Rise<'a>> {
     let predecessor = fleet.predecessor(span).map(|old| &fleet.spans[old]);
-    let lasting = LASTING_MS.max(2 * fleet.step_ms);
+    let earlier = predecessor.map_or(&[][..], |old| between(&old.points, old.from_ms, span.from_ms));
+    let totals = timeline(fleet, earlier.iter().chain(&span.points));
+    let lasting_ms = LASTING_MS.max(2 * fleet.step_ms);
     let mut rises: Vec<Rise<'a>> = Vec::new();
-    for point in &span.points {
-        let time_ms = point.time_ms;
-        if rises.last().is_some_and(|last| time_ms < last.after.until_ms) {
+    let mut next_ms = totals.points[0].from_ms + LASTING_MS / 2;
+    for at in earlier.len()..totals.points.len() {
+        let since_ms = totals.points[at].from_ms;
+        if since_ms < next_ms {
             continue;
         }
-        let replaced = if time_ms < span.from_ms + lasting { predecessor } else { None };
-        let old = replaced.unwrap_or(span);
+        let Some(levels) = totals.rise_at(at, lasting_ms) else { continue };
+        let replaced = if since_ms < span.from_ms + lasting_ms { predecessor } else { None };
+        let is_daily =
+            || replaced.is_none() && timeline(fleet, &fleet.whole.points).is_daily(since_ms, levels, lasting_ms);
+        if levels.after < raised(levels.before, measure) || is_daily() {
+            continue;
+        }
         // A JVM sends nothing while no thread waits, so the baseline ends with its last point.
-        let Some(last) = between(&old.points, old.from_ms, time_ms).last() else { continue };
-        let before = old.scope(last.time_ms - HOUR_MS.max(2 * lasting), last.time_ms + fleet.step_ms);
-        let usual = level(between(&old.points, before.from_ms, before.until_ms), 0.75);
-        let later = between(&span.points, time_ms, time_ms + lasting);
-        let total = level(later, 0.25);
-        let has_data = time_ms - old.from_ms >= LASTING_MS / 2 && later.len() as i64 * fleet.step_ms >= lasting;
-        if !has_data || total.min(point.per_instance()) < raised(usual, measure) {
-            continue;
-        }
-        let yesterday = between(&fleet.whole.points, time_ms - DAY_MS, time_ms - DAY_MS + 2 * lasting);
-        let is_daily = replaced.is_none() && level(yesterday, 0.75) >= (usual + total) / 2.0;
-        if !is_daily {
-            let after = span.scope(time_ms, time_ms + lasting);
-            let ended_ms = end_of(fleet, after.until_ms, usual + MAX_PART_OF_RISE * (total - usual));
-            let demand =
-                Demand { factor: MIN_WAIT_FACTOR, added: min_amount(measure).max(MAX_PART_OF_RISE * (total - usual)) };
-            rises.push(Rise { span, replaced, before, since_ms: after.from_ms, after, ended_ms, demand });
-        }
+        let old = replaced.unwrap_or(span);
+        let Some(last) = between(&old.points, old.from_ms, since_ms).last() else { continue };
+        let before = old.scope(last.time_ms - HOUR_MS.max(2 * lasting_ms), last.time_ms + fleet.step_ms);
+        let after = span.scope(since_ms, since_ms + lasting_ms);
+        let added = min_amount(measure).max(MAX_PART_OF_RISE * (levels.after - levels.before));
+        let demand = Demand { factor: MIN_WAIT_FACTOR, added };
+        next_ms = after.until_ms;
+        rises.push(Rise { span, replaced, before, after, since_ms, ended_ms: end(fleet, next_ms, levels), demand });
     }
     rises
 }
 
-/// Returns the time from which no version has had a total of `limit` for some minutes.
-fn end_of(fleet: &Fleet, from_ms: i64, limit: f64) -> Option<i64> {
-    let points = highest(fleet.spans.iter().flat_map(|span| between(&span.points, from_ms, i64::MAX)));
-    let mut windows = points.windows((LASTING_MS / fleet.step_ms).max(1) as usize);
-    windows.find(|window| window.iter().all(|point| point.value < limit)).map(|window| window[0].time_ms)
+/// Returns the time from which no version has the rise any more.
+fn end(fleet: &Fleet, from_ms: i64, levels: Sides<f64>) -> Option<i64> {
+    let later = fleet.spans.iter().flat_map(|span| between(&span.points, from_ms, i64::MAX));
+    end_of_rise(&timeline(fleet, &highest(later)), levels)
 }

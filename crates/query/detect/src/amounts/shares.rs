@@ -1,9 +1,12 @@
 //! Finds the places that have a multiple of their former share.
 
-use flamestore_compare::Sides;
+use flamestore_compare::{Sides, runtime_work};
+use flamestore_report::regressions::MeasuredChange;
 
 use super::{MIN_RISE_FACTOR, RiseSides, RisenPlace, gainers, neighbour_if_risen};
+use crate::effects::{runtime_change, runtime_share};
 use crate::finding::Evidence;
+use crate::function_shares::Key;
 use crate::places::AmountsByPlace;
 use crate::statistics::CERTAIN_SCORE;
 
@@ -24,9 +27,22 @@ pub(crate) fn risen_places(sides: &RiseSides<'_>) -> Vec<RisenPlace> {
                 neighbour,
                 added,
                 baseline: totals.after - added,
+                measured: Some(measured_change(sides, function, added)),
                 evidence: Evidence::Episode,
             });
         }
     }
     risen
+}
+
+/// Divides the change of the cost of an instance, to which a place has added an amount.
+fn measured_change(sides: &RiseSides<'_>, function: &str, added: f64) -> MeasuredChange {
+    let RiseSides { trees, shares, totals, .. } = sides;
+    let keys = [Key::total(function)];
+    let runtime = Sides::from_fn(|side| runtime_share(&trees[side], &runtime_work(&trees[side]), &keys, &shares[side]));
+    let cost_ratio = totals.after / totals.before;
+    let of_function = added / totals.before;
+    // The rest includes the runtime's work, so it overstates the load.
+    let runtime = runtime_change(runtime, cost_ratio, cost_ratio - of_function);
+    MeasuredChange::new(cost_ratio - 1.0, of_function, runtime, 0.0)
 }

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_compare::{Side, Sides};
+use flamestore_compare::{MIN_CAUSE, Side, Sides};
 
 use super::hypothesis::Hypothesis;
 use super::scatter::common_shares;
-use super::{Contrast, GROSS_RATIO, MIN_CHANGE};
+use super::{Contrast, GROSS_RATIO};
 use crate::function_shares::{FunctionShares, Key};
 use crate::grid::Grid;
 use crate::history::History;
@@ -89,7 +89,7 @@ fn add_variation(hypothesis: &mut Hypothesis, contrast: &Contrast, grid: &Grid, 
     let counts = contrast.windows.as_ref().map(|window| window.load.instances().max(1.0));
     hypothesis.variance += variance * (1.0 / counts.before + 1.0 / counts.after);
 
-    let over_time = grid.trace(&hypothesis.function).variance(grid.step_ms as f64) / 2.0;
+    let over_time = grid.variance(&grid.timeline(&hypothesis.function), grid.step_ms as f64, None) / 2.0;
     for side in [Side::Left, Side::Right] {
         let between = variance_within([&instances[side].shares_of(&hypothesis.function)]) / counts[side];
         suspect.shares[side] = contrast.shares[side].share(&hypothesis.function).estimate(between + over_time);
@@ -105,7 +105,10 @@ fn add_variation(hypothesis: &mut Hypothesis, contrast: &Contrast, grid: &Grid, 
 fn add_up_by_caller(contrast: &Contrast, hypotheses: &mut [Hypothesis]) {
     let mut by_caller: BTreeMap<Key, Vec<&mut Suspect>> = BTreeMap::new();
     for Hypothesis { suspect, is_fallback, .. } in hypotheses {
-        if !*is_fallback && let Some(caller) = contrast.small_caller(suspect) {
+        if !*is_fallback
+            && suspect.is_certain
+            && let Some(caller) = contrast.small_caller(suspect)
+        {
             by_caller.entry(caller).or_default().push(suspect);
         }
     }
@@ -129,17 +132,20 @@ fn exceeds_processes(hypothesis: &Hypothesis, jump: Option<f64>, instances: f64)
     hypothesis.extent.max(caller_change) / affected >= of_one / (instances * affected).max(1.0).sqrt()
 }
 
-/// Joins the changes that lead to one own function. A fallback counts only if no other cause does.
+/// Joins the changes that lead to one own function. A fallback counts only if no other cause does, and then replaces a cause
+/// that is not certain.
 fn one_for_each_function(hypotheses: Vec<Hypothesis>) -> Vec<Suspect> {
     let mut suspects: Vec<Suspect> = Vec::new();
+    let mut has_fallback = false;
     for Hypothesis { suspect, is_fallback, .. } in hypotheses {
         // Work of the runtime is an effect, so its cause may still be missing.
         let is_effect = |other: &Suspect| other.site.work.is_some() && suspect.site.work.is_none();
-        if is_fallback && !suspects.iter().all(is_effect) {
+        if (is_fallback && !suspects.iter().all(is_effect)) || (has_fallback && !suspect.is_certain) {
             continue;
         }
+        has_fallback |= is_fallback && suspect.site.work.is_none();
         match suspects.iter_mut().find(|other| other.function == suspect.function) {
-            Some(_) if is_fallback => {}
+            Some(_) if is_fallback || !suspect.is_certain => {}
             Some(other) => {
                 other.change += suspect.change;
                 other.part += suspect.part;
@@ -187,7 +193,7 @@ fn usual_part(side: &FunctionShares, instance: &FunctionShares) -> f64 {
 /// Returns the largest difference of a share between two instances that is gross, and beyond sampling. Returns `None` if
 /// there is none, but too few samples to be sure.
 fn largest_jump(instances: &[Arc<FunctionShares>]) -> Option<f64> {
-    let large = instances.iter().flat_map(|instance| instance.shares()).filter(|(_, share)| *share >= MIN_CHANGE / 2.0);
+    let large = instances.iter().flat_map(|instance| instance.shares()).filter(|(_, share)| *share >= MIN_CAUSE / 2.0);
     let largest = large.map(|(key, _)| jump_of(key, instances)).fold(0.0, f64::max).min(MAX_JUMP);
     (largest > 0.0 || instances.iter().all(|instance| instance.samples >= SAMPLES_FOR_JUMPS)).then_some(largest)
 }

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, Sides, StackSet, may_be_missed};
+use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, MIN_CAUSE, Sides, StackSet, may_be_missed};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::RuntimeWork;
 
 use super::hypothesis::{Hypothesis, SMALL_CHANGE};
-use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES, MIN_CHANGE};
+use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
 use crate::cause_site::{Site, callers_of_new_code};
 use crate::function_shares::{FunctionShares, Key};
 use crate::grid::Grid;
@@ -19,6 +19,10 @@ use crate::suspect::Suspect;
 const MUCH_LOWER_COST: f64 = 0.5;
 /// An earlier load counts as equally low up to this factor.
 const SAME_LOAD: f64 = 1.05;
+/// An instance costs clearly more after a deploy if its cost has grown by this part.
+const CLEARLY_MORE: f64 = 0.1;
+/// A place has far more than its share of that if it has this part of it beyond its share.
+const MIN_PART_OF_INCREASE: f64 = 0.25;
 /// Maximum number of whole functions that are tested for the case that no cause stands.
 const MAX_FALLBACKS: usize = 3;
 
@@ -27,11 +31,13 @@ pub(super) struct Proposal<'a> {
     pub(super) contrast: &'a Contrast,
     pub(super) grid: &'a Grid,
     pub(super) trees: Sides<&'a Tree>,
+    /// By node of the trees: whether its stacks are work of the runtime.
+    pub(super) is_runtime: &'a Sides<Vec<bool>>,
     pub(super) explanation: Explanation,
 }
 
 impl Proposal<'_> {
-    /// Returns the hypotheses that stand: those of the causes, and then the fallbacks.
+    /// Returns the hypotheses that stand: those of the causes, the fallbacks, and the largest place that these leave.
     pub(super) fn hypotheses(&self) -> Vec<Hypothesis> {
         let mut standing: Vec<Hypothesis> = Vec::new();
         for mut hypothesis in self.of_causes().chain(self.of_grown_functions()).chain(self.of_rewritten_functions()) {
@@ -45,7 +51,35 @@ impl Proposal<'_> {
                 standing.push(hypothesis);
             }
         }
+        standing.extend(self.largest_other_place(&standing));
         standing
+    }
+
+    /// If an instance costs clearly more after a deploy, returns a place that has far more than its share of the increase, apart
+    /// from some known causes. It need not exceed the scatter, so it is only listed.
+    fn largest_other_place(&self, known: &[Hypothesis]) -> Option<Hypothesis> {
+        let cost_ratio = self.contrast.cost_ratio();
+        if !self.contrast.is_of_deploy() || cost_ratio < 1.0 + CLEARLY_MORE {
+            return None;
+        }
+        let causes = || known.iter().filter(|other| !other.is_fallback);
+        let explained = Vec::from_iter(causes().flat_map(|other| &other.suspect.keys).copied());
+        let rest = self.trees.map(|tree| FunctionShares::without(tree, &explained, 1.0));
+        let is_large = |hypothesis: &Hypothesis| {
+            let values = rest.as_ref().map(|rest| rest.share(&hypothesis.suspect.keys).value * rest.total);
+            let part = (values.after - values.before * self.explanation.scale) / self.contrast.shares.after.total;
+            part.min(hypothesis.suspect.part) * cost_ratio >= MIN_PART_OF_INCREASE * (cost_ratio - 1.0)
+        };
+        let grown = self.explanation.grown.iter().filter_map(|cause| self.hypothesis(cause));
+        for mut hypothesis in self.of_causes().chain(grown).filter(is_large) {
+            let is_runtime = hypothesis.suspect.site.work.or(RuntimeWork::of(&hypothesis.suspect.function)).is_some();
+            hypothesis.variance = self.variance_over_time(&hypothesis.suspect.keys);
+            if hypothesis.stands() && !is_runtime && !causes().any(|other| self.are_nested(&hypothesis, other)) {
+                hypothesis.suspect.is_certain = false;
+                return Some(hypothesis);
+            }
+        }
+        None
     }
 
     fn of_causes(&self) -> impl Iterator<Item = Hypothesis> {
@@ -83,7 +117,7 @@ impl Proposal<'_> {
     fn variance_over_time(&self, keys: &[Key]) -> f64 {
         let Sides { before, after } = &self.contrast.windows;
         let lag_ms = (after.load.centre_ms - before.load.centre_ms).abs();
-        self.grid.trace(keys).variance_beside(lag_ms, after.scope.from_ms)
+        self.grid.variance(&self.grid.timeline(keys), lag_ms, Some(after.scope.from_ms))
     }
 
     /// A function and its caller are one cause.
@@ -109,7 +143,7 @@ impl Proposal<'_> {
             (shares.after.value * totals.after / scale / totals.before - shares.before.value) / change
         };
         let function = distinct([Key::total(&cause.names.before), Key::total(&cause.names.after)]);
-        if change < MIN_CHANGE || part_in(&function) < 0.5 || may_be_missed(&cause.names.after, change) {
+        if change < MIN_CAUSE || part_in(&function) < 0.5 || may_be_missed(&cause.names.after, change) {
             return None;
         }
         let mut keys = keys_of(cause);
@@ -126,6 +160,7 @@ impl Proposal<'_> {
             site: Site { work: called_work(cause), ..Site::default() },
             caller_change: 0.0,
             shares: contrast.shares_of(&function).map(|share| share.estimate(0.0)),
+            is_certain: true,
             affected: 1.0,
             instance_variance: 0.0,
         };

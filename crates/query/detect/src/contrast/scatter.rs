@@ -1,11 +1,13 @@
 //! Measures how much the other functions differ between two sides. That shows how much builds differ.
+//!
+//! The work of the runtime is left out, because a regression also causes more of that.
 
-use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, Sides};
+use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, Side, Sides};
 
 use super::MAX_CAUSES;
 use super::proposal::{Proposal, keys_of};
 use crate::cause_site::lost_share;
-use crate::function_shares::{FunctionShares, Key};
+use crate::function_shares::{FunctionShares, Key, values_without};
 use crate::statistics::{Share, excess_variance};
 use crate::suspect::Suspect;
 
@@ -27,12 +29,17 @@ impl Proposal<'_> {
             |cause: &&CauseStacks| (cause.values.after / scale / cause.values.before).ln().abs() >= GROSS_CHANGE;
         let mut changed: Vec<Key> = causes.iter().filter(is_gross).take(MAX_CAUSES).flat_map(keys_of).collect();
         changed.extend(keys);
-        let rest = Sides::from_fn(|side| {
-            FunctionShares::without(self.trees[side], &changed, self.contrast.shares[side].sample())
-        });
+        let rest = Sides::from_fn(|side| self.program_without(side, &changed));
         let variance = |is_wanted| excess_variance(common_shares(&rest.before, &rest.after, is_wanted));
         // The self values of functions vary more than their totals, and count by the concentration of the tested stacks.
         variance(Key::is_total).max(variance(Key::is_self_value) * self.concentration(keys))
+    }
+
+    fn program_without(&self, side: Side, keys: &[Key]) -> FunctionShares {
+        let tree = self.trees[side];
+        let values = values_without(tree, keys).into_iter().zip(&self.is_runtime[side]);
+        let values = Vec::from_iter(values.map(|(value, is_runtime)| if *is_runtime { 0.0 } else { value }));
+        FunctionShares::of_values(tree, &values, self.contrast.shares[side].sample())
     }
 
     /// Where a caller has lost code, or all functions have changed, a cause may be old work under another name. It is new
@@ -49,7 +56,8 @@ impl Proposal<'_> {
         let totals = self.contrast.shares.as_ref().map(|side| side.total);
         let growth = new.value * totals.after / totals.before / self.explanation.scale - old.value;
         let grown = Share { value: (old.value + growth) / (1.0 + growth), ..new };
-        growth >= suspect.change / 2.0 && old.score(grown, scatter / MIN_CALLER_SCORE.powi(2)) >= MIN_CALLER_SCORE
+        let variance = if suspect.is_certain { scatter / MIN_CALLER_SCORE.powi(2) } else { 0.0 };
+        growth >= suspect.change / 2.0 && old.score(grown, variance) >= MIN_CALLER_SCORE
     }
 
     /// Returns the sum of the squared parts that the leaf functions have of some stacks: 1 for a single leaf.

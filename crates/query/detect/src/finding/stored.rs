@@ -90,6 +90,7 @@ impl From<StoredFinding> for Finding {
             ended_ms: stored.ended_ms,
             shares: Sides { before: stored.before, after: stored.after },
             change: stored.change,
+            measured: None,
             cost: stored.cost,
             instances: InstanceCount { affected: stored.affected_instances, total: stored.instances },
             effects: Vec::new(),

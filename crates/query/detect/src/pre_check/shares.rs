@@ -1,12 +1,13 @@
 //! Watches for a function that stays above its usual share.
 
+use flamestore_compare::MIN_CAUSE;
 use flamestore_model::time::HOUR_MS;
 use serde::{Deserialize, Serialize};
 
 use super::remembered::{Remembered, Usual, largest_functions};
 use super::{MIN_DEVIATION, WINDOW_MS, end_of_due_window, has_risen};
 use crate::amounts::episodes;
-use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
+use crate::contrast::MIN_SAMPLES;
 use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::shares_of;
@@ -51,7 +52,7 @@ impl SharesCheck {
         // The usual share of a function that was not remembered is a guess, so the hour before the rise is read.
         let earlier = HistoryScope::all(until_ms - 2 * HOUR_MS - WINDOW_MS, until_ms - HOUR_MS - WINDOW_MS);
         let earlier = shares_of(history, measure, earlier).await?;
-        Ok(risen.into_iter().any(|key| has_risen(&earlier, &window, key, MIN_CHANGE.max(min_change))))
+        Ok(risen.into_iter().any(|key| has_risen(&earlier, &window, key, MIN_CAUSE.max(min_change))))
     }
 
     /// Updates the usual shares. Returns the functions that have been above them for long enough.
@@ -90,6 +91,6 @@ impl SharesCheck {
 
 fn is_above(usual: Usual, share: Share) -> bool {
     let old = Share { value: usual.share, samples: share.samples / WEIGHT };
-    share.value - usual.share >= (CLEAR_SCORE * usual.deviation).max(MIN_CHANGE)
+    share.value - usual.share >= (CLEAR_SCORE * usual.deviation).max(MIN_CAUSE)
         && old.score(share, MIN_DEVIATION.powi(2)) >= CLEAR_SCORE
 }

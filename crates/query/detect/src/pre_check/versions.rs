@@ -1,10 +1,11 @@
 //! Compares each young version with its predecessor, at a few ages.
 
+use flamestore_compare::MIN_CAUSE;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 use serde::{Deserialize, Serialize};
 
 use super::has_risen;
-use crate::contrast::{MIN_CHANGE, MIN_SAMPLES};
+use crate::contrast::MIN_SAMPLES;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::reader::shares_of_all;
@@ -21,8 +22,8 @@ const LOOKS: [Look; 5] = [
     Look { age_ms: deploys::MIN_AGE_MS, min_change: 0.03 },
     Look { age_ms: 9 * MINUTE_MS, min_change: 0.03 },
     Look { age_ms: 14 * MINUTE_MS, min_change: 0.03 },
-    Look { age_ms: 30 * MINUTE_MS, min_change: MIN_CHANGE },
-    Look { age_ms: 2 * HOUR_MS, min_change: MIN_CHANGE },
+    Look { age_ms: 30 * MINUTE_MS, min_change: MIN_CAUSE },
+    Look { age_ms: 2 * HOUR_MS, min_change: MIN_CAUSE },
 ];
 /// Maximum number of remembered versions.
 const MAX_VERSIONS: usize = 16;

@@ -116,7 +116,7 @@ impl Service {
         }
     }
 
-    pub(crate) fn detect(&self, minutes: Range<usize>) -> Detection {
+    pub(crate) fn detect(&self, minutes: Range<usize>) -> Detection<Infallible> {
         now(flamestore_detect::detect(self, self.measure(), ms(minutes.start), ms(minutes.end), 32 << 20))
     }
 

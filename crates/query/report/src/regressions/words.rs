@@ -5,19 +5,22 @@ use flamestore_model::ProfileType;
 use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
 use flamestore_model::measure::{Measure, number};
 
-use super::{ALL_FUNCTIONS, BYTES, CORES, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting};
+use super::{
+    ALL_FUNCTIONS, BYTES, CORES, MeasuredChange, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting,
+};
 use crate::costs::amount;
 
-/// A larger factor says only that there was hardly any waiting before.
-const MAX_WAIT_FACTOR: f64 = 100.0;
+/// A larger factor says only that the baseline was near zero.
+const MAX_FACTOR: f64 = 100.0;
 
 impl Regression {
-    /// Sets the topic, the size and all texts. `change` is the increase of the cost of an affected instance, as a part of its
-    /// baseline. `waste` is the title of the rule of advice that matches. The remedy of such a rule stays.
+    /// Sets the topic, the size and all texts. `change` is the part that the cause adds to the cost of an affected instance, at
+    /// equal load. `waste` is the title of the rule of advice that matches. The remedy of such a rule stays.
     pub fn put_into_words(&mut self, change: f64, waste: Option<&str>) {
         let topic = self.find_topic();
         self.topic = Some(topic);
         self.size = Some(self.find_size(topic, change));
+        self.parts = self.usable_measurement().map(|measured| self.find_parts(measured));
         self.cause = Some(self.find_cause(topic, waste));
         self.remedy = self.remedy.take().or_else(|| self.usual_remedy(topic).map(str::to_owned));
         self.renew_sentence();
@@ -27,7 +30,8 @@ impl Regression {
     pub fn renew_sentence(&mut self) {
         let (Some(size), Some(cause)) = (&self.size, self.cause_and_line()) else { return };
         let headline = self.find_headline(size);
-        self.summary = format!("{headline}: {cause}{} ({})", self.confinement(), self.cost_and_time());
+        let parts = self.parts.as_ref().map_or(String::new(), |parts| format!("{parts}; "));
+        self.summary = format!("{headline}: {cause}{} ({parts}{})", self.confinement(), self.cost_and_time());
         self.headline = Some(headline);
     }
 
@@ -56,17 +60,51 @@ impl Regression {
             return Size { text: format!("grows by {} an hour", self.amount(growth)), change: None };
         }
         let Some(Waiting { before, after }) = self.waiting else {
-            let decimals = usize::from(change < 0.0995);
-            let text = format!("{:.decimals$} % more {}", change * 100.0, self.resource(topic));
-            return Size { text, change: Some(change) };
+            return Size {
+                text: self.more_resource(topic),
+                change: Some(change).filter(|change| *change < MAX_FACTOR),
+            };
         };
         let object = if topic == Topic::Lock { " for a lock" } else { "" };
-        if after < MAX_WAIT_FACTOR * before {
+        if after < MAX_FACTOR * before {
             let factor = after / before;
             Size { text: format!("waits {factor:.0} times as long{object}"), change: Some(factor - 1.0) }
         } else {
             Size { text: format!("waits {}{object}", more_waiting(after - before)), change: None }
         }
+    }
+
+    /// Returns the measured change, unless its baseline is near zero.
+    fn usable_measurement(&self) -> Option<MeasuredChange> {
+        self.measured.filter(|measured| measured.change.max(measured.function) < MAX_FACTOR)
+    }
+
+    /// The size stands alone in lists, so it also has the part of the cause if that is far from the measured change.
+    fn more_resource(&self, topic: Topic) -> String {
+        let resource = self.resource(topic);
+        let Some(MeasuredChange { change, function, runtime, .. }) = self.usable_measurement() else {
+            return format!("{} more {resource}", self.amount(self.cost / f64::from(self.instances.affected.max(1))));
+        };
+        let mut text = format!("{} {} {resource}", percent(change.abs()), if change < 0.0 { "less" } else { "more" });
+        if !(0.5..=2.0).contains(&((function + runtime) / change)) {
+            text += &format!(" ({} from this cause)", signed_percent(function));
+        }
+        text
+    }
+
+    /// The rest is the difference of the rounded figures, so that they add up as they are written.
+    fn find_parts(&self, measured: MeasuredChange) -> String {
+        let place = match self.runtime_work {
+            Some(work) => format!("for {}", work.words()),
+            None if self.function == ALL_FUNCTIONS => "in all functions alike".to_owned(),
+            None => format!("in {}", self.place()),
+        };
+        let runtime = if self.runtime_work.is_some() { "for other work of the runtime" } else { "for the runtime" };
+        let known =
+            [(measured.function, &*place), (measured.runtime, runtime), (measured.other_functions, "in other causes")];
+        let rest = rounded(measured.change) - known.iter().map(|(part, _)| rounded(*part)).sum::<f64>();
+        let all = known.into_iter().chain([(rest, "load or unexplained")]).filter(|(part, _)| rounded(*part) != 0.0);
+        Vec::from_iter(all.map(|(part, words)| format!("{} {words}", signed_percent(part)))).join(", ")
     }
 
     fn resource(&self, topic: Topic) -> &str {
@@ -202,6 +240,21 @@ impl Regression {
     }
 }
 
+/// Rounds a fraction to whole percent, or to tenths below 10 %.
+fn rounded(fraction: f64) -> f64 {
+    let steps = if fraction.abs() < 0.0995 { 1000.0 } else { 100.0 };
+    (fraction * steps).round() / steps
+}
+
+fn percent(fraction: f64) -> String {
+    let decimals = usize::from(fraction < 0.0995);
+    format!("{:.decimals$} %", rounded(fraction) * 100.0)
+}
+
+fn signed_percent(fraction: f64) -> String {
+    format!("{}{}", if fraction < 0.0 { '-' } else { '+' }, percent(fraction.abs()))
+}
+
 /// Formats a mean number of further waiting threads. Less than one is given as the time that it waits in a minute.
 fn more_waiting(threads: f64) -> String {
     if threads < 1.0 {
@@ -230,6 +283,7 @@ mod tests {
             version: Some("1.8.2".into()),
             since_ms: 1_795_010_700_000,
             cost: 3.2,
+            measured: Some(MeasuredChange::new(0.093, 0.093, 0.0, 0.0)),
             cost_unit: CORES.into(),
             instances: InstanceCount { affected: 40, total: 40 },
             ..Regression::default()
@@ -253,8 +307,42 @@ mod tests {
         assert_eq!(
             in_words(found, None).summary,
             "checkout needs 9.3 % more CPU since 1.8.2: main.save spends the extra time in xml.Encode, at save.go:50, \
-             only in /cart, only for tenant=acme (3.20 cores more in all, and 0.500 cores for garbage collection, \
+             only in /cart, only for tenant=acme (+9.3 % in main.save; 3.20 cores more in all, and 0.500 cores for garbage collection, \
              since 2026-11-18 14:05 UTC)"
+        );
+    }
+
+    #[test]
+    fn a_finding_starts_with_the_measured_change_and_its_parts_add_up() {
+        let words = |change, function, runtime, others| {
+            let measured = Some(MeasuredChange::new(change, function, runtime, others));
+            let found = in_words(Regression { measured, ..slower() }, None);
+            [found.size.unwrap().text, found.parts.unwrap_or_default()]
+        };
+        assert_eq!(
+            words(0.864, 0.606, 0.126, 0.0),
+            ["86 % more CPU", "+61 % in main.save, +13 % for the runtime, +12 % load or unexplained"]
+        );
+        assert_eq!(
+            words(0.8, 0.15, 0.0, 0.2),
+            [
+                "80 % more CPU (+15 % from this cause)",
+                "+15 % in main.save, +20 % in other causes, +45 % load or unexplained"
+            ]
+        );
+        assert_eq!(
+            words(-0.07, 0.012, 0.0, 0.0),
+            ["7.0 % less CPU (+1.2 % from this cause)", "+1.2 % in main.save, -8.2 % load or unexplained"]
+        );
+    }
+
+    #[test]
+    fn a_baseline_near_zero_gives_an_amount_instead_of_a_percentage() {
+        let mut found = Regression { measured: Some(MeasuredChange::new(4000.0, 4000.0, 0.0, 0.0)), ..slower() };
+        found.put_into_words(4000.0, None);
+        assert_eq!(
+            (found.size, found.parts),
+            (Some(Size { text: "0.0800 cores more CPU".into(), change: None }), None)
         );
     }
 

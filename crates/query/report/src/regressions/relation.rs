@@ -1,0 +1,143 @@
+//! Decides whether two findings are about the same change.
+
+use flamestore_model::frame::{RuntimeWork, function_of};
+
+use super::{Regression, RegressionKind, RegressionState};
+
+/// The estimated start of one regression can differ by this much between analyses.
+pub const SAME_START_MS: u64 = 30 * 60_000;
+
+/// The facts by which the findings of one program are told apart.
+#[derive(Debug, Clone, Copy)]
+pub struct Identity<'a> {
+    pub profile_type: &'a str,
+    pub function: &'a str,
+    /// The own code that has the change, or else the function.
+    pub place: &'a str,
+    pub work: Option<RuntimeWork>,
+    pub version: Option<&'a str>,
+    pub since_ms: i64,
+    pub ended_ms: Option<i64>,
+    pub is_leak: bool,
+    pub is_gradual: bool,
+}
+
+/// The first that applies.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Relation {
+    /// One function with one version and start, as two analyses find it.
+    Same,
+    /// One place with one deploy or start, under another function or version, or in another measure.
+    Echo,
+    /// Another function of the same measure, version and start. With more data, it can be another name of the same cause.
+    Sibling,
+    Other,
+}
+
+impl Identity<'_> {
+    pub fn relation(&self, other: &Identity<'_>) -> Relation {
+        let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
+        let has_same_version = self.version == other.version;
+        let is_same_event = self.profile_type == other.profile_type && has_same_version && starts_together;
+        let has_same_place = self.place == other.place || self.has_function_of(other);
+        let has_same_course = self.is_leak == other.is_leak && self.is_gradual == other.is_gradual;
+        if is_same_event && has_same_course && self.has_function_of(other) {
+            Relation::Same
+        } else if has_same_place && has_same_course && (starts_together || (has_same_version && self.version.is_some()))
+        {
+            Relation::Echo
+        } else if is_same_event {
+            Relation::Sibling
+        } else {
+            Relation::Other
+        }
+    }
+
+    /// Returns whether a later finding is about the same function, and begins before this one has ended.
+    pub fn is_continued_by(&self, later: &Identity<'_>) -> bool {
+        self.function == later.function && self.ended_ms.is_none_or(|ended_ms| later.since_ms <= ended_ms)
+    }
+
+    /// Version 0.2 has stored functions with their lines. Work of the runtime is named by the function that does it, or by one
+    /// that causes it.
+    fn has_function_of(&self, other: &Identity<'_>) -> bool {
+        let work = |one: &Identity<'_>| one.work.or_else(|| RuntimeWork::of(one.function));
+        function_of(self.function) == function_of(other.function) || (work(self).is_some() && work(self) == work(other))
+    }
+}
+
+impl Regression {
+    pub fn relation(&self, other: &Regression) -> Relation {
+        // Findings of versions up to 0.4 name no workload.
+        let share_workload = self.workload == other.workload || self.workload.is_none() || other.workload.is_none();
+        if (&self.service, &self.container) == (&other.service, &other.container) && share_workload {
+            self.identity().relation(&other.identity())
+        } else {
+            Relation::Other
+        }
+    }
+
+    /// Returns whether this is a notice that repeats another finding, as more wall time repeats more CPU time. Of two notices, the
+    /// one that is listed first stays.
+    pub fn is_echo_of(&self, other: &Regression) -> bool {
+        self.is_notice
+            && (!other.is_notice || other.cmp_by_cost(self).is_lt())
+            && (self.state == RegressionState::Resolved) == (other.state == RegressionState::Resolved)
+            && self.place() == other.place()
+            && matches!(self.relation(other), Relation::Same | Relation::Echo)
+            && (!other.is_about_lock() || self.call.as_ref().is_some_and(|call| call.contains("Lock")))
+    }
+
+    /// Returns whether another finding of the same measure can be this one with a different function or version.
+    pub fn may_be(&self, other: &Regression) -> bool {
+        self.profile_type == other.profile_type
+            && match self.relation(other) {
+                Relation::Same | Relation::Echo => true,
+                Relation::Sibling => self.is_notice == other.is_notice,
+                Relation::Other => false,
+            }
+    }
+
+    fn identity(&self) -> Identity<'_> {
+        Identity {
+            profile_type: &self.profile_type,
+            function: &self.function,
+            place: self.place(),
+            work: self.runtime_work,
+            version: self.version.as_deref(),
+            since_ms: self.since_ms,
+            ended_ms: self.ended_ms,
+            is_leak: self.kind == RegressionKind::Growth,
+            is_gradual: self.is_gradual,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn findings_are_related_by_function_place_version_and_start() {
+        let known =
+            Regression { function: "xml.Encode".into(), caller: Some("main.save".into()), ..Regression::default() };
+        let others = [
+            Regression { since_ms: 600_000, ..known.clone() },
+            Regression { profile_type: "wall".into(), ..known.clone() },
+            Regression { function: "main.save".into(), caller: None, ..known.clone() },
+            Regression { function: "main.load".into(), caller: None, ..known.clone() },
+            Regression { since_ms: 3_600_000, ..known.clone() },
+            Regression { service: "other".into(), ..known.clone() },
+        ];
+        use Relation::{Echo, Other, Same, Sibling};
+        assert_eq!(others.map(|other| known.relation(&other)), [Same, Echo, Echo, Sibling, Other, Other]);
+    }
+
+    #[test]
+    fn a_creep_is_no_echo_of_one_of_its_steps() {
+        let step = Regression { function: "main.route".into(), ..Regression::default() };
+        let notice = Regression { is_notice: true, ..step.clone() };
+        assert!(notice.is_echo_of(&step));
+        assert!(!Regression { is_gradual: true, ..notice }.is_echo_of(&step));
+    }
+}
