@@ -146,6 +146,8 @@ struct Attribution {
     /// The function that is responsible, and its main caller.
     function: u32,
     caller: Option<u32>,
+    /// The chain of the main callers of these stacks.
+    callers: Vec<u32>,
     rivals: Vec<u32>,
     /// The largest changes of self values in these stacks.
     leaves: Vec<(u32, f64)>,
@@ -174,17 +176,8 @@ impl Attribution {
             }
         }
         let of_leaves = |one: &Attribution| one.leaves.iter().map(|(_, change)| change.abs()).sum::<f64>();
-        let has_same_work = cancelled >= MIN_CANCELLED * of_leaves(self).max(of_leaves(other))
-            || self.has_exchanged_function_with(other);
+        let has_same_work = cancelled >= MIN_CANCELLED * of_leaves(self).max(of_leaves(other));
         sizes[0].min(sizes[1]) >= MIN_CANCELLED * sizes[0].max(sizes[1]) && has_same_work
-    }
-
-    /// Returns whether the stacks of a function have vanished at one place, and appeared at another.
-    fn has_exchanged_function_with(&self, other: &Attribution) -> bool {
-        let holds_most =
-            |one: &Attribution, function| one.part_within(function).is_some_and(|part| part >= MIN_CANCELLED);
-        [self, other].iter().all(|one| one.best.values().has_empty_side())
-            && (holds_most(self, other.function) || holds_most(other, self.function))
     }
 
     /// Returns the part of the change that a function has, if it is large.
@@ -572,7 +565,17 @@ impl Search<'_> {
             && self.totals[function as usize].before == 0.0
             && is_closure(&self.names[function as usize]);
         let function = if is_wrapper { (0..keys.all.len()).find_map(wrapped).unwrap_or(function) } else { function };
-        self.attributions.push(Attribution { best, function, caller, rivals, leaves, within, place, replaced: 0.0 });
+        self.attributions.push(Attribution {
+            best,
+            function,
+            caller,
+            callers,
+            rivals,
+            leaves,
+            within,
+            place,
+            replaced: 0.0,
+        });
     }
 
     /// Adds the changes of self values that the rounds did not reach. They do not overlap, so one pass finds all.
@@ -584,6 +587,7 @@ impl Search<'_> {
                     best,
                     function,
                     caller: None,
+                    callers: Vec::new(),
                     rivals: Vec::new(),
                     leaves: Vec::new(),
                     within: Vec::new(),
@@ -612,6 +616,11 @@ impl Search<'_> {
         }
         let mut moved: BTreeMap<usize, u32> =
             moved.into_iter().map(|(a, b)| (a, self.attributions[b].function)).collect();
+        for &i in &standing {
+            if let Some(function) = self.function_with_other_caller(&self.attributions[i], scale) {
+                moved.entry(i).or_insert(function);
+            }
+        }
         let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
         moved.extend(self.subtract_replaced(&changes, rest));
         self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
@@ -719,6 +728,20 @@ impl Search<'_> {
             }
         }
         pairs
+    }
+
+    /// Returns the callee that has most of some new or vanished stacks, if these are most of it and it has kept its cost.
+    /// Only its caller has changed then.
+    fn function_with_other_caller(&self, attribution: &Attribution, scale: f64) -> Option<u32> {
+        let size = attribution.change(scale).abs();
+        let has_kept_cost = |function: u32| {
+            let total = self.totals[function as usize].values();
+            MIN_CANCELLED * total.before <= size && excess(total, scale).abs() <= (1.0 - MIN_CANCELLED) * size
+        };
+        let mut holders =
+            attribution.within.iter().filter(|(_, part)| *part >= MIN_CANCELLED).map(|(holder, _)| *holder);
+        let holder = holders.find(|holder| !attribution.callers.contains(holder) && has_kept_cost(*holder));
+        holder.filter(|_| attribution.best.values().has_empty_side())
     }
 
     /// Attributes changes with the same direction in several callees of a function to this function. All library code below

@@ -184,6 +184,10 @@ fn a_function_that_has_moved_to_another_package_and_thread_is_no_new_work() {
     let before = "serve;push;handler.sanitize;insertionSort 600, serve;push 2000, serve;scrape 5000, loop;store 2400";
     let after = "serve;push 2000, serve;scrape 5000, loop;store 2400, loop;check;storage.sanitize;pdqsort 620";
     assert_eq!(compare(before, after).verdict(), Conclusion::Unchanged, "{:?}", findings(&compare(before, after)));
+    // Its old stacks can be part of a larger move.
+    let before = "a;push;handler.sanitize;insertionSort 600, a;push 4000, a 900, b;scrape 5000, loop;store 2400";
+    let after = "b;push 4000, a 900, b;scrape 5000, loop;store 2400, loop;check;storage.sanitize;pdqsort 620";
+    assert_eq!(compare(before, after).verdict(), Conclusion::Unchanged, "{:?}", findings(&compare(before, after)));
 }
 
 #[test]
