@@ -270,6 +270,25 @@ fn a_small_change_in_a_closure_has_its_line_although_all_lines_have_moved() {
 }
 
 #[test]
+fn a_finding_starts_with_the_measured_change_and_has_the_work_of_the_runtime_as_a_part() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    let stacks = |search: u32, collection: u32, load: u32| {
+        let others = (0..8).map(|n| format!("main.serve;main.page{n} {}\n", load * 1000));
+        let own = format!("main.serve;main.search {}\n", load * search);
+        others.collect::<String>() + &own + &format!("runtime.gcBgMarkWorker;runtime.gcDrain {}\n", load * collection)
+    };
+    // The traffic was twice as high until a quarter of an hour before the deploy.
+    past.push_each(&client, "shop.cpu", "version=1", 90..150, |minute| stacks(1000, 1000, 1 + u32::from(minute < 135)));
+    past.push_each(&client, "shop.cpu", "version=2", 150..END, |_| stacks(4000, 2000, 1));
+    let found = &past.get(&client, "regressions", 120..END, "shop")["regressions"][0];
+    assert_eq!(found["size"]["text"], "40 % more CPU", "{found:#}");
+    assert_eq!(found["parts"], "+30 % in main.search, +10 % for the runtime");
+    assert_near(&found["size"]["change"], 0.3, 0.005);
+}
+
+#[test]
 fn a_gate_that_passes_says_if_the_load_of_the_new_version_may_hide_a_regression() {
     let server = start(&[]);
     let past = Past::start();

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"math"
 	"net/url"
 	"os/exec"
 	"regexp"
@@ -20,7 +21,11 @@ const (
 	gateDuration = "8m"
 
 	exitRegression    = 1
+	exitUndecided     = 9
 	exitTooLittleData = 10
+
+	// maxSizeError is the part by which the change that a finding starts with may differ from that of the totals.
+	maxSizeError = 0.1
 )
 
 var signedPercentage = regexp.MustCompile(`([+-][\d.]+|\b0\.0) ?%`)
@@ -132,6 +137,9 @@ func (t trial) judgeFindings() judgement {
 		return judgement{grade: gradeNotJudged}
 	}
 	result := t.judgeListed(rows)
+	if result.grade == gradeRight && t.isIncident() && t.Creep == nil {
+		result = t.judgeSize(rows[0], result.answer)
+	}
 	if result.grade != gradeRight && t.printsFindings {
 		for _, row := range rows {
 			t.server.bench.say("%s", describeFinding(row, true))
@@ -155,6 +163,33 @@ func (t trial) judgeListed(rows []verdictRow) judgement {
 	default:
 		return result
 	}
+}
+
+// judgeSize compares the measured change of a finding with that between the phases around the event, which have equal traffic.
+func (t trial) judgeSize(finding verdictRow, name string) judgement {
+	measured, hasSize := finding["measured"].(map[string]any)
+	if !hasSize {
+		return judgement{gradeRight, name}
+	}
+	got := measured["change"].(float64)
+	profileType := finding["profileType"].(string)
+	want := t.totalOf(profileType, t.eventSlot())/t.totalOf(profileType, t.eventSlot()-1) - 1
+	answer := fmt.Sprintf("%s, %+.0f %% of %+.0f %%", name, 100*got, 100*want)
+	if math.Abs(got-want) > maxSizeError*math.Abs(want) {
+		return judgement{gradeMiss, answer}
+	}
+	return judgement{gradeRight, answer}
+}
+
+// totalOf returns the sum of the profiles in the compared time of a slot.
+func (t trial) totalOf(profileType string, slot int) float64 {
+	request := t.side(slot)
+	request["profileTypeID"] = profileType
+	route := "/querier.v1.QuerierService/SelectMergeStacktraces"
+	answer := must(t.server.send("query-frontend", route, typeJSON, must(json.Marshal(request))))
+	var report struct{ Flamegraph struct{ Total json.Number } }
+	check(json.Unmarshal(must(answer.body()), &report))
+	return must(report.Flamegraph.Total.Float64())
 }
 
 func (t trial) judgeGrowth() judgement {
@@ -222,6 +257,8 @@ func (t trial) judgeExit(code int) judgement {
 	switch {
 	case code == exitTooLittleData:
 		return t.withoutVerdict("(too little data)")
+	case code == exitUndecided:
+		return t.withoutVerdict("(undecided)")
 	case (code == exitRegression) == t.isIncident():
 		return judgement{grade: gradeRight}
 	case t.isIncident():
@@ -254,7 +291,7 @@ func (t trial) run(args ...string) (output string, code int) {
 	}
 	text, err := command.CombinedOutput()
 	code = command.ProcessState.ExitCode()
-	if code != 0 && code != exitRegression && code != exitTooLittleData {
+	if code != 0 && code != exitRegression && code != exitUndecided && code != exitTooLittleData {
 		abortf("%s: %w\n%s", command, err, text)
 	}
 	return string(text), code

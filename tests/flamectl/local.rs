@@ -137,6 +137,39 @@ fn a_long_run_that_is_slower_fails_the_build_also_if_the_machine_was_faster() {
 }
 
 #[test]
+fn two_readings_of_a_benchmark_of_fixed_time_leave_the_gate_undecided() {
+    let desk = Desk::new();
+    let benchmark = |price: u32, ship: u32| {
+        format!(
+            "testing.(*B).runN;shop.BenchmarkCart;shop.price {price}\ntesting.(*B).runN;shop.BenchmarkCart;shop.ship {ship}\n"
+        )
+    };
+    desk.write("base.folded", benchmark(400, 400).as_bytes());
+    desk.write("fixed-time.folded", benchmark(600, 200).as_bytes());
+    desk.write("fixed-work.folded", benchmark(1200, 400).as_bytes());
+    let gate = |before, after, condition| desk.run(&["diff", before, after, "--fail-if", condition, "--file", "out"]);
+
+    let undecided = gate("base.folded", "fixed-time.folded", "regression>5%");
+    undecided.failed(9, "two readings");
+    undecided.failed(9, "-benchtime=1000x");
+    let report = desk.read("out");
+    assert!(report.contains("shop.price is slower (+100.0%)") && report.contains("shop.ship is faster"), "{report}");
+    assert_eq!(gate("base.folded", "fixed-time.folded", "regression>150%").code, Some(0), "both readings agree");
+
+    gate("base.folded", "fixed-work.folded", "regression>5%").failed(1, "shop.price (+100.00%)");
+    assert_eq!(gate("fixed-work.folded", "base.folded", "regression>5%").code, Some(0));
+}
+
+#[test]
+fn files_without_a_duration_are_compared_as_amounts() {
+    let desk = Desk::new();
+    desk.write("old.folded", b"main;price 3000\nmain;ship 4000\nmain;pack 3000\n");
+    desk.write("new.folded", b"main;price 9000\nmain;ship 4000\nmain;pack 3000\n");
+    let compared = desk.run(&["diff", "old.folded", "new.folded"]);
+    assert!(compared.text().contains("whole run +60.0%") && !compared.text().contains("cores"), "{compared:?}");
+}
+
+#[test]
 fn mistakes_with_files_are_named_and_leave_nothing_behind() {
     let desk = Desk::new();
     desk.write("cut.pb.gz", &run_of(3)[..40]);

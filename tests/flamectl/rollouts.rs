@@ -43,6 +43,17 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
 }
 
 #[test]
+fn the_first_line_of_an_all_clear_names_what_was_not_judged() {
+    let server = Server::start(&FLAGS);
+    let past = Past::start();
+    let client = server.client();
+    past.push(&client, "old", "", 120..END, USUAL);
+    past.push(&client, "young", "", END - 5..END, USUAL);
+    let listed = run(&server, &["regressions", "--from", "now-1h"]);
+    assert!(listed.text().starts_with("Not judged: CPU of young. No regressions in the rest from "), "{listed:?}");
+}
+
+#[test]
 fn regressions_wait_for_the_profiles_of_a_rollout() {
     let server = Server::start(&FLAGS);
     let past = Past::start();

@@ -67,7 +67,7 @@ impl Toolbox {
             let next = arguments.only(&["service", "labels"]).with_period(period);
             let tool = if next.get("service").is_some() { Tool::Compare } else { Tool::Services };
             let link = self.links.to("", period_parameters(period));
-            return Ok(Page { notes, tables: vec![table], next: (tool, next), link });
+            return Ok(Page { notes, tables: Vec::new(), next: (tool, next), link });
         };
         // The link only adds to the answer, so a failure leaves it out.
         let commits = self.caller.commits(&first.baseline, &first.comparison).await.ok().flatten();

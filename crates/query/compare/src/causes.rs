@@ -37,9 +37,10 @@ const CALL_PENALTY: f64 = 4.0;
 const TIE: f64 = 8.0;
 /// A cost that changed by less is considered as unchanged when two explanations tie.
 pub(crate) const STEADY_COST: f64 = 0.05;
-/// A change of a cost that a steady one cannot be mistaken for, if it is also this many times as large.
+/// A change of a cost that a steady one cannot be mistaken for, if it is also [`STEADIER`] times as large.
 const GROSS_COST: f64 = 0.25;
-pub(crate) const STEADIER: f64 = 3.0;
+/// A figure has stayed if it has changed by this factor less than another.
+pub const STEADIER: f64 = 3.0;
 /// A smaller part of the baseline does not show the change that all functions share.
 const MIN_REFERENCE: f64 = 0.15;
 /// The size of the constant reference, in baselines.

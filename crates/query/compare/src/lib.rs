@@ -29,7 +29,7 @@ mod spread;
 mod stacks;
 
 pub use call_sites::{CallSite, CallTree, call_sites};
-pub use causes::MAX_CALLER_SHARE;
+pub use causes::{MAX_CALLER_SHARE, STEADIER};
 pub use comparer::{Comparer, Located};
 pub use comparison::{Comparison, MIN_CAUSE, may_be_missed};
 pub use explanation::{CauseStacks, Explanation, StackSet};

@@ -55,7 +55,7 @@ impl Sides<f64> {
         self.before + self.after
     }
 
-    pub(crate) fn ratio(self) -> f64 {
+    pub fn ratio(self) -> f64 {
         self.after / self.before
     }
 

@@ -11,7 +11,7 @@ mod scatter;
 
 use std::sync::Arc;
 
-use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, Sides, runtime_work};
+use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, STEADIER, Sides, runtime_work};
 use flamestore_flamegraph::Tree;
 use flamestore_report::regressions::{InstanceCount, MeasuredChange};
 
@@ -19,13 +19,14 @@ use crate::cause_site::{Site, compiling};
 use crate::effects::{runtime_change, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
 use crate::finding::{Evidence, Finding};
+use crate::fleet::Fleet;
 use crate::function_shares::{FunctionShares, Key};
 use crate::grid::Grid;
 use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
 use crate::suspect::Suspect;
-use crate::window::Window;
+use crate::window::{Window, nearest_loads};
 use hypothesis::Hypothesis;
 use proposal::Proposal;
 
@@ -153,7 +154,14 @@ impl Contrast {
     }
 
     /// Returns a step that has not ended. `exposed` is the number of instances like those of the second side.
-    pub(crate) fn finding(&self, suspect: &Suspect, since_ms: i64, exposed: f64, instances: f64) -> Finding {
+    pub(crate) fn finding(
+        &self,
+        fleet: &Fleet,
+        suspect: &Suspect,
+        since_ms: i64,
+        exposed: f64,
+        instances: f64,
+    ) -> Finding {
         let scopes = self.windows.as_ref().map(|window| &window.scope);
         let has_versions = [scopes.before, scopes.after].iter().any(|scope| scope.version.as_deref() != Some(""));
         let without_version = |scope: &HistoryScope| HistoryScope { version: None, ..scope.clone() };
@@ -170,25 +178,36 @@ impl Contrast {
                 total: (instances.round() as u32).max(1),
             },
             scopes: scopes.map(if has_versions { HistoryScope::clone } else { without_version }),
-            measured: Some(self.measured_change(suspect)),
+            measured: Some(self.measured_change(fleet, suspect)),
             evidence: Evidence::Share { work: suspect.site.work, is_certain: suspect.is_certain },
             ..Finding::default()
         }
     }
 
     /// Divides the change of the cost of an instance that has a suspect.
-    fn measured_change(&self, suspect: &Suspect) -> MeasuredChange {
-        let cost_ratio = self.cost_ratio();
+    fn measured_change(&self, fleet: &Fleet, suspect: &Suspect) -> MeasuredChange {
+        let cost_ratio = self.measured_ratio(fleet);
+        let load_ratio = self.load_ratio * cost_ratio / self.cost_ratio();
         let of_mean_instance = suspect.part * cost_ratio;
         let function = of_mean_instance / suspect.affected;
         let others =
             self.suspects.iter().filter(|other| other.function != suspect.function && other.site.work.is_none());
         let other_functions = others.map(|other| other.part * cost_ratio).sum();
-        let mut runtime = runtime_change(self.runtime, cost_ratio, self.load_ratio);
+        let mut runtime = runtime_change(self.runtime, cost_ratio, load_ratio);
         if suspect.site.work.is_some() {
             runtime = (runtime - of_mean_instance).max(0.0);
         }
         MeasuredChange::new(cost_ratio - 1.0 - of_mean_instance + function, function, runtime, other_functions)
+    }
+
+    /// Returns the ratio of the cost of an instance. If the same load is spread over another number of instances, as by an
+    /// autoscaler, it returns that of all instances together.
+    fn measured_ratio(&self, fleet: &Fleet) -> f64 {
+        let loads = nearest_loads(fleet, self.windows.as_ref());
+        let of_instance = loads.map(|load| load.per_instance()).ratio();
+        let of_all = loads.map(|load| load.mean()).ratio();
+        let load_change = |ratio: f64| (self.load_ratio * ratio / self.cost_ratio()).ln().abs();
+        if STEADIER * load_change(of_all) < load_change(of_instance) { of_all } else { of_instance }
     }
 
     pub(crate) fn certain_suspects(&self) -> impl Iterator<Item = &Suspect> {

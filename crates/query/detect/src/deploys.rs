@@ -204,7 +204,7 @@ async fn follow<H: History>(
         previous_version: old.name().filter(|_| version.is_some()),
         version,
         ended_ms,
-        ..deploy.contrast.finding(suspect, start_of(reader, fleet, new).await?, exposed, instances)
+        ..deploy.contrast.finding(fleet, suspect, start_of(reader, fleet, new).await?, exposed, instances)
     }))
 }
 

@@ -193,5 +193,5 @@ async fn confirm<H: History>(
         return Ok(None);
     }
     let instances = fleet.load(&fleet.whole, after.scope.from_ms, after.scope.until_ms).instances();
-    Ok(Some(Finding { ended_ms, ..contrast.finding(suspect, since_ms, instances, instances) }))
+    Ok(Some(Finding { ended_ms, ..contrast.finding(fleet, suspect, since_ms, instances, instances) }))
 }

@@ -1,5 +1,6 @@
 //! Chooses the time ranges that a contrast compares.
 
+use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
 use crate::fleet::{Fleet, Load, VersionSpan};
@@ -11,12 +12,30 @@ const WANTED_SAMPLES: f64 = 100_000.0;
 /// The usual length of a side of a comparison. A window is longer if it has few samples.
 pub(crate) const SIDE_MS: i64 = 30 * MINUTE_MS;
 const LONGEST_SIDE_MS: i64 = 4 * HOUR_MS;
+/// A step of the timeline can hold both sides, so a cost is measured over at least this many.
+const MIN_MEASURED_STEPS: i64 = 4;
 
 /// One side of a contrast.
 #[derive(Debug, Clone)]
 pub(crate) struct Window {
     pub(crate) scope: HistoryScope,
     pub(crate) load: Load,
+}
+
+/// Returns the loads in the nearest thirds of two sides, because their traffic differs least.
+pub(crate) fn nearest_loads(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Load> {
+    let third = |window: &Window| (window.scope.length() / 3).max(MIN_MEASURED_STEPS * fleet.step_ms);
+    let load = |window: &Window, from_ms: i64, until_ms: i64| {
+        let part = window.scope.during(from_ms.max(window.scope.from_ms), until_ms.min(window.scope.until_ms));
+        let spans = fleet.spans.iter().filter(|span| Some(&span.version) == part.version.as_ref());
+        let mut loads = spans.map(|span| fleet.load(span, part.from_ms, part.until_ms));
+        loads.find(|load| load.per_instance() > 0.0).unwrap_or(window.load)
+    };
+    let Sides { before, after } = sides;
+    let until_ms = after.scope.from_ms + third(after);
+    // The first side is read at the same time, as far as it still runs.
+    let last_ms = until_ms.min(before.scope.until_ms);
+    Sides { before: load(before, last_ms - third(before), last_ms), after: load(after, after.scope.from_ms, until_ms) }
 }
 
 /// Chooses the sides of contrasts.

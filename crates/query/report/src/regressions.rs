@@ -276,7 +276,9 @@ pub struct Size {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MeasuredChange {
-    /// The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount.
+    /// The change of the rate of an instance. For a deploy or a step, it is measured in the nearest thirds of `baseline` and
+    /// `comparison`. It is that of all instances if another number of them has the same load, and that of the amount for
+    /// short runs.
     pub change: f64,
     /// The growth of the function beyond the load.
     pub function: f64,

@@ -1,6 +1,7 @@
 //! Tests the detection on generated histories of real programs, and on recordings of real changes.
 
 mod evaluation;
+mod failures;
 mod generator;
 #[path = "../../../compare/tests/explain/programs.rs"]
 mod programs;

@@ -10,7 +10,7 @@ use crate::generator::{ALL, DAY, HOUR, ORIGINALS, Plan};
 use crate::service::{Extra, MINUTE_MS, Pod, SHARES, Service, ms, now};
 
 /// Returns ten pods with one core each, and a function in the middle of their stacks.
-fn plan(minutes: usize) -> (Plan, usize) {
+pub(crate) fn plan(minutes: usize) -> (Plan, usize) {
     let original = &ORIGINALS[2];
     let (program, deviations) = (original.program.clone(), [0.003; 3]);
     let usual = Plan { minutes, pods: 10, samples: 6_000.0, daily_load: 0.3, mix: 0.05, moves: 0.0, ..Plan::new(1) };
@@ -485,6 +485,20 @@ fn a_leak_counts_the_pods_that_have_it() {
     };
     let found = only(&heap(|hours| 0.05 * hours, edit).0, 3 * DAY - HOUR..3 * DAY);
     assert_eq!((found.instances.affected, found.instances.total), (3, 3));
+}
+
+#[test]
+fn a_leak_of_all_pods_is_not_confined_by_a_faster_leak_in_some() {
+    let edit = |plan: &mut Plan| {
+        plan.pods = 3;
+        let (_, faster) = plan.add_work(plan.original.distinct[1], 3, 1.0);
+        faster.by_age = Some(|hours| 0.5 * hours);
+        faster.machines = 1..3;
+    };
+    let (service, name) = heap(|hours| 0.05 * hours, edit);
+    let found = service.detect(0..DAY).regressions;
+    let slower = found.iter().find(|found| found.function == name).expect("the slower leak");
+    assert_eq!((slower.instances.affected, slower.instances.total), (3, 3));
 }
 
 #[test]
