@@ -24,7 +24,7 @@ const (
 	exitUndecided     = 9
 	exitTooLittleData = 10
 
-	// maxSizeError is the part by which the change that a finding starts with may differ from that of the totals.
+	// maxSizeError is the part by which the cost that follows from the size of a finding may differ from the total.
 	maxSizeError = 0.1
 )
 
@@ -137,7 +137,7 @@ func (t trial) judgeFindings() judgement {
 		return judgement{grade: gradeNotJudged}
 	}
 	result := t.judgeListed(rows)
-	if result.grade == gradeRight && t.isIncident() && t.Creep == nil {
+	if result.grade == gradeRight && t.isIncident() && t.hasEqualTraffic() {
 		result = t.judgeSize(rows[0], result.answer)
 	}
 	if result.grade != gradeRight && t.printsFindings {
@@ -165,31 +165,24 @@ func (t trial) judgeListed(rows []verdictRow) judgement {
 	}
 }
 
-// judgeSize compares the measured change of a finding with that between the phases around the event, which have equal traffic.
+// hasEqualTraffic reports whether a pod has the same traffic in the phases around the event.
+func (t trial) hasEqualTraffic() bool {
+	return t.Creep == nil && len(t.Pods[0].Recordings) == len(t.Pods[len(t.Pods)-1].Recordings)
+}
+
+// judgeSize compares the measured change of a finding with that between the phases around the event.
 func (t trial) judgeSize(finding verdictRow, name string) judgement {
 	measured, hasSize := finding["measured"].(map[string]any)
 	if !hasSize {
 		return judgement{gradeRight, name}
 	}
-	got := measured["change"].(float64)
-	profileType := finding["profileType"].(string)
-	want := t.totalOf(profileType, t.eventSlot())/t.totalOf(profileType, t.eventSlot()-1) - 1
-	answer := fmt.Sprintf("%s, %+.0f %% of %+.0f %%", name, 100*got, 100*want)
-	if math.Abs(got-want) > maxSizeError*math.Abs(want) {
+	got := 100 * measured["change"].(float64)
+	want, _ := t.changeOfTotal()
+	answer := fmt.Sprintf("%s, %+.0f %% of %+.0f %%", name, got, want)
+	if math.Abs((100+got)/(100+want)-1) > maxSizeError {
 		return judgement{gradeMiss, answer}
 	}
 	return judgement{gradeRight, answer}
-}
-
-// totalOf returns the sum of the profiles in the compared time of a slot.
-func (t trial) totalOf(profileType string, slot int) float64 {
-	request := t.side(slot)
-	request["profileTypeID"] = profileType
-	route := "/querier.v1.QuerierService/SelectMergeStacktraces"
-	answer := must(t.server.send("query-frontend", route, typeJSON, must(json.Marshal(request))))
-	var report struct{ Flamegraph struct{ Total json.Number } }
-	check(json.Unmarshal(must(answer.body()), &report))
-	return must(report.Flamegraph.Total.Float64())
 }
 
 func (t trial) judgeGrowth() judgement {
@@ -225,17 +218,26 @@ func (t trial) judgeComparison() judgement {
 	return t.judgeRows(causes, "name")
 }
 
-// judgeHeadline reads the first change that a user of flamectl sees.
-func (t trial) judgeHeadline() judgement {
+// changeOfTotal returns the first change that a user of flamectl diff sees, in percent.
+func (t trial) changeOfTotal() (percent float64, isShown bool) {
 	output, _ := t.diff()
 	found := signedPercentage.FindStringSubmatch(output)
 	if found == nil {
+		return 0, false
+	}
+	return must(strconv.ParseFloat(found[1], 64)), true
+}
+
+func (t trial) judgeHeadline() judgement {
+	percent, isShown := t.changeOfTotal()
+	if !isShown {
 		return t.withoutVerdict("no percentage")
 	}
-	if must(strconv.ParseFloat(found[1], 64)) < t.MinChangePercent {
-		return judgement{gradeWrongDirection, found[0]}
+	answer := fmt.Sprintf("%+.1f%%", percent)
+	if percent < t.MinChangePercent {
+		return judgement{gradeWrongDirection, answer}
 	}
-	return judgement{gradeRight, found[0]}
+	return judgement{gradeRight, answer}
 }
 
 func (t trial) judgeDiffGate() judgement {

@@ -7,6 +7,7 @@
 //! The layout is defined by `jdk.jfr.internal` and `hotspot/share/jfr` of the JDK, and described in
 //! <https://www.morling.dev/blog/jdk-flight-recorder-file-format/>.
 
+mod allocations;
 mod chunk;
 mod cursor;
 mod labels;

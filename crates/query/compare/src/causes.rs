@@ -617,13 +617,13 @@ impl Search<'_> {
         }
         let mut moved: BTreeMap<usize, u32> =
             moved.into_iter().map(|(a, b)| (a, self.attributions[b].function)).collect();
-        for &i in &standing {
+        let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
+        moved.extend(self.subtract_replaced(&changes, rest));
+        for &i in &changes {
             if let Some(function) = self.function_with_other_caller(&self.attributions[i], scale) {
                 moved.entry(i).or_insert(function);
             }
         }
-        let changes: Vec<usize> = standing.iter().copied().filter(|i| !moved.contains_key(i)).collect();
-        moved.extend(self.subtract_replaced(&changes, rest));
         self.join_callees(changes.into_iter().filter(|i| !moved.contains_key(i)), scale);
 
         let mut found: Vec<Cause> = Vec::new();

@@ -147,6 +147,10 @@ impl Comparison {
                 this.other_reading = Some(OtherReading { common: this.common, rows: this.rows(None, count).0 });
             }
             this.adopt(&moves, &causes, noise, setting);
+            // Readings can differ only in causes that do not stand.
+            if !this.ranked.iter().any(|row| row.kind.is_cause()) {
+                this.other_reading.take_if(|other| other.rows.is_empty());
+            }
         } else {
             let by_size = |function| Ranked { rank: this.total(function).sum(), ..Ranked::unchanged(function) };
             this.ranked = this.sorted((0..this.keys.functions() as u32).map(by_size).collect());

@@ -5,7 +5,7 @@ mod stored;
 use flamestore_compare::Sides;
 use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 use flamestore_report::regressions::{
-    Identity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
+    FindingIdentity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
 };
 use serde::{Deserialize, Serialize};
 
@@ -118,8 +118,8 @@ impl Finding {
     }
 
     /// Returns the facts that tell it from other findings of its profile type.
-    pub fn identity(&self) -> Identity<'_> {
-        Identity {
+    pub fn identity(&self) -> FindingIdentity<'_> {
+        FindingIdentity {
             profile_type: "",
             function: &self.function,
             place: self.place(),

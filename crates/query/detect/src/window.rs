@@ -14,6 +14,8 @@ pub(crate) const SIDE_MS: i64 = 30 * MINUTE_MS;
 const LONGEST_SIDE_MS: i64 = 4 * HOUR_MS;
 /// A step of the timeline can hold both sides, so a cost is measured over at least this many.
 const MIN_MEASURED_STEPS: i64 = 4;
+/// New processes cost more for this long.
+const START_UP_MS: i64 = 5 * MINUTE_MS;
 
 /// One side of a contrast.
 #[derive(Debug, Clone)]
@@ -22,9 +24,8 @@ pub(crate) struct Window {
     pub(crate) load: Load,
 }
 
-/// Returns the loads in the nearest thirds of two sides, because their traffic differs least.
+/// Returns the loads in a part of each side next to the change, because the traffic differs least there.
 pub(crate) fn nearest_loads(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Load> {
-    let third = |window: &Window| (window.scope.length() / 3).max(MIN_MEASURED_STEPS * fleet.step_ms);
     let load = |window: &Window, from_ms: i64, until_ms: i64| {
         let part = window.scope.during(from_ms.max(window.scope.from_ms), until_ms.min(window.scope.until_ms));
         let spans = fleet.spans.iter().filter(|span| Some(&span.version) == part.version.as_ref());
@@ -32,10 +33,11 @@ pub(crate) fn nearest_loads(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Load>
         loads.find(|load| load.per_instance() > 0.0).unwrap_or(window.load)
     };
     let Sides { before, after } = sides;
-    let until_ms = after.scope.from_ms + third(after);
+    let length = (before.scope.length().max(SIDE_MS) / 4).max(MIN_MEASURED_STEPS * fleet.step_ms);
+    let from_ms = after.scope.from_ms + (after.scope.length() / 4).min(START_UP_MS);
     // The first side is read at the same time, as far as it still runs.
-    let last_ms = until_ms.min(before.scope.until_ms);
-    Sides { before: load(before, last_ms - third(before), last_ms), after: load(after, after.scope.from_ms, until_ms) }
+    let last_ms = (from_ms + length).min(before.scope.until_ms);
+    Sides { before: load(before, last_ms - length, last_ms), after: load(after, from_ms, from_ms + length) }
 }
 
 /// Chooses the sides of contrasts.

@@ -13,7 +13,7 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::model_schemas::variants;
-pub use relation::{Identity, Relation, SAME_START_MS};
+pub use relation::{FindingIdentity, Relation, SAME_START_MS};
 
 #[derive(Debug, Clone, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
@@ -276,8 +276,8 @@ pub struct Size {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MeasuredChange {
-    /// The change of the rate of an instance. For a deploy or a step, it is measured in the nearest thirds of `baseline` and
-    /// `comparison`. It is that of all instances if another number of them has the same load, and that of the amount for
+    /// The change of the rate of an instance. For a deploy or a step, it is measured in the parts of `baseline` and
+    /// `comparison` next to the change. It is that of all instances if another number of them has the same load, and that of the amount for
     /// short runs.
     pub change: f64,
     /// The growth of the function beyond the load.

@@ -15,6 +15,8 @@ Conditions of --fail-if:
     cost>N%        the cost of an instance grew by more than N % and beyond noise, also if load is the reason
     regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
 
+Two runs can fit two readings, as with a benchmark of fixed time. If these disagree on a condition, the exit code is 9.
+
 The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
 For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.
 

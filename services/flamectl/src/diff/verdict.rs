@@ -120,7 +120,7 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
     let Some(OtherReading { rows, common }) = &report.other_reading else { return first };
     let second = judge_reading(condition, finding, report, rows, *common);
     if first.outcome == second.outcome {
-        return first;
+        return Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
     }
     let holding = if first.outcome == Outcome::Holds { first } else { second };
     let says = format!("true in only one of the two readings: {}", holding.says);

@@ -14,6 +14,7 @@ use crate::assumed::Assumed;
 use crate::caps::{DecodeLimits, TruncatedStack, or_unlimited, profile_too_large};
 use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes, RawProfile};
+use crate::jfr::allocations::{ALLOCATION_SAMPLE, largest_later_weight};
 use crate::jfr::chunk::{Broken, Chunk};
 use crate::jfr::labels::LabelsSnapshot;
 use crate::jfr::metadata::{Record, Slot, Types};
@@ -105,6 +106,7 @@ enum Event {
     CpuTimeSample,
     CpuTimeSamplesLost,
     WallClockSample,
+    AllocationSample,
     /// Counts one, and the amount in a field.
     Amount(ProfileKind, Slot),
     /// Counts one, and its duration in ticks.
@@ -122,7 +124,7 @@ impl Event {
             WALL_CLOCK_SAMPLE => Event::WallClockSample,
             "jdk.ObjectAllocationInNewTLAB" => Event::Amount(ProfileKind::AllocInNewTlab, Slot::TlabSize),
             "jdk.ObjectAllocationOutsideTLAB" => Event::Amount(ProfileKind::AllocOutsideTlab, Slot::AllocationSize),
-            "jdk.ObjectAllocationSample" => Event::Amount(ProfileKind::AllocSample, Slot::Weight),
+            ALLOCATION_SAMPLE => Event::AllocationSample,
             "profiler.Malloc" => Event::Amount(ProfileKind::Malloc, Slot::Size),
             "jdk.JavaMonitorEnter" | "profiler.NativeLock" => Event::Lasting(ProfileKind::MonitorEnter),
             "jdk.MethodTrace" => Event::Lasting(ProfileKind::MethodTrace),
@@ -195,6 +197,7 @@ impl<'c> Recording<'c> {
             pools: &pools,
             chunk,
             has_cpu_time: has_event(&chunk, &types, CPU_TIME_SAMPLE),
+            max_weight: self.spans.is_empty().then(|| largest_later_weight(&chunk, &mut types)).flatten(),
             methods: Map::default(),
             stacks: Map::default(),
             threads: Map::default(),
@@ -250,6 +253,10 @@ impl<'c> Recording<'c> {
                 let estimate = record.number(Slot::Samples).max(1).saturating_mul(self.sampling.wall_nanos);
                 let time = estimate.max(cache.chunk.nanos(record.number(Slot::TimeSpan)));
                 self.wall_clock_sample(time, cache, record)?;
+            }
+            Event::AllocationSample => {
+                let weight = record.number(Slot::Weight).min(cache.max_weight.unwrap_or(i64::MAX));
+                self.count(ProfileKind::AllocSample, [1, weight], cache, record)?;
             }
             Event::Amount(profile_kind, slot) => self.count(profile_kind, [1, record.number(slot)], cache, record)?,
             Event::Lasting(profile_kind) => {
@@ -548,6 +555,8 @@ struct ChunkCache<'p, 'a> {
     chunk: Chunk<'a>,
     /// Whether the chunk has events with their CPU time.
     has_cpu_time: bool,
+    /// The limit for the weight of an allocation sample. Only the first chunk has one.
+    max_weight: Option<i64>,
     /// Index of the frame name by method key. `None` if the method is unknown.
     methods: Map<i64, Option<u32>>,
     stacks: Map<(usize, i64), u32>,

@@ -16,6 +16,7 @@ const CPU_TIME_SAMPLE: u64 = 106;
 const CPU_TIME_SAMPLES_LOST: u64 = 107;
 const NATIVE_LOCK: u64 = 108;
 const METHOD_TRACE: u64 = 109;
+const ALLOCATION_SAMPLE: u64 = 110;
 const TICKS_PER_SECOND: u64 = 1000;
 
 type FieldOf = (&'static str, u64, &'static str);
@@ -54,6 +55,11 @@ const CLASSES: &[(u64, &str, &[FieldOf])] = &[
         ACTIVE_SETTING,
         "jdk.ActiveSetting",
         &[("startTime", 10, ""), ("id", 10, ""), ("name", 12, ""), ("value", 12, "")],
+    ),
+    (
+        ALLOCATION_SAMPLE,
+        "jdk.ObjectAllocationSample",
+        &[("stackTrace", 24, "p"), ("eventThread", 10, "p"), ("weight", 10, "")],
     ),
     (THREAD_PARK, "jdk.ThreadPark", &[("duration", 10, ""), ("stackTrace", 24, "p")]),
     (NATIVE_LOCK, "profiler.NativeLock", &[("duration", 10, ""), ("stackTrace", 24, "p")]),
@@ -366,6 +372,13 @@ fn the_duration_is_the_time_that_the_chunks_cover() {
         let ingested = read_bytes(spans.iter().flat_map(lasting).collect()).unwrap();
         assert_eq!(duration(&ingested.profiles[0]), seconds * SECOND, "{spans:?}");
     }
+}
+
+#[test]
+fn the_first_allocation_sample_of_a_thread_weighs_no_more_than_the_later_ones() {
+    let sample = |thread, weight| event(ALLOCATION_SAMPLE, &numbers(&[2, thread, weight]));
+    let read = read_events(&[sample(1, 355_000), sample(2, 50), sample(1, 2000), sample(1, 3000)]);
+    assert!(read[0].ends_with("a/B.main 8050"), "{read:?}");
 }
 
 #[test]

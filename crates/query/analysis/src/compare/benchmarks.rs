@@ -3,7 +3,7 @@
 use flamestore_flamegraph::Tree;
 
 struct Tool {
-    /// The name or the file of one of its frames contains this.
+    /// The name of one of its frames contains this.
     marker: &'static str,
     advice: &'static str,
 }
@@ -17,10 +17,10 @@ const TOOLS: [Tool; 4] = [
     Tool {
         marker: "_jmhStub",
         advice: "By default, JMH runs for a fixed time, which can hide slower code. Give both runs the same number of \
-                 iterations, as with -bm ss -bs 1000 -wbs 1000.",
+                 iterations, as with -f 1 -bm ss -wi 1 -wbs 1000 -i 1 -bs 1000.",
     },
     Tool {
-        marker: "pytest_benchmark/",
+        marker: "BenchmarkFixture.",
         advice: "By default, pytest-benchmark runs for a fixed time, which can hide slower code. Give both runs the same \
                  number of iterations, as with benchmark.pedantic(f, rounds=1000).",
     },
@@ -33,9 +33,6 @@ const TOOLS: [Tool; 4] = [
 
 /// Returns how to fix the iterations, if a tree has the frames of such a tool.
 pub(super) fn advice(tree: &Tree) -> Option<&'static str> {
-    let has_marker = |node: u32, marker: &str| {
-        tree.name_of(node).contains(marker) || tree.origin(node).is_some_and(|origin| origin.file.contains(marker))
-    };
-    let is_in_tree = |tool: &&Tool| (1..=tree.len() as u32).any(|node| has_marker(node, tool.marker));
+    let is_in_tree = |tool: &&Tool| (1..=tree.len() as u32).any(|node| tree.name_of(node).contains(tool.marker));
     TOOLS.iter().find(is_in_tree).map(|tool| tool.advice)
 }

@@ -34,9 +34,11 @@ impl Search<'_> {
     pub(super) fn subtract_replaced(&mut self, attributions: &[usize], rest: Sums) -> Vec<(usize, u32)> {
         let scale = rest.values().ratio();
         let owned: Vec<Owned<'_>> = attributions.iter().map(|i| self.owned(*i, scale)).collect();
-        let parts: Vec<f64> = owned.iter().map(|one| self.replaced_part(one, &owned, rest)).collect();
+        let places = Vec::from_iter(owned.iter().map(|one| self.place_of(one, &owned, scale)));
+        let part_of = |(one, place): (&Owned<'_>, &u32)| self.replaced_part(one, *place, &owned, rest);
+        let parts = Vec::from_iter(owned.iter().zip(&places).map(part_of));
         let mut moved = Vec::new();
-        for (i, part) in attributions.iter().zip(parts).filter(|(_, part)| *part >= MIN_PART) {
+        for ((i, place), part) in attributions.iter().zip(places).zip(parts).filter(|(_, part)| *part >= MIN_PART) {
             let attribution = &mut self.attributions[*i];
             let Sides { before, after } = attribution.best.values();
             let replaced = part * attribution.change(scale);
@@ -46,7 +48,7 @@ impl Search<'_> {
             let remaining = (attribution.change(scale) - replaced).abs();
             let is_mostly_new = remaining > replaced.abs().max(LARGE_CHANGE * self.totals[ROOT as usize].before);
             if !is_mostly_new && deviance(net, rest) < self.noise.threshold * dispersion {
-                moved.push((*i, attribution.place));
+                moved.push((*i, place));
             } else {
                 attribution.best.set = net;
                 attribution.replaced = replaced.max(0.0);
@@ -62,11 +64,17 @@ impl Search<'_> {
         Owned { attribution, lasting_owner }
     }
 
+    /// Opposite changes below one own function have that as their place, however large it is. The root is no place.
+    fn place_of(&self, one: &Owned<'_>, all: &[Owned<'_>], scale: f64) -> u32 {
+        let is_opposite = |other: &Owned<'_>| one.attribution.change(scale) * other.attribution.change(scale) < 0.0;
+        let has_opposite = all.iter().any(|other| other.lasting_owner == one.lasting_owner && is_opposite(other));
+        one.lasting_owner.filter(|_| has_opposite).unwrap_or(one.attribution.place)
+    }
+
     /// Returns the part of the change of an attribution that the other stacks of its place make up for.
-    fn replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], rest: Sums) -> f64 {
+    fn replaced_part(&self, one: &Owned<'_>, place: u32, all: &[Owned<'_>], rest: Sums) -> f64 {
         let scale = rest.values().ratio();
         let attribution = one.attribution;
-        let place = attribution.place;
         let sign = attribution.change(scale).signum();
         // The stacks of the place without the attributions of this direction, and the change of these attributions there.
         let mut others = self.totals[place as usize];
@@ -90,7 +98,7 @@ impl Search<'_> {
         let scaled = Sides { before: others.before * scale, after: others.after };
         // Work that has kept its cost is still done, whatever the rest does.
         let has_other_cost = excess(others.values(), self.expected_scale) * sign < 0.0;
-        let is_replaced = self.is_specific(place)
+        let is_replaced = place != ROOT
             && (is_small || has_other_cost)
             && scaled.before.min(scaled.after) <= MAX_REMAINING * scaled.before.max(scaled.after)
             && deviance(others, rest) >= MIN_EVIDENCE * self.noise.weight

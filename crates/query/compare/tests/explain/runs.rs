@@ -75,6 +75,23 @@ fn the_set_up_and_the_runtime_do_not_decide() {
 }
 
 #[test]
+fn a_cheaper_call_in_most_of_a_run_is_a_saving() {
+    let indented = "main.encode;encoding/json.MarshalIndent;encoding/json.Marshal 250, \
+                    main.encode;encoding/json.MarshalIndent;encoding/json.Indent 350, main.decode 400";
+    let compact = "main.encode;encoding/json.Marshal 250, main.decode 400";
+    assert_eq!(readings(indented, compact), ["encoding/json.MarshalIndent -35%"]);
+}
+
+#[test]
+fn a_change_that_is_just_beyond_noise_has_both_readings_too() {
+    for small in 5..12 {
+        let slow = format!("main.parse;main.scan 150, main.parse;main.build 140, main.print {small}");
+        let found = readings("main.parse;main.scan 110, main.parse;main.build 110, main.print 29", &slow);
+        assert!(found == [""] || found.len() == 2, "{small}: {found:?}");
+    }
+}
+
+#[test]
 fn a_vanished_function_is_never_the_load() {
     let slow = "main.validate;regexp.MustCompile 1400, main.validate 20, main.decode 60";
     // The second run has the same work, and then the same time.

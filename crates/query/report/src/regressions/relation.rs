@@ -9,7 +9,7 @@ pub const SAME_START_MS: u64 = 30 * 60_000;
 
 /// The facts by which the findings of one program are told apart.
 #[derive(Debug, Clone, Copy)]
-pub struct Identity<'a> {
+pub struct FindingIdentity<'a> {
     pub profile_type: &'a str,
     pub function: &'a str,
     /// The own code that has the change, or else the function.
@@ -34,8 +34,8 @@ pub enum Relation {
     Other,
 }
 
-impl Identity<'_> {
-    pub fn relation(&self, other: &Identity<'_>) -> Relation {
+impl FindingIdentity<'_> {
+    pub fn relation(&self, other: &FindingIdentity<'_>) -> Relation {
         let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
         let has_same_version = self.version == other.version;
         let is_same_event = self.profile_type == other.profile_type && has_same_version && starts_together;
@@ -54,14 +54,14 @@ impl Identity<'_> {
     }
 
     /// Returns whether a later finding is about the same function, and begins before this one has ended.
-    pub fn is_continued_by(&self, later: &Identity<'_>) -> bool {
+    pub fn is_continued_by(&self, later: &FindingIdentity<'_>) -> bool {
         self.function == later.function && self.ended_ms.is_none_or(|ended_ms| later.since_ms <= ended_ms)
     }
 
     /// Version 0.2 has stored functions with their lines. Work of the runtime is named by the function that does it, or by one
     /// that causes it.
-    fn has_function_of(&self, other: &Identity<'_>) -> bool {
-        let work = |one: &Identity<'_>| one.work.or_else(|| RuntimeWork::of(one.function));
+    fn has_function_of(&self, other: &FindingIdentity<'_>) -> bool {
+        let work = |one: &FindingIdentity<'_>| one.work.or_else(|| RuntimeWork::of(one.function));
         function_of(self.function) == function_of(other.function) || (work(self).is_some() && work(self) == work(other))
     }
 }
@@ -98,8 +98,8 @@ impl Regression {
             }
     }
 
-    fn identity(&self) -> Identity<'_> {
-        Identity {
+    fn identity(&self) -> FindingIdentity<'_> {
+        FindingIdentity {
             profile_type: &self.profile_type,
             function: &self.function,
             place: self.place(),
