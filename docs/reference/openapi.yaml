@@ -1180,10 +1180,16 @@ paths:
         `maxNodes` limits the list to the functions with the largest totals. The default is that of flame graphs (`max_flamegraph_nodes_default`).
         The list is sorted by self value.
 
+        ### Functions of one name
+
+        With `"withFiles": true`, flame graphs, trees, function tables and sandwiches tell [functions of one name](frames.md#functions-of-one-name) apart, by labels such
+        as `load (orders.py)`. In a side of `Diff` or of `/api/v1/compare`, it applies to both sides. While a cluster has members of version 0.6, some functions may
+        stay merged.
+
         ### Origins
 
         With `"origins": true` beside `maxFunctions`, the response lists the [library and the kind of code](frames.md) of each name in the graph and the table,
-        the largest `total` first. If functions of several origins have one name, it is listed for each. `file` is set only for Python and Ruby.
+        the largest `total` first. If functions of several origins have one name, it is listed for each. `file` is set only for Python, Ruby and JavaScript.
         `isKindInferred` means that only the names and sizes of packages decide the kind. Select one service, because the response infers one main package.
 
         Origins need all symbols of the blocks, which a plain flame graph does not read. If these do not fit into memory, the response has no `origins`

@@ -1,4 +1,4 @@
-//! Tests that comparisons lead to own code that only its source file reveals.
+//! Tests own code and functions of one name, which only their source files reveal.
 
 use flamestore_clock::{Clock, SystemClock};
 use flamestore_pprof::encode::PprofWriter;
@@ -85,4 +85,78 @@ fn a_view_with_the_name_of_a_library_function_is_own_code() {
 #[test]
 fn a_job_that_runs_only_early_in_each_hour_is_own_code() {
     check_that_search_is_the_cause(0, |minute, is_later| i64::from(minute < 30) * if is_later { 12_000 } else { 6000 });
+}
+
+fn ask(client: &Client, method: &str, [from, until]: [i64; 2], fields: Value) -> Value {
+    let mut body = json!({"profileTypeID": "cpu", "labelSelector": "{}", "start": from * 1000, "end": until * 1000});
+    body.as_object_mut().unwrap().extend(fields.as_object().unwrap().clone());
+    client.call(&format!("querier.v1.QuerierService/{method}"), &body)
+}
+
+/// Returns the samples in which functions themselves ran, the largest first.
+fn self_samples(client: &Client, range: [i64; 2], mut fields: Value) -> Vec<(String, i64)> {
+    fields["format"] = "PROFILE_FORMAT_FUNCTIONS".into();
+    let table = ask(client, "SelectMergeStacktraces", range, fields);
+    let row =
+        |row: &Value| Some((row["name"].as_str()?.to_owned(), row["self"].as_str()?.parse::<i64>().ok()? / 10_000_000));
+    table["functions"]["functions"].as_array().unwrap().iter().filter_map(row).collect()
+}
+
+#[test]
+fn siblings_with_one_name_stay_apart_in_heads_and_in_blocks() {
+    let mut server = Server::start(&["-validation.reject-older-than=0"]);
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600 - 3 * 3600;
+    let range = [end - 3600, end];
+    for from in (range[0]..end).step_by(PROFILE_SECONDS as usize) {
+        push(&server.client(), from, &[(&[HANDLER, SEARCH], 6), (&[HANDLER, REGEX_SEARCH], 4)]);
+    }
+    let check = |client: &Client| {
+        let labelled = [("search (views.py)".to_owned(), 72), ("search (re/__init__.py)".to_owned(), 48)];
+        assert_eq!(self_samples(client, range, json!({"withFiles": true})), labelled);
+        assert_eq!(self_samples(client, range, json!({})), [("search".to_owned(), 120)]);
+        for (name, samples) in labelled.into_iter().chain([("search".to_owned(), 120)]) {
+            let filter = json!({"stackTraceSelector": {"frameFilter": {"include": [name]}}});
+            assert_eq!(self_samples(client, range, filter.clone()), [("search".to_owned(), samples)]);
+            let series = ask(
+                client,
+                "SelectSeries",
+                range,
+                json!({"step": 3600, "stackTraceSelector": filter["stackTraceSelector"]}),
+            );
+            let points = series["series"][0]["points"].as_array().unwrap();
+            assert_eq!(points.iter().map(|point| point["value"].as_f64().unwrap()).sum::<f64>(), samples as f64 * 1e7);
+        }
+    };
+    check(&server.client());
+    server.stop();
+    server.start_again();
+    check(&server.client());
+}
+
+#[test]
+fn a_comparison_tells_namesakes_apart_in_a_build_with_another_path() {
+    let server = Server::start(&["-validation.reject-older-than=0"]);
+    let client = server.client();
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600;
+    let [start, middle] = [end - 7200, end - 3600];
+    for from in (start..end).step_by(PROFILE_SECONDS as usize) {
+        let (orders, users, samples) = if from < middle {
+            ("/old/orders.py", "/old/users.py", 2000)
+        } else {
+            ("/new/orders.py", "/new/users.py", 6000)
+        };
+        let stacks: [(&[Frame], i64); 3] =
+            [(&[HANDLER, ("load", orders)], 9001), (&[HANDLER, ("load", users)], samples), (&[HANDLER, RENDER], 7000)];
+        push(&client, from, &stacks);
+    }
+    for (with_files, name) in [(false, "load"), (true, "load (users.py)")] {
+        let side = |from: i64, until: i64| json!({"profileTypeID": "cpu", "labelSelector": "{}", "start": from * 1000, "end": until * 1000, "withFiles": with_files});
+        let request = json!({"left": side(start, middle), "right": side(middle, end)}).to_string();
+        let (_, body) = client.post("/api/v1/compare", "application/json", &[], request.as_bytes()).unwrap();
+        let report: Value = serde_json::from_str(&body).unwrap();
+        let changed =
+            report["rows"].as_array().unwrap().iter().filter(|row| row["kind"] != "noise" && row["kind"] != "follows");
+        let found = Vec::from_iter(changed.map(|row| json!([row["kind"], row["name"], row["file"]])));
+        assert_eq!(found, [json!(["slower", name, "users.py"])], "{body}");
+    }
 }

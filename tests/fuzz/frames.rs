@@ -27,5 +27,5 @@ pub(super) fn classify(bytes: &[u8]) {
 fn parse(line: &str) -> Frame<'_> {
     let mut fields = line.split('\t');
     let mut field = || fields.next().unwrap_or_default();
-    Frame { name: field(), file: field(), binary: field(), program: None }
+    Frame { name: field(), file: field(), binary: field(), ..Frame::default() }
 }

@@ -2,7 +2,7 @@
 
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
-use flamestore_model::frame::{function_of, selecting_name, without_position};
+use flamestore_model::frame::{function_of, may_be_label, selecting_name, without_position};
 
 use crate::columns::plain;
 use crate::failure::Failure;
@@ -44,7 +44,8 @@ impl Functions {
     pub(crate) fn whole_name(&self, text: &str) -> Result<String, Failure> {
         let names = self.table.rows.iter().map(|row| row.name.as_str());
         let lower = text.to_lowercase();
-        if names.clone().any(|name| name == text || function_of(name) == text) {
+        let is_namesake = |name: &str| may_be_label(name) && without_position(name) == text;
+        if names.clone().any(|name| name == text || function_of(name) == text || is_namesake(name)) {
             return Ok(text.to_owned());
         }
         let selecting = selecting_name(text);
@@ -54,9 +55,7 @@ impl Functions {
         let found: Vec<&str> = names.filter(|name| name.to_lowercase().contains(&lower)).collect();
         match found[..] {
             // If names have lines, a function has several.
-            [first, ..] if found.iter().all(|name| without_position(name) == without_position(first)) => {
-                Ok(first.to_owned())
-            }
+            [first, ..] if found.iter().all(|name| function_of(name) == function_of(first)) => Ok(first.to_owned()),
             [] => Err(Failure::nothing(format!("no function contains {text:?}: `flamectl query` lists the functions"))),
             _ => {
                 let count = found.len();

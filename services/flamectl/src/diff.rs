@@ -161,7 +161,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         std::mem::swap(&mut left, &mut right);
         eprintln!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
-    let report = match explained::fetch(client, &left, &right, args.limit) {
+    let report = match explained::fetch(client, [&left, &right], args.limit, form != Form::Json) {
         Ok(report) if report.change.is_none() => {
             Err(Failure::nothing("a side has no profiles before the end of its range"))
         }
@@ -180,6 +180,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
         let range = MillisRange { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
         let mut compared = Compared::of(sums(&Selection { range, ..left.clone() }, "left")?, sums(&right, "right")?);
+        compared.changes.join_by_function(client, [&compared.left, &compared.right], &args.fail_if)?;
         compared.left.range = left.range;
         compared
     } else {

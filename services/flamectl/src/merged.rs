@@ -2,7 +2,8 @@
 
 use std::io::{Cursor, Read};
 
-use flamestore_flamegraph::{FunctionTable, FunctionTableRow, Tree, TreeMerger};
+use flamestore_flamegraph::{FrameOrigin, FunctionTable, FunctionTableRow, Tree, TreeLabels, TreeMerger};
+use flamestore_model::frame::Frame;
 use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::Measure;
@@ -124,23 +125,38 @@ impl Selection {
             }
             max_nodes = i64::try_from(table.functions.saturating_mul(2)).ok();
         }
-        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&self.whole(client)?.into_shown()), quantity })
+        let tree = self.whole(client, Some(&TreeLabels::default()))?;
+        Ok(Functions { selection: self.clone(), table: FunctionTable::of(&tree.into_shown()), quantity })
     }
 
-    /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles.
-    pub(crate) fn whole(&self, client: &Client) -> Result<Tree, Failure> {
+    /// Returns all stacks. The server truncates them only if it is configured to truncate merged profiles. Without `labels`,
+    /// functions of one name are merged.
+    pub(crate) fn whole(&self, client: &Client, labels: Option<&TreeLabels>) -> Result<Tree, Failure> {
         let mut bytes = Vec::new();
         let waiting = progress::waiting("asking");
         let mut stream = waiting.wrap_read(self.pprof(client, None)?);
         stream.read_to_end(&mut bytes).map_err(|e| client.broken_off(&e))?;
         waiting.finish_and_clear();
-        tree_of(&bytes)
+        tree_of(&bytes, labels)
     }
 
     /// Returns a tree with at most `max_nodes` nodes. The default is that of the server. Truncated nodes are merged
     /// into `other`.
     pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>, wanted: Weights) -> Result<Stacks, Failure> {
-        let answer = self.weighted(client, max_nodes, ProfileFormat::Tree, wanted)?;
+        self.stacks_in(&self.weighted(client, max_nodes, ProfileFormat::Tree, wanted)?)
+    }
+
+    /// Like [`Selection::cut`], for other programs: it has plain sums, and the names of the profiles instead of labels.
+    pub(crate) fn exported(&self, client: &Client, max_nodes: Option<i64>) -> Result<Stacks, Failure> {
+        if max_nodes.is_none() {
+            return Ok(Stacks { selection: self.clone(), tree: self.whole(client, None)?, quantity: None });
+        }
+        let request =
+            SelectMergeStacktracesRequest { max_nodes, with_files: false, ..self.request(ProfileFormat::Tree) };
+        self.stacks_in(&client.call(STACKTRACES, &request)?)
+    }
+
+    fn stacks_in(&self, answer: &SelectMergeStacktracesResponse) -> Result<Stacks, Failure> {
         let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
         Ok(Stacks { selection: self.clone(), tree, quantity: answer.quantity.as_ref().map(Quantity::of) })
     }
@@ -263,6 +279,7 @@ impl Selection {
             profile_id_selector: self.samples.ids("profile"),
             trace_id_selector: self.samples.ids("trace"),
             span_selector: self.samples.ids("span"),
+            with_files: true,
             ..SelectMergeStacktracesRequest::default()
         }
     }
@@ -278,15 +295,19 @@ fn table_of(wire: wire::FunctionTable) -> FunctionTable {
 }
 
 /// Merges the stacks of a pprof by function name. The pprof must have one sample type.
-fn tree_of(pprof: &[u8]) -> Result<Tree, Failure> {
+fn tree_of(pprof: &[u8], labels: Option<&TreeLabels>) -> Result<Tree, Failure> {
     if pprof.is_empty() {
         return Ok(TreeMerger::default().finish());
     }
-    Ok(tree_of_column(&flamestore_pprof::decode(pprof, 0).map_err(Failure::bad_answer)?, 0))
+    Ok(tree_of_column(&flamestore_pprof::decode(pprof, 0).map_err(Failure::bad_answer)?, 0, labels))
 }
 
 /// Like [`tree_of`], for the most useful of several sample types. `name` is the first part of their profile types.
-pub(crate) fn most_useful_stacks(name: &str, pprof: &[u8]) -> Result<(ProfileType, Tree), Failure> {
+pub(crate) fn most_useful_stacks(
+    name: &str,
+    pprof: &[u8],
+    labels: Option<&TreeLabels>,
+) -> Result<(ProfileType, Tree), Failure> {
     let profile = flamestore_pprof::decode(pprof, 0).map_err(Failure::usage)?;
     let text = |text| profile.str(text).to_owned();
     let types = Vec::from_iter(profile.sample_types.iter().map(|of_samples| ProfileType {
@@ -298,13 +319,13 @@ pub(crate) fn most_useful_stacks(name: &str, pprof: &[u8]) -> Result<(ProfileTyp
     }));
     let best = most_useful(&types);
     let column = types.iter().position(|one| Some(one) == best).unwrap_or(0);
-    Ok((types.get(column).cloned().unwrap_or_default(), tree_of_column(&profile, column)))
+    Ok((types.get(column).cloned().unwrap_or_default(), tree_of_column(&profile, column, labels)))
 }
 
-fn tree_of_column(profile: &Profile, column: usize) -> Tree {
+fn tree_of_column(profile: &Profile, column: usize, labels: Option<&TreeLabels>) -> Tree {
     let mut merger = TreeMerger::default();
     // The functions of each location, innermost first.
-    let frames: Vec<Vec<String>> = profile.locations.iter().map(|l| frames_of(profile, l)).collect();
+    let frames: Vec<Vec<String>> = profile.locations.iter().map(|l| frames_of(profile, l, labels.is_some())).collect();
     for (row, sample) in profile.samples.iter().enumerate() {
         let value = profile.values_of(row).get(column).copied().unwrap_or(0);
         if value <= 0 {
@@ -318,18 +339,23 @@ fn tree_of_column(profile: &Profile, column: usize) -> Tree {
             node = merger.add_child(node, name, own);
         }
     }
-    merger.finish()
+    match labels {
+        Some(labels) => merger.finish().into_labels(labels),
+        None => merger.finish(),
+    }
 }
 
 /// Returns the names of the functions of a location, or its address if it has none.
-fn frames_of(profile: &Profile, location: &Location) -> Vec<String> {
+fn frames_of(profile: &Profile, location: &Location, with_origins: bool) -> Vec<String> {
     let lines = profile.lines.get(location.first_line as usize..location.end_line as usize).unwrap_or_default();
-    let named: Vec<String> = lines
-        .iter()
-        .filter_map(|line| profile.functions.get(line.function as usize))
-        .map(|f| [f.name, f.system_name].map(|s| profile.str(s)).into_iter().find(|s| !s.is_empty()))
-        .map(|name| name.map_or_else(|| address(profile, location), str::to_owned))
-        .collect();
+    let mut named = Vec::new();
+    for function in lines.iter().filter_map(|line| profile.functions.get(line.function as usize)) {
+        let name = [function.name, function.system_name].map(|s| profile.str(s)).into_iter().find(|s| !s.is_empty());
+        let name = name.map_or_else(|| address(profile, location), str::to_owned);
+        let frame =
+            Frame { file: profile.str(function.filename), start_line: function.start_line, ..Frame::named(&name) };
+        named.push(if with_origins { FrameOrigin::from_frame(frame, "").appended_to(&name) } else { name });
+    }
     if named.is_empty() { vec![address(profile, location)] } else { named }
 }
 
@@ -360,13 +386,13 @@ mod tests {
         pprof.sample(&[both, main], &[30], &[]);
         pprof.sample(&[main], &[5], &[]);
         pprof.sample(&[bare, main], &[7], &[]);
-        let tree = tree_of(&pprof.finish()).unwrap();
+        let tree = tree_of(&pprof.finish(), None).unwrap();
         assert_eq!(folded(&tree), ["main 5", "main;unknown+0x30 7", "main;work;inlined 30"]);
     }
 
     #[test]
     fn no_bytes_are_no_stacks_and_others_must_be_a_pprof() {
-        assert!(tree_of(b"").unwrap().is_empty());
-        assert_eq!(tree_of(b"\xff\xff").unwrap_err().exit, Exit::ServerFailed);
+        assert!(tree_of(b"", None).unwrap().is_empty());
+        assert_eq!(tree_of(b"\xff\xff", None).unwrap_err().exit, Exit::ServerFailed);
     }
 }

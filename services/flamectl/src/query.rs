@@ -198,11 +198,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
         Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
         Form::Svg => svg::write(&mut out, &cut(args.max_nodes)?)?,
         Form::Collapsed => {
-            let found = match args.max_nodes {
-                None => Stacks { selection: selection.clone(), tree: selection.whole(client)?, quantity: None },
-                max_nodes => selection.cut(client, max_nodes, Weights::Equal)?,
-            };
-            collapsed::write(&mut out, &stacks(client, found)?.tree)?;
+            collapsed::write(&mut out, &stacks(client, selection.exported(client, args.max_nodes)?)?.tree)?;
         }
     }
     out.finish()?;

@@ -18,7 +18,7 @@ use bytes::Bytes;
 use flamestore_analysis::QueryLimits;
 use flamestore_analysis::lines::report_of_profile;
 use flamestore_clock::{Clock, Rng};
-use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, ListedOrigin};
+use flamestore_flamegraph::{Diff, FunctionTable, FunctionTableDiff, ListedOrigin, TreeLabels};
 use flamestore_limits::Overrides;
 use flamestore_memory::{ReadAttempt, RequestBudget, UploadSize};
 use flamestore_model::frame::OwnCode;
@@ -175,7 +175,9 @@ impl AdHocRpc {
         let (declared_bytes, of_file) = (file::declared_bytes(&file), name.clone());
         let prefixes = self.parts.overrides.of(tenant).own_code.clone();
         let open = move |cap| {
+            let labels = request.with_files.then(TreeLabels::default);
             let wanted = Wanted {
+                labels: labels.as_ref(),
                 profile_type: request.profile_type.as_deref(),
                 own_code: request.origins.then_some(OwnCode { prefixes: &prefixes, service: "" }),
                 has_lines: !request.lines_of.is_empty(),
@@ -220,8 +222,10 @@ impl AdHocRpc {
         let prefixes = self.parts.overrides.of(tenant).own_code.clone();
         let compare = move |cap| {
             let own_code = request.origins.then_some(OwnCode { prefixes: &prefixes, service: "" });
+            let labels = request.with_files.then(TreeLabels::default);
             let of = |stored: &Stored, file: &Bytes, profile_type: Option<&str>| {
-                file::open(&stored.name, file, Wanted { profile_type, own_code, has_lines: false }, cap)
+                let wanted = Wanted { profile_type, own_code, labels: labels.as_ref(), has_lines: false };
+                file::open(&stored.name, file, wanted, cap)
             };
             let (first_left, first_right) = (of(&left, &left_file, None)?, of(&right, &right_file, None)?);
             let both_nameless = first_left.unit == DeclaredUnit::Nothing && first_right.unit == DeclaredUnit::Nothing;

@@ -413,6 +413,7 @@ pub(crate) fn merge_request(r: &wire::SelectMergeStacktracesRequest) -> Result<M
     Ok(MergeRequest {
         max_nodes: r.max_nodes,
         max_functions: r.max_functions,
+        with_files: r.with_files,
         form,
         go_pgo,
         ..MergeRequest::new(wanted, millis(r.start), millis(r.end))

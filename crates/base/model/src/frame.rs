@@ -4,7 +4,9 @@
 
 mod dotnet;
 mod generated;
+mod identity;
 mod known;
+mod labels;
 mod languages;
 mod origin;
 mod own;
@@ -16,7 +18,9 @@ use std::borrow::Cow;
 
 pub use dotnet::is_allocated_class;
 pub use generated::fold_generated_name;
-pub use known::RuntimeWork;
+pub use identity::{file_name, may_be_label, reveals_qualified_names, split_line};
+pub use known::{PROFILERS, RuntimeWork, is_profiler};
+pub use labels::{FunctionInFile, FunctionLabels};
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
 pub use own::{OwnCode, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path};
 pub use position::{

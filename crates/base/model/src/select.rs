@@ -69,6 +69,9 @@ pub struct TreeQuery {
     /// A tree has the origin of each frame in its names, for `Tree::with_origins`. That needs all symbols.
     #[serde(default)]
     pub origins: bool,
+    /// Like `origins`, except for programs whose names are all qualified. It is enough for `Tree::labelled`.
+    #[serde(default)]
+    pub files: bool,
     /// Only the sum of the points of each series is needed. They may be joined into fewer, with any time in the range.
     #[serde(default)]
     pub joins_points: bool,
@@ -87,6 +90,7 @@ impl TreeQuery {
             timed: false,
             uncached: false,
             origins: false,
+            files: false,
             joins_points: false,
             only_loads_names: false,
         }
@@ -95,6 +99,11 @@ impl TreeQuery {
     /// Whether the totals of profiles depend on their samples, so that the stored totals cannot be used.
     pub fn reads_samples(&self) -> bool {
         !self.stacks.wants_all() || self.select.filters_samples()
+    }
+
+    /// Whether its tree may need all symbols, and not only the names of functions.
+    pub fn needs_files(&self) -> bool {
+        self.origins || self.files || self.stacks.needs_files()
     }
 
     /// The labels that the points of a series get.

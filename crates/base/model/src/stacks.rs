@@ -6,7 +6,9 @@ use regex::{RegexSet, RegexSetBuilder};
 use serde::{Deserialize, Serialize};
 
 use crate::fault::Fault;
-use crate::frame::{fold_generated_name, is_interpreter_frame, names_of, selecting_name, shown_name};
+use crate::frame::{
+    Frame, fold_generated_name, is_interpreter_frame, may_be_label, names_of, selecting_name, shown_name,
+};
 use crate::re2;
 use crate::selector::MAX_REGEX_BYTES;
 
@@ -36,12 +38,18 @@ impl StackFilter {
     pub fn wants_all(&self) -> bool {
         self.call_site.is_empty() && self.frames.wants_all()
     }
+
+    /// Whether it has a label such as `load (orders.py)`, so that the names of frames are not enough to evaluate it.
+    pub fn needs_files(&self) -> bool {
+        let FrameFilter { include, exclude, .. } = &self.frames;
+        !include.labels.is_empty() || !exclude.labels.is_empty() || self.call_site.iter().any(|name| may_be_label(name))
+    }
 }
 
 /// Unchecked patterns for functions that must, or must not, be on a stack.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FramePatterns {
-    /// Whole [names](names_of) of frames or functions.
+    /// Whole [names](names_of) of frames or functions, or their [labels](Frame::has_label).
     pub include: Vec<String>,
     pub exclude: Vec<String>,
     /// Regular expressions, found anywhere in a name.
@@ -128,21 +136,21 @@ impl FrameFilter {
     }
 
     /// The contribution of one function to the verdict.
-    pub fn judge(&self, function: &str) -> FrameVerdict {
+    pub fn judge(&self, frame: Frame<'_>) -> FrameVerdict {
         FrameVerdict {
-            missing: self.no_frames().missing & !self.include.matching(function),
-            excluded: self.exclude.holds(function),
+            missing: self.no_frames().missing & !self.include.matching(frame),
+            excluded: self.exclude.holds(frame),
         }
     }
 }
 
 /// Takes the next frame of a stack that has matched the first names of a call site. Returns the new number of these, or
 /// `None` if the stack differs. The call site has stored names, or those of a graph.
-pub fn follow_call_site(call_site: &[String], matched: u32, frame: &str) -> Option<u32> {
+pub fn follow_call_site(call_site: &[String], matched: u32, frame: Frame<'_>) -> Option<u32> {
     let (before, after) = call_site.split_at_checked(matched as usize)?;
     let Some(wanted) = after.first() else { return Some(matched) };
-    let shown = shown_name(frame);
-    if wanted == frame || *wanted == shown {
+    let shown = shown_name(frame.name);
+    if wanted == frame.name || *wanted == shown || frame.has_label(wanted) {
         return Some(matched + 1);
     }
     let continues_run = before.last().is_some_and(|last| *last == shown) && is_interpreter_frame(&shown);
@@ -175,6 +183,8 @@ impl FrameVerdict {
 struct Names {
     /// Whole names, numbered.
     whole: HashMap<String, usize>,
+    /// Those of them that may be labels.
+    labels: Vec<(String, usize)>,
     /// Numbered after the whole names.
     regex: Option<RegexSet>,
 }
@@ -193,26 +203,29 @@ impl Names {
                 Some(set.map_err(|e| Fault::invalid("a regular expression cannot be used").caused_by(e))?)
             }
         };
-        Ok(Names { whole: whole.iter().cloned().zip(0..).collect(), regex: built })
+        let numbered = whole.iter().cloned().zip(0..);
+        let labels = numbered.clone().filter(|(name, _)| may_be_label(name)).collect();
+        Ok(Names { whole: numbered.collect(), labels, regex: built })
     }
 
     fn is_empty(&self) -> bool {
         self.whole.is_empty() && self.regex.is_none()
     }
 
-    fn whole_matches<'a>(&'a self, frame: &'a str) -> impl Iterator<Item = usize> + 'a {
-        let names = (!self.whole.is_empty()).then(|| names_of(frame)).into_iter().flatten();
-        names.filter_map(|name| self.whole.get(&*name).copied())
+    fn whole_matches<'a>(&'a self, frame: Frame<'a>) -> impl Iterator<Item = usize> + 'a {
+        let names = (!self.whole.is_empty()).then(|| names_of(frame.name)).into_iter().flatten();
+        let labels = self.labels.iter().filter(move |(label, _)| frame.has_label(label));
+        names.filter_map(|name| self.whole.get(&*name).copied()).chain(labels.map(|(_, number)| *number))
     }
 
-    fn holds(&self, name: &str) -> bool {
-        self.whole_matches(name).next().is_some() || self.regex.as_ref().is_some_and(|set| set.is_match(name))
+    fn holds(&self, frame: Frame<'_>) -> bool {
+        self.whole_matches(frame).next().is_some() || self.regex.as_ref().is_some_and(|set| set.is_match(frame.name))
     }
 
     /// The bits of the patterns that match. There are at most [`MAX_REQUIRED_FRAMES`].
-    fn matching(&self, name: &str) -> u64 {
-        let whole = self.whole_matches(name).fold(0, |bits, place| bits | 1u64 << place);
-        let by_regex = self.regex.iter().flat_map(|set| set.matches(name).into_iter());
+    fn matching(&self, frame: Frame<'_>) -> u64 {
+        let whole = self.whole_matches(frame).fold(0, |bits, place| bits | 1u64 << place);
+        let by_regex = self.regex.iter().flat_map(|set| set.matches(frame.name).into_iter());
         by_regex.fold(whole, |bits, place| bits | 1u64 << (self.whole.len() + place))
     }
 }
@@ -228,14 +241,16 @@ mod tests {
     #[test]
     fn a_call_site_has_the_names_of_the_graph_or_the_stored_ones() {
         let stack = ["python3+0x1", "python3+0x2", "serve", "price"];
-        let matched = |site| stack.iter().try_fold(0, |matched, frame| follow_call_site(&list(site), matched, frame));
+        let matched = |site| {
+            stack.iter().try_fold(0, |matched, frame| follow_call_site(&list(site), matched, Frame::named(frame)))
+        };
         assert_eq!(matched(&["[python3]", "serve"]), Some(2));
         assert_eq!(matched(&stack[..3]), Some(3));
         assert_eq!(matched(&["[python3]", "price"]), None);
     }
 
     fn wants(filter: &FrameFilter, stack: &[&str]) -> bool {
-        stack.iter().fold(filter.no_frames(), |all, name| all.and(filter.judge(name))).wanted()
+        stack.iter().fold(filter.no_frames(), |all, name| all.and(filter.judge(Frame::named(name)))).wanted()
     }
 
     fn filter(include: &[&str], exclude: &[&str], include_regex: &[&str], exclude_regex: &[&str]) -> FrameFilter {

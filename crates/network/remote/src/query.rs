@@ -76,6 +76,7 @@ fn add_filter(query: &TreeQuery, message: &mut wire::Query) {
     message.call_site = query.stacks.call_site.clone();
     message.uncached = query.uncached;
     message.origins = query.origins;
+    message.files = query.files;
     message.joins_points = query.joins_points;
     message.only_loads_names = query.only_loads_names;
     message.some_labels = query.group_by.is_some();
@@ -96,6 +97,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
     let kind = query.kind();
     let uncached = query.uncached;
     let origins = query.origins;
+    let files = query.files;
     let joins_points = query.joins_points;
     let only_loads_names = query.only_loads_names;
     let select = select(&query)?;
@@ -110,6 +112,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             timed: matches!(kind, Kind::TimedPoints | Kind::Quantities),
             uncached,
             origins,
+            files,
             joins_points,
             only_loads_names,
         })
@@ -269,6 +272,7 @@ mod tests {
             timed: false,
             uncached: true,
             origins: true,
+            files: true,
             joins_points: true,
             only_loads_names: true,
             select,

@@ -153,7 +153,10 @@ impl Scope {
 }
 
 fn side(scope: &Scope) -> MergeRequest {
-    MergeRequest::new(scope.wanted.clone(), scope.period.from_ms, scope.period.until_ms)
+    MergeRequest {
+        with_files: true,
+        ..MergeRequest::new(scope.wanted.clone(), scope.period.from_ms, scope.period.until_ms)
+    }
 }
 
 fn verdict(report: &Report, gauge: Gauge) -> String {

@@ -4,7 +4,7 @@ use std::hash::{DefaultHasher, Hasher};
 
 use flamestore_limits::nearest::nearest;
 use flamestore_model::Fault;
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, may_be_label, without_position};
 
 /// The mark between the start of a shortened name and the hash of the whole name.
 const SHORTENED: &str = "…#";
@@ -93,6 +93,10 @@ pub(crate) fn suggestions(asked: &str, known: &[&str]) -> String {
     }
 }
 
+fn is_bare_name_of(asked: &str, label: &str) -> bool {
+    may_be_label(label) && without_position(label) == asked
+}
+
 /// Finds a function by its name, by the name as an answer showed it, or by a part that only it has.
 pub(crate) fn function<'a>(asked: &'a str, known: &[&'a str]) -> Result<&'a str, Fault> {
     let is_shown =
@@ -100,7 +104,7 @@ pub(crate) fn function<'a>(asked: &'a str, known: &[&'a str]) -> Result<&'a str,
     if let Some(name) = known.iter().find(|name| **name == asked).or_else(|| known.iter().find(is_shown)) {
         return Ok(name);
     }
-    if known.iter().any(|name| function_of(name) == asked) {
+    if known.iter().any(|name| function_of(name) == asked || is_bare_name_of(asked, name)) {
         return Ok(asked);
     }
     let problem = match containing(asked, known)[..] {

@@ -12,6 +12,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 use hashbrown::hash_table::Entry;
 
+use crate::profile_merge::View;
 use crate::runs::BYTES_PER_NODE;
 use crate::tree::Tree;
 
@@ -50,8 +51,12 @@ impl From<Tree> for TreeMerger {
 impl TreeMerger {
     /// Adds one dataset. `stack_values[i]` is the value of stack `i`.
     ///
-    /// Only stacks that match the filter count.
-    pub fn add_stacks(&mut self, symbols: &Symbols, stack_values: Vec<i64>, filter: &StackFilter) {
+    /// Only stacks that match the filter count. If that [needs files](StackFilter::needs_files), `symbols` needs all tables.
+    pub fn add_stacks(&mut self, symbols: &Symbols, mut stack_values: Vec<i64>, filter: &StackFilter) {
+        if filter.needs_files() {
+            View::from(symbols).apply_filter(filter, &mut stack_values);
+            return self.add_stacks(symbols, stack_values, &StackFilter::default());
+        }
         let own = fold(&stack_values, &symbols.stacks.fn_node, symbols.fn_tree.parent.len());
         drop(stack_values);
         self.add(&symbols.strings, &symbols.fn_tree, own, filter);
@@ -249,6 +254,17 @@ impl Index {
         self.nodes.insert(&tree.parent, &tree.name, node);
         node
     }
+}
+
+/// Returns for each stack whether it matches a filter. `symbols` needs the same tables as for [`TreeMerger::add_stacks`].
+pub fn wanted_stacks(symbols: &Symbols, filter: &StackFilter) -> Vec<bool> {
+    if filter.needs_files() {
+        let mut marks = vec![1; symbols.stacks.parent.len()];
+        View::from(symbols).apply_filter(filter, &mut marks);
+        return marks.into_iter().map(|mark| mark != 0).collect();
+    }
+    let nodes = wanted(&symbols.strings, &symbols.fn_tree.parent, &symbols.fn_tree.name, filter);
+    symbols.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
 }
 
 /// Returns for each node whether it or a node below it has a value.

@@ -3,6 +3,7 @@
 //! Only heads and blocks know source files and binaries. If a query asks for origins, they append one to each name
 //! ([`NamesWithOrigins`]). Merges, caches and transfers treat these longer names as text. [`Tree::with_origins`] ends that.
 
+mod labelled;
 mod listed;
 mod names;
 
@@ -14,9 +15,10 @@ use flamestore_model::frame::{CodeKind, CodeOrigin, Frame, OwnCode, is_anonymous
 use hashbrown::HashMap;
 
 use crate::tree::Tree;
+pub use labelled::TreeLabels;
 pub use listed::ListedOrigin;
-pub use names::NamesWithOrigins;
 pub(crate) use names::profiled_program;
+pub use names::{NamesWithOrigins, may_need_files};
 
 /// Precedes each field of an origin in a name.
 const SEPARATOR: char = '\0';
@@ -27,7 +29,7 @@ const KINDS: [CodeKind; 5] =
 pub struct FrameOrigin {
     pub kind: CodeKind,
     pub library: String,
-    /// See [`Frame::file_beside_name`].
+    /// See [`Frame::stable_file`].
     pub file: String,
 }
 
@@ -35,10 +37,11 @@ impl FrameOrigin {
     /// Returns what a frame tells without the settings of its tenant.
     pub fn from_frame(frame: Frame<'_>, service: &str) -> Self {
         let CodeOrigin { library, kind } = frame.origin(OwnCode { prefixes: &[], service });
-        FrameOrigin { kind, library, file: frame.file_beside_name().to_owned() }
+        FrameOrigin { kind, library, file: frame.stable_file() }
     }
 
-    fn appended_to(&self, name: &str) -> String {
+    /// Returns the name that a frame has in a tree until [`Tree::with_origins`].
+    pub fn appended_to(&self, name: &str) -> String {
         let [library, file] = [&self.library, &self.file].map(|text| text.replace(SEPARATOR, "\u{fffd}"));
         format!("{name}{SEPARATOR}{}{SEPARATOR}{library}{SEPARATOR}{file}", self.kind.words())
     }

@@ -26,7 +26,7 @@ pub use pprof::{PPROF_CHUNK_BYTES, PprofChunks, PprofMeta};
 pub use unnamed::{UnnamedBinary, UnnamedCode};
 
 use crate::profile_merge::index::{Index, MapKey};
-use crate::profile_merge::tables::View;
+pub(crate) use crate::profile_merge::tables::View;
 pub(crate) use crate::profile_merge::tables::{NONE, Tables};
 use crate::tree::sum_up;
 

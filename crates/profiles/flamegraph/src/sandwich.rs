@@ -1,6 +1,6 @@
 //! The sandwich view: one function with its callers and callees.
 
-use flamestore_model::frame::{function_of, names_of, selecting_name, shown_name};
+use flamestore_model::frame::{function_of, names_of, selecting_name, shown_name, without_position};
 use flamestore_stacks::tables::ROOT;
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
@@ -49,11 +49,14 @@ pub struct HalfNode {
 impl Sandwich {
     /// Creates the sandwich view of `function` with about `max_nodes` nodes in each half (0: all). The tree must not be
     /// truncated. If it does not contain the function, both halves have one node with value 0. A name
-    /// that no frame has stands for all frames that it [selects](names_of).
+    /// that no frame has, or that labels share, stands for all frames that it [selects](names_of).
     pub fn of(tree: &Tree, function: &str, max_nodes: usize) -> Sandwich {
         let function = &*shown_name(function);
-        let is_frame = (0..tree.names.len() as u32).any(|id| tree.names.get(id) == function);
-        let joined = if is_frame { None } else { with_function(tree, function) };
+        let names = || (0..tree.names.len() as u32).map(|id| tree.names.get(id));
+        let has_namesakes =
+            names().any(|name| name.starts_with(function) && name != function && without_position(name) == function);
+        let joined =
+            if names().any(|name| name == function) && !has_namesakes { None } else { with_function(tree, function) };
         let tree = joined.as_ref().unwrap_or(tree);
         let wanted: Vec<bool> = (0..tree.names.len() as u32).map(|id| tree.names.get(id) == function).collect();
         let totals = tree.totals();

@@ -14,6 +14,7 @@ use hashbrown::HashMap;
 use parking_lot::RwLock;
 
 use crate::merge::TreeMerger;
+use crate::origins::may_need_files;
 
 /// The merged function tree of several datasets. It only grows, so node numbers stay valid.
 #[derive(Debug)]
@@ -54,6 +55,7 @@ pub struct SharedStacks {
     tree: Arc<SharedTree>,
     /// The node of each stack.
     nodes: Vec<u32>,
+    may_need_files: bool,
 }
 
 impl SharedStacks {
@@ -67,7 +69,12 @@ impl SharedStacks {
             inserted
         };
         let nodes = symbols.stacks.fn_node.iter().map(|node| of_function[*node as usize]).collect();
-        SharedStacks { tree, nodes }
+        SharedStacks { tree, nodes, may_need_files: may_need_files(&symbols.strings) }
+    }
+
+    /// See [`may_need_files`].
+    pub fn may_need_files(&self) -> bool {
+        self.may_need_files
     }
 
     /// Heap memory without the shared tree.

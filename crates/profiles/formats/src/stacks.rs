@@ -36,6 +36,14 @@ pub(crate) struct Source {
     file: u32,
     binary: u32,
     line: u32,
+    /// The first line of the function.
+    start_line: u32,
+}
+
+impl Source {
+    pub(crate) fn starting_at(self, start_line: u32) -> Source {
+        Source { start_line, ..self }
+    }
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -108,7 +116,7 @@ impl Stacks {
 
     /// Returns the source of a frame. Empty paths and the line 0 are unknown. So are paths beyond the size limit.
     pub(crate) fn source(&mut self, file: &str, binary: &str, line: u32) -> Source {
-        Source { file: self.path(file), binary: self.path(binary), line }
+        Source { file: self.path(file), binary: self.path(binary), line, start_line: 0 }
     }
 
     fn path(&mut self, path: &str) -> u32 {

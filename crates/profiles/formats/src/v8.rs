@@ -99,6 +99,9 @@ struct CallFrame<'a> {
     /// The script. Empty for built-in functions.
     #[serde(borrow, default, deserialize_with = "or_missing")]
     url: Text<'a>,
+    /// The first line of the function, from 0. Negative if it is unknown.
+    #[serde(default, deserialize_with = "or_missing")]
+    line_number: Option<Number>,
 }
 
 impl CallFrame<'_> {
@@ -108,7 +111,8 @@ impl CallFrame<'_> {
 
     fn stack_frame(&self, stacks: &mut Stacks) -> StackFrame<'_> {
         let file = self.url.0.strip_prefix("file://").unwrap_or(&self.url.0);
-        StackFrame { name: self.name().as_bytes(), source: stacks.source(file, "", 0) }
+        let start_line = self.line_number.as_ref().map_or(0, |line| (line.0 + 1.0) as u32);
+        StackFrame { name: self.name().as_bytes(), source: stacks.source(file, "", 0).starting_at(start_line) }
     }
 }
 

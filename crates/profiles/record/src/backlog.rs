@@ -22,7 +22,7 @@ const MAX_WAIT: Duration = Duration::from_secs(15);
 /// After the recording has ended, this many attempts may fail.
 const LAST_ATTEMPTS: u32 = 4;
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct Recorded {
     /// The same in each attempt, so that the server counts the profile once.
     pub id: String,

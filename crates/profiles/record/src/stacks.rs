@@ -217,12 +217,13 @@ fn check_texts(profile: &Profile, max_bytes: usize) -> Result<(), Fault> {
     let bytes = |texts: [StrRef; 2]| texts.iter().map(|text| text.len as usize).sum::<usize>();
     let of_functions: Vec<usize> = profile.functions.iter().map(|it| bytes([it.name, it.filename])).collect();
     let of_mapping = |location: &flamestore_pprof::Location| {
-        let mapping = profile.mappings.get(location.mapping as usize).filter(|_| lines(profile, location).is_empty());
+        let mapping = profile.mappings.get(location.mapping as usize);
         mapping.map_or(0, |mapping| bytes([mapping.filename, mapping.build_id]))
     };
     let labels = profile.samples.iter().flat_map(|sample| profile.labels_of(sample));
     let copied = (of_functions.iter().copied())
-        .chain(profile.locations.iter().map(of_mapping))
+        .chain(profile.mappings.iter().map(|it| it.filename.len as usize))
+        .chain(profile.locations.iter().filter(|it| lines(profile, it).is_empty()).map(of_mapping))
         .chain(labels.map(|label| bytes([label.key, label.text])))
         .chain(profile.sample_types.iter().map(|it| bytes([it.kind, it.unit])));
 
@@ -246,6 +247,7 @@ fn lines<'a>(profile: &'a Profile, location: &flamestore_pprof::Location) -> &'a
 fn locations(profile: &Profile) -> Vec<Arc<Location>> {
     let text = |text| Arc::<str>::from(profile.str(text));
     let functions: Vec<_> = profile.functions.iter().map(|f| (text(f.name), text(f.filename), f.start_line)).collect();
+    let binaries: Vec<_> = profile.mappings.iter().map(|mapping| text(mapping.filename)).collect();
     let frame = |line: &Line| {
         let (function, file, start_line) = functions.get(line.function as usize)?.clone();
         Some(Frame { function, file, line: line.line, start_line })
@@ -253,7 +255,10 @@ fn locations(profile: &Profile) -> Vec<Arc<Location>> {
     let location = |location: &flamestore_pprof::Location| {
         let frames: Vec<Frame> = lines(profile, location).iter().filter_map(frame).collect();
         match profile.mappings.get(location.mapping as usize) {
-            _ if !frames.is_empty() => Arc::new(Location::Named { frames, binary: None }),
+            _ if !frames.is_empty() => {
+                let binary = binaries.get(location.mapping as usize).filter(|path| !path.is_empty());
+                Arc::new(Location::Named { frames, binary: binary.cloned() })
+            }
             Some(mapping) => Arc::new(Location::Address {
                 address: location.address,
                 start: mapping.memory_start,
@@ -324,6 +329,15 @@ pub(crate) mod tests {
         assert_eq!(decode(3, 3), Ok(()));
         assert_eq!(decode(3, 400), Err(FaultId::ProfileTooLarge));
         assert_eq!(decode(20_000, 0), Err(FaultId::ProfileTooLarge));
+    }
+
+    #[test]
+    fn a_named_frame_keeps_its_binary() {
+        let frames = vec![Frame { function: "price".into(), file: "".into(), line: 0, start_line: 0 }];
+        let stack = vec![Arc::new(Location::Named { frames, binary: Some("/opt/shop".into()) })];
+        let mut stacks = Stacks::cpu();
+        stacks.add_row(Row { stack, labels: Vec::new() }, &[7]);
+        assert_eq!(Stacks::decode(&stacks.encode()).unwrap().rows, stacks.rows);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! Evaluates stack filters for the nodes of a function tree. Each node represents all stacks with its path from the
 //! root.
 
+use flamestore_model::frame::Frame;
 use flamestore_model::stacks::follow_call_site;
 use flamestore_model::{FrameFilter, FrameVerdict, StackFilter};
 
@@ -12,9 +13,19 @@ const NO_MATCH: u32 = u32::MAX;
 /// Returns for each node of a function tree, given as its columns, whether its stacks match the filter. If the filter is
 /// empty, all match, including the root.
 pub fn wanted(strings: &Strings, parent: &[u32], name: &[u32], filter: &StackFilter) -> Vec<bool> {
-    let mut wanted = matches_call_site(strings, parent, name, &filter.call_site);
+    wanted_frames(|id| Frame::named(strings.get(id)), parent, name, filter)
+}
+
+/// Like [`wanted`], for a tree whose names stand for frames with files.
+pub fn wanted_frames<'a>(
+    frame: impl Fn(u32) -> Frame<'a>,
+    parent: &[u32],
+    name: &[u32],
+    filter: &StackFilter,
+) -> Vec<bool> {
+    let mut wanted = matches_call_site(&frame, parent, name, &filter.call_site);
     if !filter.frames.wants_all() {
-        for (wanted, verdict) in wanted.iter_mut().zip(verdicts(strings, parent, name, &filter.frames)) {
+        for (wanted, verdict) in wanted.iter_mut().zip(verdicts(&frame, parent, name, &filter.frames)) {
             *wanted &= verdict.wanted();
         }
     }
@@ -22,13 +33,19 @@ pub fn wanted(strings: &Strings, parent: &[u32], name: &[u32], filter: &StackFil
 }
 
 /// Returns for each node the result of the frame filter for all names on its path.
-fn verdicts(strings: &Strings, parent: &[u32], name: &[u32], filter: &FrameFilter) -> Vec<FrameVerdict> {
+fn verdicts<'a>(
+    frame: impl Fn(u32) -> Frame<'a>,
+    parent: &[u32],
+    name: &[u32],
+    filter: &FrameFilter,
+) -> Vec<FrameVerdict> {
     // Many nodes have the same name, so the result for each name is reused.
-    let mut of_name: Vec<Option<FrameVerdict>> = vec![None; strings.len()];
+    let name_count = name.iter().max().map_or(0, |last| *last as usize + 1);
+    let mut of_name: Vec<Option<FrameVerdict>> = vec![None; name_count];
     let mut verdicts = vec![filter.no_frames(); parent.len()];
     for node in 1..verdicts.len() {
         let name = name[node];
-        let own = *of_name[name as usize].get_or_insert_with(|| filter.judge(strings.get(name)));
+        let own = *of_name[name as usize].get_or_insert_with(|| filter.judge(frame(name)));
         verdicts[node] = verdicts[parent[node] as usize].and(own);
     }
     verdicts
@@ -36,7 +53,12 @@ fn verdicts(strings: &Strings, parent: &[u32], name: &[u32], filter: &FrameFilte
 
 /// Returns for each node whether its path from the root starts with the names of `call_site`. If it is empty, all nodes
 /// match, including the root.
-fn matches_call_site(strings: &Strings, parent: &[u32], name: &[u32], call_site: &[String]) -> Vec<bool> {
+fn matches_call_site<'a>(
+    frame: impl Fn(u32) -> Frame<'a>,
+    parent: &[u32],
+    name: &[u32],
+    call_site: &[String],
+) -> Vec<bool> {
     let complete = call_site.len() as u32;
     // For each node, the number of names of the call site that its path has matched so far.
     let mut matched = vec![NO_MATCH; parent.len()];
@@ -45,7 +67,7 @@ fn matches_call_site(strings: &Strings, parent: &[u32], name: &[u32], call_site:
         matched[node] = match matched[parent[node] as usize] {
             NO_MATCH => NO_MATCH,
             names if names == complete => complete,
-            names => follow_call_site(call_site, names, strings.get(name[node])).unwrap_or(NO_MATCH),
+            names => follow_call_site(call_site, names, frame(name[node])).unwrap_or(NO_MATCH),
         };
     }
     matched.into_iter().map(|names| names == complete).collect()
@@ -66,7 +88,7 @@ mod tests {
         let (parent, name) = ([ROOT, 0, 1, 2, 0, 4], [0, a, b, a, b, b]);
         let below = |site: &[&str]| {
             let site: Vec<String> = site.iter().map(|s| s.to_string()).collect();
-            matches_call_site(&strings, &parent, &name, &site)
+            matches_call_site(|id| Frame::named(strings.get(id)), &parent, &name, &site)
         };
         assert_eq!(below(&[]), [true; 6]);
         assert_eq!(below(&["a"]), [false, true, true, true, false, false]);

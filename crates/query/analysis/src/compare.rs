@@ -6,8 +6,8 @@ mod parts;
 use flamestore_compare::{Comparer, Runs, Setting, Side, Sides};
 use flamestore_contract::Query;
 use flamestore_detect::MAX_WARM_UP_MS;
-use flamestore_flamegraph::LibraryTotals;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
+use flamestore_flamegraph::{LibraryTotals, TreeLabels};
 use flamestore_model::Fault;
 use flamestore_model::frame::is_anonymous;
 use flamestore_model::marks::Mark;
@@ -74,14 +74,16 @@ impl Session {
         let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(part.query.clone())).collect();
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);
+        let labels = TreeLabels::keeping(request.search.labels());
         let mut sums = [0.0; 2];
         let may_be_runs = runs(&sides) != Runs::No;
         let mut benchmark_advice = None;
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
+            let service = &sides[side as usize].labels.service;
             let tree = match part.query.origins {
-                true => trees.next_with_origins(&sides[side as usize].labels.service, LibraryTotals::default()).await?,
-                false => trees.next().await?.tree()?.value,
+                true => trees.next_labelled_with_origins(service, LibraryTotals::default(), &labels).await?,
+                false => trees.next_labelled(&labels).await?,
             };
             if may_be_runs && benchmark_advice.is_none() {
                 benchmark_advice = benchmarks::advice(&tree);
@@ -109,6 +111,7 @@ impl Session {
         let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         self.confine_first_cause(&mut report, &sides, &request).await?;
+        report.set_files(|name| labels.take_file(name), request.left.with_files || request.right.with_files);
         Ok(report)
     }
 

@@ -5,8 +5,9 @@ use flamestore_model::Fault;
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
+use crate::origins::TreeDetails;
 use crate::session::Session;
-use crate::stacktraces::{MergeForm, MergeRequest};
+use crate::stacktraces::{MergeForm, MergeRequest, shown};
 
 /// Two selections to compare. The response format of each selection is ignored.
 #[derive(Debug, Clone, Serialize, Deserialize)]
@@ -37,9 +38,11 @@ impl Session {
         };
         let left_range = left.range(limits).map_err(|f| f.at("left"))?;
         let right_range = right.range(limits).map_err(|f| f.at("right"))?;
-        let (left, right) =
-            futures::try_join!(self.tree(&left.wanted, left_range), self.tree(&right.wanted, right_range))?;
-        let [left, right] = blocking(move || [left.into_shown(), right.into_shown()]).await?;
+        let labels = left.labels(&form).or_else(|| right.labels(&form));
+        let details = TreeDetails { origins: false, files: labels.is_some() };
+        let tree = |side: &MergeRequest, range| self.tree(details.of(side.wanted.within(range)));
+        let (left, right) = futures::try_join!(tree(&left, left_range), tree(&right, right_range))?;
+        let [left, right] = blocking(move || [left, right].map(|tree| shown(tree, labels.as_ref()))).await?;
         blocking(move || match form {
             MergeForm::Functions => {
                 let (left, right) = (FunctionTable::of(&left), FunctionTable::of(&right));

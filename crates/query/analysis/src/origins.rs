@@ -1,12 +1,27 @@
 //! Reads trees with the origins of their frames. See ADR 37.
 
 use flamestore_contract::Query;
-use flamestore_flamegraph::{LibraryTotals, Tree};
+use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
 use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, TreeQuery};
 use flamestore_tasks::blocking;
 
 use crate::session::Results;
+
+/// The fields of a [`TreeQuery`] that add to the names.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct TreeDetails {
+    pub(crate) origins: bool,
+    pub(crate) files: bool,
+}
+
+impl TreeDetails {
+    pub(crate) const FILES: TreeDetails = TreeDetails { origins: false, files: true };
+
+    pub(crate) fn of(self, query: TreeQuery) -> TreeQuery {
+        TreeQuery { origins: self.origins, files: self.files && !self.origins, ..query }
+    }
+}
 
 pub(crate) fn with_origins(query: TreeQuery) -> Query {
     Query::Tree(TreeQuery { origins: true, ..query })
@@ -16,6 +31,30 @@ impl Results<'_> {
     /// Returns the answer to a query [with origins](with_origins). `service` is empty if there are several.
     pub(crate) async fn next_with_origins(&mut self, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
         let tree = self.next().await?.tree()?.value;
+        self.decide_origins(tree, service, totals).await
+    }
+
+    /// Like [`Results::next_with_origins`], and tells namesakes apart.
+    pub(crate) async fn next_labelled_with_origins(
+        &mut self,
+        service: &str,
+        totals: LibraryTotals,
+        labels: &TreeLabels,
+    ) -> Result<Tree, Fault> {
+        let tree = self.next().await?.tree()?.value;
+        let labels = labels.clone();
+        let tree = blocking(move || tree.labelled(&labels)).await?;
+        self.decide_origins(tree, service, totals).await
+    }
+
+    /// Returns the answer to a query with [files](TreeQuery::files).
+    pub(crate) async fn next_labelled(&mut self, labels: &TreeLabels) -> Result<Tree, Fault> {
+        let tree = self.next().await?.tree()?.value;
+        let labels = labels.clone();
+        blocking(move || tree.into_labels(&labels)).await
+    }
+
+    async fn decide_origins(&mut self, tree: Tree, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
         let limits = self.session.limits.clone();
         let service = service.to_owned();
         blocking(move || tree.with_origins_sharing(OwnCode { prefixes: &limits.own_code, service: &service }, &totals))

@@ -2,16 +2,19 @@
 
 use flamestore_contract::{Answer, Merger, QuantityQuery, QuantitySteps, Query, QueryResult};
 use flamestore_flamegraph::Tree;
+use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries, Summary, TreePlan};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, FaultId, TimeRange};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::known_time::DataTimes;
 use crate::limits::QueryLimits;
+use crate::origins::TreeDetails;
 use crate::select::CheckedSelect;
 use crate::session::Session;
+use crate::stacktraces::shown;
 use crate::summaries::LONG_RANGE_NANOS;
 
 /// Maximum number of steps of a series.
@@ -50,7 +53,7 @@ pub struct TreeQuantity {
     pub groups: Vec<QuantitySeries>,
 }
 
-/// Asks for the stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.
+/// Asks for the labelled stacks of a validated range, whose end is excluded. The tree is empty if `range` is `None`.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct WeightedTreeRequest {
     pub wanted: CheckedSelect,
@@ -135,8 +138,8 @@ impl Session {
                 *range = TimeRange { to_nanos: read.to_nanos.saturating_add(1), ..read };
             }
         }
-        let WeightedTree { tree, quantity } = self.weighted_merge(&wanted, range, false, None).await?;
-        blocking(move || WeightedTree { tree: tree.into_shown(), quantity }).await
+        let WeightedTree { tree, quantity } = self.weighted_merge(&wanted, range, TreeDetails::FILES, None).await?;
+        blocking(move || WeightedTree { tree: shown(tree, Some(&TreeLabels::default())), quantity }).await
     }
 
     /// The tree has the stored names, with their origins if these are asked for. `groups` come from the rows that give the weights.
@@ -144,7 +147,7 @@ impl Session {
         &self,
         wanted: &CheckedSelect,
         range: Option<TimeRange>,
-        origins: bool,
+        details: TreeDetails,
         groups: Option<QuantityOptions>,
     ) -> Result<WeightedTree, Fault> {
         let kind = QuantityKind::of(&wanted.profile_type);
@@ -167,8 +170,8 @@ impl Session {
         };
         // Origins take about as long as the weights, and do not depend on them.
         let names = async {
-            if origins {
-                self.load_names(TreeQuery { origins, ..wanted.over(without_end(range)) }).await;
+            if details.origins {
+                self.load_names(details.of(wanted.over(without_end(range)))).await;
             }
             Ok(())
         };
@@ -176,7 +179,7 @@ impl Session {
 
         let mut queries = Vec::new();
         for part in &plan.parts {
-            let mut query = TreeQuery { origins, ..wanted.over(part.range) };
+            let mut query = details.of(wanted.over(part.range));
             query.select.selector.matchers.extend(part.matcher.clone());
             queries.push(Query::Tree(query));
         }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, may_be_label, without_position};
 use regex::{Regex, RegexBuilder};
 use serde::{Deserialize, Serialize};
 
@@ -36,9 +36,14 @@ impl Search {
         self.text.is_empty() && self.names.is_empty()
     }
 
+    /// Returns the names that have a file.
+    pub(crate) fn labels(&self) -> impl Iterator<Item = &str> {
+        self.names.iter().map(String::as_str).filter(|name| may_be_label(name))
+    }
+
     /// A pasted name can be a regular expression that does not match the name, so the text is also searched literally.
     pub fn finds(&self, name: &str) -> bool {
-        (self.names.is_empty() || self.names.contains(name))
+        (self.names.is_empty() || self.names.contains(name) || self.names.contains(without_position(name)))
             && (self.regex.as_ref().is_some_and(|regex| regex.is_match(name))
                 || name.to_lowercase().contains(&self.lower_case))
     }

@@ -96,6 +96,7 @@ impl CheckedSelect {
             uncached: false,
             origins: false,
             joins_points: false,
+            files: false,
             only_loads_names: false,
             select: Select {
                 profile_type: Some(self.profile_type.clone()),

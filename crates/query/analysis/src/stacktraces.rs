@@ -5,13 +5,16 @@ use std::collections::HashSet;
 use bytes::Bytes;
 use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::quantity::QuantityOptions;
-use flamestore_flamegraph::{Flamegraph, FunctionTable, GoPgo, ListedOrigin, PprofMeta, ProfileMerge, Sandwich, Tree};
-use flamestore_model::frame::OwnCode;
+use flamestore_flamegraph::{
+    Flamegraph, FunctionTable, GoPgo, ListedOrigin, PprofMeta, ProfileMerge, Sandwich, Tree, TreeLabels,
+};
+use flamestore_model::frame::{OwnCode, may_be_label};
 use flamestore_model::{Fault, FaultId, TimeRange, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::limits::QueryLimits;
+use crate::origins::TreeDetails;
 use crate::quantities::{TreeQuantity, WeightedTree};
 use crate::select::CheckedSelect;
 use crate::session::Session;
@@ -65,6 +68,9 @@ pub struct MergeRequest {
     /// Adds the origins of the names to a flame graph with a table. A querier of version 0.5 ignores it.
     #[serde(default)]
     pub origins: bool,
+    /// Tells functions of one name apart by their files. A querier of version 0.6 ignores it.
+    #[serde(default)]
+    pub with_files: bool,
     /// Adds groups to the quantity of a weighted merge. A querier of version 0.5 ignores it.
     #[serde(default)]
     pub groups: Option<QuantityOptions>,
@@ -91,6 +97,7 @@ impl MergeRequest {
             max_nodes: None,
             max_functions: None,
             origins: false,
+            with_files: false,
             groups: None,
             form: MergeForm::Flamegraph,
             go_pgo: None,
@@ -111,6 +118,20 @@ impl MergeRequest {
         limits.max_nodes(self.max_functions).map(Some).map_err(|fault| fault.at("max_functions"))
     }
 
+    /// Returns the labels for its trees in some form, unless functions of one name are to be merged.
+    pub(crate) fn labels(&self, form: &MergeForm) -> Option<TreeLabels> {
+        match form {
+            MergeForm::Sandwich(function) if self.with_files || may_be_label(function) => {
+                Some(TreeLabels::keeping([function.as_str()]))
+            }
+            _ => self.with_files.then(TreeLabels::default),
+        }
+    }
+
+    fn details(&self) -> TreeDetails {
+        TreeDetails { origins: self.origins, files: self.labels(&self.form).is_some() }
+    }
+
     /// Returns the range to read. Returns `None` if it is older than the maximum lookback.
     pub fn range(&self, limits: &QueryLimits) -> Result<Option<TimeRange>, Fault> {
         Ok(limits.checked(self.start_ms, self.end_ms)?.and_then(|range| limits.moved_back(range, self.offset_ms)))
@@ -126,7 +147,7 @@ impl Session {
         let range = request.range(&self.limits)?;
         match &request.form {
             MergeForm::Flamegraph | MergeForm::Tree | MergeForm::Functions | MergeForm::Sandwich(_) => {
-                let query = TreeQuery { origins: request.origins, ..request.wanted.within(range) };
+                let query = request.details().of(request.wanted.within(range));
                 let tree = self.merge(query, Query::Tree).await?.tree()?.value;
                 let limits = self.limits.clone();
                 blocking(move || answer(tree, &request, &limits, max_nodes, table_rows)).await
@@ -160,7 +181,7 @@ impl Session {
         let table_rows = request.table_rows(&self.limits)?;
         let range = request.range(&self.limits)?;
         let WeightedTree { tree, quantity } =
-            self.weighted_merge(&request.wanted, range, request.origins, request.groups.clone()).await?;
+            self.weighted_merge(&request.wanted, range, request.details(), request.groups.clone()).await?;
         let limits = self.limits.clone();
         blocking(move || (answer(tree, &request, &limits, max_nodes, table_rows), quantity)).await
     }
@@ -192,7 +213,7 @@ impl Session {
             None | Some(0) if !self.limits.limits_files => 0,
             asked => self.limits.max_nodes(asked)?,
         };
-        let mut tree = self.tree(&request.wanted, request.range(&self.limits)?).await?;
+        let mut tree = self.tree(request.wanted.within(request.range(&self.limits)?)).await?;
         blocking(move || {
             tree.truncate(max_nodes);
             tree
@@ -201,8 +222,8 @@ impl Session {
     }
 
     /// Merges all matching samples without truncation.
-    pub(crate) async fn tree(&self, wanted: &CheckedSelect, range: Option<TimeRange>) -> Result<Tree, Fault> {
-        Ok(self.merge(wanted.within(range), Query::Tree).await?.tree()?.value)
+    pub(crate) async fn tree(&self, query: TreeQuery) -> Result<Tree, Fault> {
+        Ok(self.merge(query, Query::Tree).await?.tree()?.value)
     }
 
     pub(crate) async fn profile(
@@ -228,9 +249,14 @@ fn answer(
     max_nodes: usize,
     table_rows: Option<usize>,
 ) -> MergeAnswer {
+    let labels = request.labels(&request.form);
     if !request.origins {
-        return convert(tree.into_shown(), &request.form, max_nodes, table_rows);
+        return convert(shown(tree, labels.as_ref()), &request.form, max_nodes, table_rows);
     }
+    let tree = match &labels {
+        Some(labels) => tree.labelled(labels),
+        None => tree,
+    };
     let has_all_origins = !tree.lacks_origins();
     let service = request.wanted.selector.service().unwrap_or_default();
     let (tree, mut origins) = tree.with_listed_origins(OwnCode { prefixes: &limits.own_code, service });
@@ -242,6 +268,14 @@ fn answer(
             MergeAnswer::WithOrigins(graph, table, origins)
         }
         answer => answer,
+    }
+}
+
+/// Gives a tree the names of a graph. With `labels`, it was read with files.
+pub(crate) fn shown(tree: Tree, labels: Option<&TreeLabels>) -> Tree {
+    match labels {
+        Some(labels) => tree.into_labels(labels).into_shown(),
+        None => tree.into_shown(),
     }
 }
 

@@ -336,6 +336,7 @@ impl Comparison {
                 own: self.amounts(self.sums[self.keys.self_value(row.function)]),
                 folded: folded.iter().take(MAX_FOLDED).map(|function| self.name(*function)).collect(),
                 folded_count: folded.len(),
+                file: None,
                 growth_per_hour: None,
                 callers: self.calls(callers),
                 callees: self.calls(callees),

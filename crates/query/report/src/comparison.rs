@@ -71,6 +71,24 @@ pub struct OtherReading {
     pub rows: Vec<Row>,
 }
 
+impl Report {
+    /// Sets the file of each row. `take_file` makes a bare name of a label, and returns its file.
+    pub fn set_files(&mut self, take_file: impl Fn(&mut String) -> Option<String>, keeps_labels: bool) {
+        let other_rows = self.other_reading.iter_mut().flat_map(|reading| &mut reading.rows);
+        let mut rows = Vec::from_iter(self.rows.iter_mut().chain(other_rows));
+        for row in &mut rows {
+            row.file = take_file(&mut row.name.clone());
+        }
+        if keeps_labels {
+            return;
+        }
+        let causes = self.breakdown.iter_mut().flat_map(|breakdown| &mut breakdown.causes);
+        for name in rows.into_iter().flat_map(Row::names).chain(causes.map(|cause| &mut cause.name)) {
+            take_file(name);
+        }
+    }
+}
+
 /// The measured costs of one instance on both sides.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct CostChange {
@@ -199,6 +217,10 @@ impl RowKind {
 #[schemars(rename = "ComparisonRow")]
 pub struct Row {
     pub name: String,
+    /// The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a
+    /// side of the request, `name` and all other names of the response are labels that have it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
     pub kind: RowKind,
     /// The old name of a renamed cause, the other name or place of a moved function, or the cause that a function
     /// follows.
@@ -246,6 +268,12 @@ pub struct Row {
 }
 
 impl Row {
+    fn names(&mut self) -> impl Iterator<Item = &mut String> {
+        let Row { name, related, caller, call, folded, callers, callees, .. } = self;
+        let of_calls = callers.iter_mut().chain(callees).map(|call| &mut call.name);
+        std::iter::once(name).chain(related).chain(caller).chain(call).chain(folded).chain(of_calls)
+    }
+
     pub fn cost_change(&self) -> CostChange {
         self.costs.unwrap_or(CostChange::new(self.total.left.cost, self.total.right.cost))
     }

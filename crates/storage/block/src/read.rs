@@ -206,8 +206,10 @@ impl Block {
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let load: Load<StackNames> = match (query.origins, query.uncached) {
+            let has_origins = query.origins || (query.files && self.may_need_files(&batch, filter).await?);
+            let load: Load<StackNames> = match (has_origins, query.uncached) {
                 (true, _) => |block, batch| block.names_with_origins_of(batch).boxed(),
+                _ if query.stacks.needs_files() => |block, batch| block.names_with_files_of(batch).boxed(),
                 (false, true) => |block, batch| block.uncached_names_of(batch).boxed(),
                 (false, false) => |block, batch| block.names_of(batch).boxed(),
             };
@@ -216,17 +218,26 @@ impl Block {
                 futures::join!(self.load_in_parts(&batch, load), footers).0?;
                 continue;
             }
-            let batch = self.sums_with(&batch, filter, Joining::Lines, place, load).await?;
+            let mut with_sums = self.sums_with(&batch, filter, Joining::Lines, place, load).await?;
+            // Most programs have no namesakes, so the sums do not wait for the names that tell.
+            if with_sums
+                .iter()
+                .any(|(dataset, _, names)| names.splits_functions() && self.joins_lines(*dataset, filter))
+            {
+                drop(with_sums);
+                with_sums = self.sums_with(&batch, filter, Joining::Series, None, load).await?;
+            }
             let mut merger = std::mem::take(into);
             let mut sums = std::mem::take(shared);
             let stacks = query.stacks.clone();
             (*into, *shared) = try_blocking(move || {
-                for (_, values, names) in batch {
+                for (_, values, names) in with_sums {
                     let Some(values) = values.by_stack() else { continue };
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         StackNames::Shared(names) => sums.add(&names, &values),
                         StackNames::WithOrigins(names) => merger.add_with_origins(&names, &values, &stacks),
+                        StackNames::All(all) => merger.add_stacks(&all.symbols, all.translate(values), &stacks),
                     }
                 }
                 Ok((merger, sums))
@@ -234,6 +245,13 @@ impl Block {
             .await?;
         }
         Ok(())
+    }
+
+    /// The names tell it, and for most programs they are all that a tree needs.
+    async fn may_need_files(&self, batch: &[usize], filter: &Filter<'_>) -> Result<bool, Fault> {
+        let batch = self.with_matching_series(batch, filter).await?;
+        let names = self.load_in_parts(&batch, |block, part| block.names_of(part).boxed()).await?;
+        Ok(names.iter().any(StackNames::may_need_files))
     }
 
     /// Adds the matching samples to `into`, merged by location. `of_service` chooses the sum of a service.

@@ -6,10 +6,10 @@ use std::collections::BTreeMap;
 
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries};
 use flamestore_flamegraph::{ProfileMerge, SampleCollector, TreeMerger};
+use flamestore_flamegraph::{may_need_files, wanted_stacks};
 use flamestore_model::{
     Annotation, Filter, LabelsRef, Note, Point, Select, SeriesPoints, TimeRange, TreeQuery, Values,
 };
-use flamestore_stacks::wanted::wanted;
 
 use crate::dataset::DatasetHead;
 use crate::samples::Samples;
@@ -60,9 +60,8 @@ impl DatasetHead {
     /// Profiles without a matching sample are skipped, unless the query is timed.
     pub fn points(&self, query: &TreeQuery) -> Vec<SeriesPoints> {
         let symbols = self.symbols();
-        let nodes = (!query.stacks.wants_all())
-            .then(|| wanted(&symbols.strings, &symbols.fn_tree.parent, &symbols.fn_tree.name, &query.stacks));
-        let wanted = nodes.map(|nodes| move |stack: u32| nodes[symbols.stacks.fn_node[stack as usize] as usize]);
+        let stacks = (!query.stacks.wants_all()).then(|| wanted_stacks(symbols, &query.stacks));
+        let wanted = stacks.map(|stacks| move |stack: u32| stacks[stack as usize]);
         self.points_where(query, symbols.stacks.parent.len(), wanted)
     }
 
@@ -150,7 +149,7 @@ impl DatasetHead {
     /// Adds the matching samples to `into`, merged by function name.
     pub fn add_tree(&self, query: &TreeQuery, into: &mut TreeMerger) {
         let Some(sums) = self.sums(&query.select) else { return };
-        if query.origins {
+        if query.origins || (query.files && may_need_files(&self.symbols().strings)) {
             into.find_origins_and_add(self.symbols(), self.service(), &sums, &query.stacks);
         } else {
             into.add_stacks(self.symbols(), sums, &query.stacks);

@@ -269,7 +269,7 @@ pub(crate) fn canonical_query(kind: &str, query: &TreeQuery) -> Option<String> {
     let profile_type = profile_type.as_ref().map(ToString::to_string);
     let call_site = &query.stacks.call_site;
     let frames = query.stacks.frames.patterns();
-    let form = (query.origins, query.joins_points, query.only_loads_names);
+    let form = (query.origins, query.files, query.joins_points, query.only_loads_names);
     Some(format!(
         "{kind} {form:?} {profile_type:?} {matchers:?} {profiles:?} {spans:?} {traces:?} {call_site:?} {frames:?}"
     ))

@@ -112,7 +112,7 @@ impl ReadContext {
     }
 
     /// Leaves the origins out if all symbols of a service do not fit into memory. The names alone then decide them, and
-    /// the answer is partial.
+    /// the answer is partial. Without their files, namesakes are merged, but no value is missing.
     async fn tree_sum(
         &self,
         tenant: &TenantId,
@@ -123,11 +123,12 @@ impl ReadContext {
             snapshot.heads.clear();
         }
         let wants_origins = placed.query.origins;
-        if wants_origins {
+        if wants_origins || placed.query.files {
             match Box::pin(self.gather(tenant, snapshot.clone(), &placed)).await {
                 Err(fault) if fault.id == FaultId::MergeTooLarge => {
                     tracing::warn!(%tenant, %fault, "cannot read the source files of a tree");
                     placed.query.origins = false;
+                    placed.query.files = false;
                 }
                 answer => return answer,
             }

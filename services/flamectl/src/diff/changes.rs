@@ -1,9 +1,15 @@
-//! Joins the functions of both sides by name.
+//! Joins the functions of both sides.
 
 use std::collections::BTreeMap;
 
-use flamestore_flamegraph::FunctionTable;
+use flamestore_flamegraph::{FunctionTable, Sandwich, Tree, TreeLabels};
+use flamestore_model::frame::{NamedPosition, names_of, selecting_name};
 use flamestore_model::measure::percent;
+
+use crate::client::Client;
+use crate::diff::condition::{Condition, What};
+use crate::failure::Failure;
+use crate::merged::Selection;
 
 /// The values of both sides, in the unit of the profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -47,6 +53,8 @@ pub(crate) struct Changes {
     /// Sorted by the change of the self value, then by the change of the total, then by name. The largest change is
     /// first.
     pub(crate) rows: Vec<Change>,
+    /// The names of conditions that stand for several rows, or for one with another name.
+    selected: Vec<Change>,
 }
 
 impl Changes {
@@ -71,17 +79,58 @@ impl Changes {
         let weight = |c: &Change| (c.own.change().unsigned_abs(), c.total.change().unsigned_abs());
         // The sort is stable, so equal changes remain sorted by name.
         rows.sort_by_key(|c| std::cmp::Reverse(weight(c)));
-        Changes { whole: Pair { left: left.total, right: right.total }, rows }
+        Changes { whole: Pair { left: left.total, right: right.total }, rows, selected: Vec::new() }
+    }
+
+    /// Computes the changes again from the stacks of both sides, if a row of their tables is not a whole function or a
+    /// condition is not a row. Totals of rows cannot be added, because a stack can have several.
+    pub(crate) fn join_by_function(
+        &mut self,
+        client: &Client,
+        sides: [&Selection; 2],
+        conditions: &[Condition],
+    ) -> Result<(), Failure> {
+        let names = Vec::from_iter(conditions.iter().filter_map(|condition| match &condition.what {
+            What::Function(name, _) => Some(name.as_str()),
+            _ => None,
+        }));
+        let has_positions = self.rows.iter().any(|row| NamedPosition::parse(&row.name).is_some());
+        let selects_others = |name: &&str| {
+            let selecting = selecting_name(name);
+            self.rows.iter().any(|row| row.name != *name && names_of(&row.name).contains(&selecting))
+        };
+        let has_file = |name: &&str| NamedPosition::parse(name).is_some();
+        if has_positions || names.iter().any(|name| has_file(name) || selects_others(name)) {
+            let labels = TreeLabels::keeping(names.iter().copied().filter(has_file));
+            let [left, right] = sides.map(|side| side.whole(client, Some(&labels)));
+            *self = Changes::of_stacks([left?, right?].map(Tree::into_shown), &names);
+        }
+        Ok(())
+    }
+
+    fn of_stacks(trees: [Tree; 2], names: &[&str]) -> Changes {
+        let [left, right] = trees.each_ref().map(|tree| FunctionTable::of(tree.by_function().as_ref().unwrap_or(tree)));
+        let mut changes = Changes::of(&left, &right);
+        for name in names {
+            let [left, right] = trees.each_ref().map(|tree| Sandwich::of(tree, name, 1));
+            if left.total > 0 || right.total > 0 {
+                let own = Pair { left: left.self_value, right: right.self_value };
+                let total = Pair { left: left.total, right: right.total };
+                changes.selected.push(Change { name: (*name).to_owned(), own, total });
+            }
+        }
+        changes
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<&Change> {
-        self.rows.iter().find(|row| row.name == name)
+        self.selected.iter().chain(&self.rows).find(|row| row.name == name)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::answer::tests::tree;
     use crate::diff::tests::compared;
 
     #[test]
@@ -92,6 +141,21 @@ mod tests {
         assert_eq!(changes.rows[0].own, Pair { left: 450_000_000, right: 900_000_000 });
         assert_eq!(changes.find("main.fresh").unwrap().own, Pair { left: 0, right: 20_000_000 });
         assert_eq!(changes.find("runtime.mallocgc").unwrap().total, Pair { left: 150_000_000, right: 0 });
+        assert_eq!(changes.find("nobody"), None);
+    }
+
+    #[test]
+    fn a_function_is_one_row_at_all_its_lines_and_a_bare_name_selects_it() {
+        let left = tree(&["run (a.py:3);parse (a.py:6);parse (a.py:8) 40", "run (a.py:4);parse (b.py:1) 60"]);
+        let right = tree(&["run (a.py:4);parse (a.py:7);parse (a.py:9) 90", "run (a.py:5);parse (b.py:1) 60"]);
+        let changes = Changes::of_stacks([left, right], &["parse", "nobody"]);
+        assert!(!changes.are_of_different_programs());
+        assert_eq!(
+            Vec::from_iter(changes.rows.iter().map(|row| &*row.name)),
+            ["parse (a.py)", "run (a.py)", "parse (b.py)"]
+        );
+        assert_eq!(changes.find("parse (a.py)").unwrap().total, Pair { left: 40, right: 90 });
+        assert_eq!(changes.find("parse").unwrap().total, Pair { left: 100, right: 150 });
         assert_eq!(changes.find("nobody"), None);
     }
 

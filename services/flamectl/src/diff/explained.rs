@@ -7,15 +7,31 @@ use crate::client::Client;
 use crate::failure::Failure;
 use crate::merged::Selection;
 
+const PATH: &str = "/api/v1/compare";
 /// The server returns no more rows.
 const MAX_ROWS: usize = 10_000;
 /// The number of rows for conditions. Causes come first, and the largest of them first.
 const MIN_ROWS: usize = 500;
 
 /// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
-pub(crate) fn fetch(client: &Client, left: &Selection, right: &Selection, limit: usize) -> Result<Report, Failure> {
+pub(crate) fn fetch(
+    client: &Client,
+    [left, right]: [&Selection; 2],
+    limit: usize,
+    with_labels: bool,
+) -> Result<Report, Failure> {
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
-    client.post_json("/api/v1/compare", &json!({"left": left.json(), "right": right.json(), "limit": limit}))
+    let body = json!({"left": left.json(), "right": right.json(), "limit": limit});
+    if with_labels {
+        let mut body = body.clone();
+        body["left"]["withFiles"] = true.into();
+        match client.post_json(PATH, &body) {
+            // A server of version 0.6 refuses the field.
+            Err(failure) if failure.message.contains("withFiles") => {}
+            answer => return answer,
+        }
+    }
+    client.post_json(PATH, &body)
 }
 
 /// Returns the functions that explain a growth, with their changes in percent of the baseline.

@@ -43,7 +43,7 @@ impl<'a> Destination<'a> {
             server: None,
             file: args.output.as_deref().map(OutputFile::open).transpose()?,
             opens: args.open,
-            kept: KeptProfiles::default(),
+            kept: if args.open { KeptProfiles::with_intervals() } else { KeptProfiles::default() },
             service: target.service.clone(),
             query: links::query(&selector, kind.map(|kind| kind.as_str())),
             selector,
@@ -114,11 +114,13 @@ impl<'a> Destination<'a> {
         Ok(())
     }
 
-    fn show(&self, profiles: &[Recorded], range: MillisRange) -> Result<(), Failure> {
+    fn show(&self, sums: &[Recorded], range: MillisRange) -> Result<(), Failure> {
         let server = open::start_server(None)?;
         let mut push = sink::to_server(server.client()?, sink::LastExit::default());
-        for profile in profiles {
+        for profile in self.kept.take_intervals().as_deref().unwrap_or(sums) {
             push(profile).map_err(|refusal| Failure::new(Exit::ServerFailed, refusal.message))?;
+        }
+        for profile in sums {
             let decoded = flamestore_pprof::decode(&profile.pprof, 0).map_err(Failure::usage)?;
             debuginfo::upload_local(&server.client()?, &debuginfo::unnamed_binaries(&decoded));
         }

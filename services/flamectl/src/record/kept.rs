@@ -5,6 +5,7 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
+use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::collapsed::Lines;
 use flamestore_model::labels::names::PROFILE_NAME;
 use flamestore_model::time::MILLISECOND_NANOS;
@@ -18,9 +19,21 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::{answer, merged, query, times};
 
-/// The sums of the profiles of each kind, by the value of `__name__`. Clones share them.
+/// A longer recording is shown as one profile.
+const MAX_INTERVAL_BYTES: usize = 256 << 20;
+
+/// Clones share the profiles.
 #[derive(Clone, Default)]
-pub(super) struct KeptProfiles(Arc<Mutex<BTreeMap<String, Sum>>>);
+pub(super) struct KeptProfiles(Arc<Mutex<Kept>>);
+
+#[derive(Default)]
+struct Kept {
+    /// The sum of each kind, by the value of `__name__`.
+    sums: BTreeMap<String, Sum>,
+    /// The profiles themselves, if they are wanted and fit.
+    intervals: Option<Vec<Recorded>>,
+    interval_bytes: usize,
+}
 
 struct Sum {
     /// Those of the first profile.
@@ -29,11 +42,26 @@ struct Sum {
 }
 
 impl KeptProfiles {
+    pub(super) fn with_intervals() -> Self {
+        KeptProfiles(Arc::new(Mutex::new(Kept { intervals: Some(Vec::new()), ..Kept::default() })))
+    }
+
+    pub(super) fn take_intervals(&self) -> Option<Vec<Recorded>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).intervals.take()
+    }
+
     pub(super) fn add(&self, profile: &Recorded) -> Result<(), Fault> {
         let stacks = Stacks::decode(&profile.pprof)?;
-        let mut sums = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut kept = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let first = || Sum { labels: profile.labels.clone(), stacks: Stacks::default() };
-        sums.entry(kind_of(profile).to_owned()).or_insert_with(first).stacks.merge(stacks);
+        kept.sums.entry(kind_of(profile).to_owned()).or_insert_with(first).stacks.merge(stacks);
+        kept.interval_bytes += profile.pprof.len();
+        if kept.interval_bytes > MAX_INTERVAL_BYTES {
+            kept.intervals = None;
+        }
+        if let Some(intervals) = &mut kept.intervals {
+            intervals.push(profile.clone());
+        }
         Ok(())
     }
 
@@ -44,7 +72,7 @@ impl KeptProfiles {
             gzip.write_all(&stacks.encode())?;
             Ok(Recorded { id: String::new(), labels: labels.clone(), pprof: gzip.finish()? })
         };
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).values().map(encode).collect()
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).sums.values().map(encode).collect()
     }
 }
 
@@ -69,16 +97,16 @@ impl<'a> OutputFile<'a> {
     }
 
     pub(super) fn write(mut self, profile: &Recorded, selector: String, range: MillisRange) -> Result<(), Failure> {
-        let stacks = || {
-            let (profile_type, tree) = merged::most_useful_stacks(kind_of(profile), &profile.pprof)?;
+        let stacks = |labels: Option<&TreeLabels>| {
+            let (profile_type, tree) = merged::most_useful_stacks(kind_of(profile), &profile.pprof, labels)?;
             let samples = Default::default();
             let selection =
                 merged::Selection { profile_type, short_type: None, labels: selector, range, samples, file: None };
             Ok::<_, Failure>(answer::Stacks { selection, tree, quantity: None })
         };
         match Ending::of(self.path) {
-            Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks()?)?,
-            Some(Ending::Collapsed) => write_folded(&mut self.output, &stacks()?)?,
+            Some(Ending::Svg) => query::svg::write(&mut self.output, &stacks(Some(&TreeLabels::default()))?)?,
+            Some(Ending::Collapsed) => write_folded(&mut self.output, &stacks(None)?)?,
             _ => self.output.write_all(&profile.pprof)?,
         }
         self.output.finish()

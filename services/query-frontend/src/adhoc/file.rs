@@ -1,7 +1,7 @@
 //! Reads an uploaded file: a rendered flame graph in JSON, or any format that can be pushed.
 
 use bytes::Bytes;
-use flamestore_flamegraph::{ListedOrigin, ProfileMerge, Tree, TreeMerger};
+use flamestore_flamegraph::{ListedOrigin, ProfileMerge, Tree, TreeLabels, TreeMerger};
 use flamestore_formats::Format;
 use flamestore_model::frame::OwnCode;
 use flamestore_model::{Fault, StackFilter};
@@ -28,6 +28,8 @@ pub(crate) struct Wanted<'a> {
     pub(crate) profile_type: Option<&'a str>,
     /// The rules of the tenant, if the origins of the frames are needed.
     pub(crate) own_code: Option<OwnCode<'a>>,
+    /// With origins, these tell namesakes apart.
+    pub(crate) labels: Option<&'a TreeLabels>,
     pub(crate) has_lines: bool,
 }
 
@@ -109,6 +111,10 @@ pub(crate) fn open(name: &str, file: &Bytes, wanted: Wanted<'_>, max_bytes: usiz
 }
 
 fn take_origins(tree: Tree, wanted: Wanted<'_>) -> (Tree, Vec<ListedOrigin>) {
+    let tree = match wanted.labels {
+        Some(labels) => tree.labelled(labels),
+        None => tree,
+    };
     match wanted.own_code {
         Some(own) => tree.with_listed_origins(own),
         None => (tree, Vec::new()),

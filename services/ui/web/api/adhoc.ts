@@ -60,6 +60,7 @@ const optionsOf = (type: string, maxNodes: number) => ({
   maxNodes,
   maxFunctions: MOST_FUNCTIONS,
   origins: true,
+  withFiles: true,
   ...(type && { profileType: type }),
 });
 

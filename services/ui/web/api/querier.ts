@@ -13,6 +13,8 @@ import { type Quantities, readQuantities, readSeries, readSummary, type SeriesSu
 import { readSandwich, type Sandwich } from './sandwich';
 
 const QUERIER = 'querier.v1.QuerierService/';
+/** Functions of one name get labels, such as `load (orders.py)`. */
+const WITH_FILES = { withFiles: true };
 
 export interface Selection {
   /** A full id, or a word such as `cpu`. */
@@ -258,17 +260,22 @@ export class Querier {
   }
 
   async flameGraph(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
+    return graphOf(await this.merge(selection, { maxNodes, ...WITH_FILES }, signal));
+  }
+
+  /** A graph without labels, for other programs and for the regular expressions of filters. */
+  async graphByName(selection: Selection, maxNodes: number, signal?: AbortSignal): Promise<MergedGraph> {
     return graphOf(await this.merge(selection, { maxNodes }, signal));
   }
 
   async functions(selection: Selection, limit: number, signal?: AbortSignal): Promise<FunctionTable> {
-    return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit }, signal));
+    return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit, ...WITH_FILES }, signal));
   }
 
   /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for, and during an upgrade from 0.5. */
   async graphAndTable(selection: Selection, options: GraphOptions, signal?: AbortSignal) {
     const { maxFunctions } = options;
-    const merged = await this.merge(selection, options, signal);
+    const merged = await this.merge(selection, { ...options, ...WITH_FILES }, signal);
     // During an upgrade, a query-frontend or a querier of version 0.4 sends only the graph.
     const table = merged.answer.functions ? tableOf(merged) : await this.functions(selection, maxFunctions, signal);
     const groups = list(fields(merged.answer.quantity).groups, readSeries);
@@ -281,7 +288,7 @@ export class Querier {
     maxNodes: number,
     signal?: AbortSignal,
   ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary }> {
-    const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes };
+    const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes, ...WITH_FILES };
     const { answer, meaning, summary, scale } = await this.merge(selection, options, signal);
     return { ...readSandwich(name, answer.sandwich, scale), meaning, summary };
   }
@@ -301,7 +308,8 @@ export class Querier {
   }
 
   async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {
-    const message = { left: { ...selectMerge(left), maxNodes }, right: { ...selectMerge(right), maxNodes } };
+    const side = (selection: Selection) => ({ ...selectMerge(selection), maxNodes, ...WITH_FILES });
+    const message = { left: side(left), right: side(right) };
     const body = await this.ask('Diff', message, signal);
     return fromLevels(levels(fields(body).flamegraph), 'difference');
   }
@@ -313,8 +321,13 @@ export class Querier {
     options: { limit: number; search?: string; functions?: readonly string[] },
     signal?: AbortSignal,
   ): Promise<Comparison> {
-    const message = { left: select(left), right: select(right), ...options };
-    return readComparison(await this.client.call('api/v1/compare', message, signal));
+    const ask = (side: object) => this.client.call('api/v1/compare', { left: side, right: select(right), ...options }, signal);
+    // During an upgrade, a query-frontend of version 0.6 refuses the field.
+    const answer = await ask({ ...select(left), ...WITH_FILES }).catch((error: Error) => {
+      if (error.message.includes('withFiles')) return ask(select(left));
+      throw error;
+    });
+    return readComparison(answer);
   }
 
   async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {

@@ -207,7 +207,7 @@ export function GraphCard({
                   <ExportMenu
                     graph={graph}
                     selection={{ ...shown, values: undefined }}
-                    {...(shown.values && { sums: () => querier.flameGraph({ ...shown, values: undefined }, nodes) })}
+                    {...(shown.values && { sums: () => querier.graphByName({ ...shown, values: undefined }, nodes) })}
                     unit={type.unit}
                     name={`${name}-${type.title}`}
                     picture={picture}

@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { type FunctionValue, functionsOf } from '../flame/functions';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
-import { type CodeOf, OUTSIDE, ownCode } from '../flame/kinds';
+import { type CodeOf, isBesideOwnCode, ownCode } from '../flame/kinds';
 import { layOut, treeOf } from '../flame/layout';
 import type { Unit } from '../query/profile-type';
 import { look } from '../state/look';
@@ -52,7 +52,7 @@ export function GraphFunctions({ graph, exact, unit, search, kinds, hasLinks = t
           title: 'Function',
           key: (row) => row.name,
           cell: ({ name }) =>
-            hasLinks && name !== TRUNCATED && name !== OUTSIDE ? (
+            hasLinks && name !== TRUNCATED && !isBesideOwnCode(name) ? (
               <FunctionLink name={name} kinds={graph.difference ? undefined : kinds} />
             ) : (
               <FunctionName name={name} />

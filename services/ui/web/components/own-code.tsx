@@ -1,7 +1,7 @@
 import { useMemo } from 'preact/hooks';
 import { functionsOf } from '../flame/functions';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
-import { type CodeOf, INFERRED, mayBeOwn, OUTSIDE, ownCode } from '../flame/kinds';
+import { type CodeOf, INFERRED, isBesideOwnCode, mayBeOwn, ownCode } from '../flame/kinds';
 import { layOut, treeOf } from '../flame/layout';
 import { columnUnit, type Unit } from '../query/units';
 import { FunctionLink } from './function-name';
@@ -13,7 +13,7 @@ const LEAST_SHARE = 0.05;
 /** A function with a smaller share is not worth a row. */
 const NEGLIGIBLE = 0.001;
 
-/** The most expensive own functions, each with the other code that it calls, and then the stacks without own code. */
+/** The most expensive own functions, each with the other code that it calls, and then the profiler's stacks and those without own code. */
 function largestOf(graph: FlameGraph, kinds: CodeOf) {
   if (graph.names.every((name) => mayBeOwn(kinds(name)?.kind))) return [];
   const tree = ownCode(treeOf(graph), kinds, (kind) => kind === undefined || kind === 'own');
@@ -21,7 +21,7 @@ function largestOf(graph: FlameGraph, kinds: CodeOf) {
   const own = all.filter(({ name, self }) => self > 0 && name !== TRUNCATED && kinds(name)?.kind === 'own');
   const isNotable = own.reduce((sum, { self }) => sum + self, 0) > LEAST_SHARE * graph.total;
   const largest = own.slice(0, MOST_FUNCTIONS).filter(({ self }) => self >= NEGLIGIBLE * graph.total);
-  return isNotable ? [...largest, ...all.filter(({ name }) => name === OUTSIDE)] : [];
+  return isNotable ? [...largest, ...all.filter(({ name }) => isBesideOwnCode(name))] : [];
 }
 
 /** Is empty unless the graph has both own and other code. Otherwise the table of functions says the same. */
@@ -44,8 +44,8 @@ export function OwnCode({ graph, kinds, unit }: { graph: FlameGraph; kinds: Code
       </h3>
       <ul>
         {rows.map(({ name, self }) => (
-          <li key={name} class={name === OUTSIDE ? 'outside' : undefined}>
-            {name === OUTSIDE ? <span class="quiet">{name}</span> : <FunctionLink name={name} kinds={kinds} />}
+          <li key={name} class={isBesideOwnCode(name) ? 'outside' : undefined}>
+            {isBesideOwnCode(name) ? <span class="quiet">{name}</span> : <FunctionLink name={name} kinds={kinds} />}
             <Amount value={self} total={graph.total} unit={common} />
           </li>
         ))}

@@ -2,7 +2,7 @@
 
 import { firstEndingAfter } from './blocks';
 import { type FlameGraph, nameOf, TRUNCATED } from './graph';
-import { type CodeOf, type Kind, OUTSIDE } from './kinds';
+import { type CodeOf, isBesideOwnCode, type Kind } from './kinds';
 import { functionOf, packageOf } from './names';
 
 /** A function colours by the kind of code. */
@@ -154,7 +154,7 @@ export function palette(graph: FlameGraph, by: ColorBy, scheme: Scheme): Palette
     const found = cached[id];
     if (found) return found;
     const name = nameOf(graph, node);
-    const color = node === 0 || name === TRUNCATED || name === OUTSIDE ? NEUTRAL[scheme] : ofName(name);
+    const color = node === 0 || name === TRUNCATED || isBesideOwnCode(name) ? NEUTRAL[scheme] : ofName(name);
     cached[id] = color;
     return color;
   };

@@ -1,5 +1,7 @@
 import { expect, test } from 'vitest';
-import { codeByName } from './kinds';
+import { type Code, codeByName, ownCode } from './kinds';
+import { layOut, treeOf } from './layout';
+import { graphOf, stacksOf } from './stacks.fixture';
 
 test('the most expensive kind of the functions with one name is that of their frames', () => {
   const functions = [
@@ -16,5 +18,21 @@ test('the most expensive kind of the functions with one name is that of their fr
     encode: { kind: 'own', library: '', file: 'video.py' },
     run: { kind: 'own', library: '', file: 'jobs.py' },
     get: { kind: 'dependency', library: '', file: 'queue.py', hidesOwn: true },
+  });
+});
+
+test('the work of a profiler is not that of the own handler above it, and labelled own code stays', () => {
+  const libraries: Record<string, string> = { Profile: 'net/http/pprof', Tag: 'github.com/grafana/pyroscope-go' };
+  const codeOf = (name: string): Code => ({
+    kind: name.startsWith('my') ? 'own' : 'dependency',
+    library: libraries[name] ?? 'other',
+    file: '',
+  });
+  const graph = graphOf({ 'myMux;Profile;gzip': 5, 'myMux;json': 2, 'myMux;Tag;myJob;json': 3, gc: 1 });
+  expect(stacksOf(layOut(ownCode(treeOf(graph), codeOf), 'name'))).toEqual({
+    profiling: 5,
+    myMux: 2,
+    'myMux;myJob': 3,
+    'outside own code': 1,
   });
 });

@@ -1,5 +1,6 @@
 /** The kinds of code, which the server tells for each function. */
 
+import table from '../query/types.json' with { type: 'json' };
 import { type FlameGraph, TRUNCATED } from './graph';
 import type { Tree } from './layout';
 
@@ -34,12 +35,21 @@ export type CodeOf = (frame: string) => Code | undefined;
 /** Stands for the stacks that have no own code. */
 export const OUTSIDE = 'outside own code';
 
+/** Stands for the stacks in which a profiler records, serves or uploads profiles. */
+export const PROFILING = 'profiling';
+
+/** Whether a frame of `ownCode` stands for stacks, and not for a function. */
+export const isBesideOwnCode = (name: string): boolean => name === OUTSIDE || name === PROFILING;
+
+const isProfiler = (library: string | undefined): boolean =>
+  table.profilers.some((one) => library?.startsWith(one) && /^$|^[./]/.test(library.slice(one.length)));
+
 export const mayBeOwn = (kind: Kind | undefined): boolean => kind === undefined || kind === 'own' || kind === 'unknown';
 
 export const isKind = (text: string): text is Kind => Object.hasOwn(KINDS, text);
 
 /**
- * A graph has one name for functions of several files. It gets the kind that has the largest total among them, and the
+ * A bare name can stand for functions of several files. It gets the kind that has the largest total among them, and the
  * library and the file of the first function of that kind.
  */
 export function codeByName(functions: readonly FunctionOrigin[]): Map<string, Code> {
@@ -72,9 +82,11 @@ export function selfByKind({ names, name, self }: FlameGraph, codeOf: CodeOf): M
 /**
  * Removes the frames of other code, and adds their values to the nearest caller that stays. Frames of an unknown kind
  * stay, except for truncated frames without an own caller. All stacks without own code become the frame `OUTSIDE`.
+ * The work of a profiler becomes `PROFILING`, also below an own handler.
  */
 export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
-  const names = [...source.names, OUTSIDE];
+  const names = [...source.names, PROFILING, OUTSIDE];
+  const ofProfiler = source.names.map((one) => isProfiler(codeOf(one)?.library));
   const stays = source.names.map((one) => isKept(codeOf(one)?.kind));
   const parent = [0];
   const name = [source.name[0] ?? 0];
@@ -91,13 +103,17 @@ export function ownCode(source: Tree, codeOf: CodeOf, isKept = mayBeOwn): Tree {
   // For each node: the nearest frame that stays, and the frame that gets its value.
   const kept = new Uint32Array(source.count);
   const target = new Uint32Array(source.count);
+  const isProfiling = new Uint8Array(source.count);
   for (let node = 1; node < source.count; node += 1) {
     const above = source.parent[node] ?? 0;
     const id = source.name[node] ?? 0;
     const caller = kept[above] ?? 0;
-    const isForeignRest = above > 0 && caller === 0 && names[id] === TRUNCATED;
-    kept[node] = stays[id] && !isForeignRest ? childOf(caller, id) : caller;
-    target[node] = kept[node] || childOf(0, names.length - 1);
+    const isForeignRest = above > 0 && (caller === 0 || isProfiling[above] === 1) && names[id] === TRUNCATED;
+    const isShown = stays[id] && !isForeignRest;
+    kept[node] = isShown ? childOf(caller, id) : caller;
+    // An SDK also calls the own code to which it gives labels.
+    isProfiling[node] = !isShown && (ofProfiler[id] || isProfiling[above]) ? 1 : 0;
+    target[node] = isProfiling[node] ? childOf(0, names.length - 2) : kept[node] || childOf(0, names.length - 1);
   }
   const selves = source.selves.map((self) => {
     const sums = new Float64Array(parent.length);

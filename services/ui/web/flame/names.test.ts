@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { functionEnd, functionOf, libraryOf, longestFitting, packageOf, shorterNames, shortName } from './names';
+import { functionEnd, functionOf, libraryOf, longestFitting, packageOf, shorterNames, shortName, withoutFolders } from './names';
 
 /** The characters that a frame of 170 pixels has room for. */
 const ROOM = 22;
@@ -182,4 +182,10 @@ test.each([
   ['std::array<int, 7>::at', 'std::array<int, 7>::at'],
 ])('the function of %s is %s', (frame, name) => {
   expect(functionOf(frame)).toBe(name);
+});
+
+test('a module and an anonymous function are called after their file, and a package after its folder', () => {
+  const labels = ['<module> (shop/app.py)', '<module> (django/db/__init__.py)', '(anonymous) (cart.js:12)'];
+  expect(labels.map(shortName)).toEqual(['app.py', 'db/__init__.py', 'cart.js:12']);
+  expect(withoutFolders('get (shop/db/views.py)')).toBe('get (views.py)');
 });

@@ -39,6 +39,9 @@ export function functionOf(frame: string): string {
   return named.replace(LINE, '');
 }
 
+/** A label with only the name of its file: `get (views.py)` for `get (shop/views.py)`. */
+export const withoutFolders = (label: string): string => label.replace(/ \([^()]*\/(?=[^()]*\)$)/, ' (');
+
 /** The SDK for Node.js writes `file:function:line` also for work that has neither file nor line: `:(idle):0`. */
 export function readableName(name: string): string {
   return /^:([^:]+)(?::0)?$/.exec(name)?.[1] ?? name;

@@ -150,7 +150,9 @@ function mainOf(parts: readonly Part[]): number {
 
 /** Code without a name is called after its file. */
 function namedAfterFile(name: string, file: string, start: number, end: number): ParsedName {
-  const text = name.slice(start + file.lastIndexOf('/') + 1, end);
+  // A package of Python is called after its folder.
+  const shown = /(?:[^/]*\/(?=__\w+__\.py$))?[^/]*$/.exec(file)?.index ?? 0;
+  const text = name.slice(start + shown, end);
   return { file, module: '', directory: '', parts: [{ separator: '', text, end }], main: 0 };
 }
 

@@ -4,7 +4,7 @@ import { kindOf, loadCosts } from '../api/costs';
 import { lookup, type Selection } from '../api/querier';
 import { type FlameGraph, TRUNCATED } from '../flame/graph';
 import { type CodeOf, codeByName, type FunctionOrigin } from '../flame/kinds';
-import { functionOf } from '../flame/names';
+import { functionOf, withoutFolders } from '../flame/names';
 import { parseQuery } from '../query/selector';
 import { rangeOfKinds } from '../query/summary-ranges';
 import { DAY, type Period } from '../query/time';
@@ -41,7 +41,9 @@ export async function loadKinds(selections: readonly Selection[], signal: AbortS
 
 export function kindsOf(functions: readonly FunctionOrigin[]): CodeOf {
   const kinds = codeByName(functions);
-  return (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame));
+  // Costs have the name of the file beside that of the function.
+  const inFiles = codeByName(functions.map((one) => ({ ...one, name: `${one.name} (${one.file})` })));
+  return (frame) => kinds.get(frame) ?? kinds.get(functionOf(frame)) ?? inFiles.get(withoutFolders(functionOf(frame)));
 }
 
 /**

@@ -27,7 +27,7 @@ export interface OwnStacks {
 export async function loadOwnStacks(selections: readonly Selection[], signal: AbortSignal): Promise<OwnStacks | null> {
   const [codeOf, ...graphs] = await Promise.all([
     loadKinds(selections, signal),
-    ...selections.map((one) => querier.flameGraph({ ...one, values: 'sum' }, NODES, signal)),
+    ...selections.map((one) => querier.graphByName({ ...one, values: 'sum' }, NODES, signal)),
   ]);
   const entries = graphs.flatMap((graph) => [...ownEntries(graph, codeOf)]).sort(([, a], [, b]) => b - a);
   const names = [...new Set(entries.map(([name]) => name))].slice(0, MOST_ENTRIES);

@@ -3,7 +3,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { Folded } from '../flame/fold';
 import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
-import { OUTSIDE } from '../flame/kinds';
+import { isBesideOwnCode } from '../flame/kinds';
 import { location } from './location';
 import { hasSidePanel } from './look';
 import { openFunction } from './tabs';
@@ -15,7 +15,7 @@ const REST_MS = 250;
 export function functionAt(graph: FlameGraph, node: number | undefined): string | null {
   if (!node || graph.folds?.has(node)) return null;
   const name = nameOf(graph, node);
-  return name === TRUNCATED || name === OUTSIDE ? null : name;
+  return name === TRUNCATED || isBesideOwnCode(name) ? null : name;
 }
 
 /** Nodes are those of the folded graph. `whole` is its source. */

@@ -64,7 +64,7 @@ pub(super) const PHP_COMMON: &str = "Aws Cake Carbon Composer Doctrine Drupal Gu
 pub(super) const JVM_STANDARD: &str = "clojure com.sun groovy java javax jdk kotlin scala sun";
 
 /// Frameworks and template engines can have a larger total than own code, so the inference of own packages needs them here.
-pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxml com.github com.google com.hazelcast \
+pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxml com.google com.hazelcast \
     com.mongodb com.mysql com.newrelic com.rabbitmq com.squareup com.zaxxer datadog freemarker graphql io.dropwizard \
     io.grpc io.helidon io.javalin io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry io.prometheus \
     io.pyroscope io.quarkus io.reactivex io.smallrye io.temporal io.undertow io.vertx jakarta kotlinx net.bytebuddy \
@@ -72,8 +72,14 @@ pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxm
     org.jboss org.jsoup org.junit org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf org.wildfly \
     org.xnio org.yaml picocli reactor redis.clients software.amazon zio";
 
+/// The users of GitHub who publish common libraries. Others publish applications under `com.github` too.
+pub(super) const JVM_GITHUB_USERS: &str = "benmanes dockerjava fge jknack jnr luben mustachejava";
+
+/// The last parts of the prefixes under which a jar keeps its copies of libraries.
+pub(super) const JVM_SHADING: &str = "relocated repackaged shade shaded shadow thirdparty";
+
 /// These organisations have many libraries.
-pub(super) const JVM_GROUPS: &str = "com.fasterxml com.github com.google com.squareup org.apache org.eclipse";
+pub(super) const JVM_GROUPS: &str = "com.fasterxml com.google com.squareup org.apache org.eclipse";
 
 pub(super) const DOTNET_COMMON: &str =
     "AutoMapper Azure Dapper Google Grpc MediatR Microsoft MongoDB Newtonsoft Npgsql Polly Serilog StackExchange";
@@ -122,6 +128,23 @@ pub(super) const LIBC_FUNCTIONS: &str =
 pub(super) const LIBC_FILES: [&str; 4] = ["/sysdeps/", "./libio/", "./nptl/", "/malloc/malloc.c"];
 
 pub(super) const RUST_PRIMITIVES: &str = "bool char f32 f64 i8 i16 i32 i64 i128 isize str u8 u16 u32 u64 u128 usize";
+
+/// The libraries that record, serve and upload profiles, or their first parts.
+pub const PROFILERS: [&str; 8] = [
+    "@datadog/pprof",
+    "@pyroscope",
+    "github.com/grafana/pyroscope-go",
+    "github.com/pyroscope-io/client",
+    "io.pyroscope",
+    "net/http/pprof",
+    "one.profiler",
+    "pyroscope",
+];
+
+pub fn is_profiler(library: &str) -> bool {
+    let mut rests = PROFILERS.iter().filter_map(|profiler| library.strip_prefix(profiler));
+    rests.any(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
+}
 
 pub(super) fn has_start_of(list: &str, name: &str) -> bool {
     list.split(' ').any(|start| name.starts_with(start))

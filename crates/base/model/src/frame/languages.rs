@@ -55,7 +55,7 @@ pub(super) fn python(file: &str) -> CodeOrigin {
 }
 
 /// Returns the path of a file within the standard library of Python.
-fn in_python_library(file: &str) -> Option<&str> {
+pub(super) fn in_python_library(file: &str) -> Option<&str> {
     let folders = ["/lib/python", "/lib64/python", "/lib/pypy"].iter().filter_map(|folder| after(file, folder));
     let mut versions = folders.filter(|rest| rest.starts_with(|c: char| c.is_ascii_digit()));
     let on_windows = || if file.contains(":/") { after(file, "/Lib/") } else { None };
@@ -165,6 +165,31 @@ pub(super) fn is_jvm_package(top: &str) -> bool {
 }
 
 pub(super) fn jvm(package: &[&str]) -> CodeOrigin {
+    let found = unshaded_jvm(package);
+    if found.kind != Own {
+        return found;
+    }
+    match (1..package.len()).find(|start| is_shaded_at(package, *start)) {
+        Some(start) => origin(unshaded_jvm(&package[start..]).library, Dependency),
+        None => found,
+    }
+}
+
+/// Returns whether a copy of a library starts at a part of a package. A name of one part, such as `graphql`, can also be that of
+/// an own package.
+fn is_shaded_at(package: &[&str], start: usize) -> bool {
+    let rest = &package[start..];
+    has(known::JVM_SHADING, package[start - 1])
+        || has("jakarta javax", rest[0])
+        || (rest.len() > 1 && has(known::JVM_COMMON, &rest[..2].join(".")))
+}
+
+fn unshaded_jvm(package: &[&str]) -> CodeOrigin {
+    if let ["com", "github", user, ..] = package
+        && has(known::JVM_GITHUB_USERS, user)
+    {
+        return origin(package[..3].join("."), Dependency);
+    }
     let leading = |count: usize| package[..count.min(package.len())].join(".");
     let kind = |count| listed(&leading(count), known::JVM_STANDARD, known::JVM_COMMON);
     match kind(1).min(kind(2)) {

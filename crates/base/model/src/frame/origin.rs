@@ -63,6 +63,8 @@ pub fn is_of_unknown_origin(library: &str) -> bool {
 pub struct Frame<'a> {
     pub name: &'a str,
     pub file: &'a str,
+    /// The first line of the function, or 0.
+    pub start_line: i64,
     /// For an interpreted frame from OTLP, its frame type in brackets.
     pub binary: &'a str,
     /// `None` if the other frames of its profile are not at hand.
@@ -82,13 +84,6 @@ pub(super) fn origin(library: impl Into<String>, kind: CodeKind) -> CodeOrigin {
 }
 
 impl Frame<'_> {
-    /// Returns the name of the file if only that tells the function from its namesakes, and otherwise the empty string.
-    pub fn file_beside_name(&self) -> &str {
-        let file = self.file.rsplit(['/', '\\']).next().unwrap_or_default();
-        let has_bare_names = [".py", ".rb"].iter().any(|extension| file.ends_with(extension));
-        if has_bare_names && !self.name.contains(file) { file } else { "" }
-    }
-
     /// Returns what the frame alone tells. [`OwnCode::foreign`] can find that its library is not own code after all.
     pub fn origin(&self, own: OwnCode<'_>) -> CodeOrigin {
         // The eBPF profiler writes this for generated code.
@@ -390,6 +385,15 @@ mod tests {
         okhttp3/internal/Http.call|||okhttp3|dependency
         com/acme/shop/cart/Cart.add:12_[j]|||com.acme.shop|own code
         shop/Shop.main|||shop|own code
+        wiremock/org/eclipse/jetty/server/Server.handle|||org.eclipse.jetty|dependency
+        com/acme/libs/io/netty/channel/Pipeline.read|||io.netty|dependency
+        com/acme/shaded/okhttp3/Call.execute|||okhttp3|dependency
+        com/acme/shaded/org/rare/pdf/Page.draw|||org.rare.pdf|dependency
+        wiremock/javax/servlet/http/HttpServlet.service|||javax.servlet|dependency
+        com/acme/graphql/Schema.build|||com.acme.graphql|own code
+        com/acme/org/chart/Team.size|||com.acme.org|own code
+        com/github/ann/shop/Cart.add|||com.github.ann|own code
+        com/github/benmanes/caffeine/cache/Cache.get|||com.github.benmanes|dependency
         CompileBroker::compiler_thread_loop|||runtime|runtime
         Compile::Optimize||/opt/jdk/lib/server/libjvm.so|libjvm.so|runtime
         libjvm.so.thread_native_entry|||libjvm.so|runtime
@@ -519,7 +523,7 @@ mod tests {
         let mut wrong = Vec::new();
         for line in FRAMES.lines().skip(1) {
             let [name, file, binary, library, kind] = line.trim().split('|').collect::<Vec<_>>()[..] else { panic!() };
-            let found = Frame { name, file, binary, program: None }.origin(own);
+            let found = Frame { name, file, binary, ..Frame::default() }.origin(own);
             wrong.extend(((&*found.library, found.kind.words()) != (library, kind)).then_some((name, found)));
         }
         assert_eq!(wrong, []);
@@ -591,10 +595,11 @@ mod tests {
         ];
         for n in 0..pieces.len().pow(3) {
             let text: String = (0..3).map(|place| pieces[n / pieces.len().pow(place) % pieces.len()]).collect();
-            let found = Frame { name: &text, file: &text, binary: &text, program: Some(&jvm_program()) }
+            let found = Frame { name: &text, file: &text, start_line: 0, binary: &text, program: Some(&jvm_program()) }
                 .origin(OwnCode::default());
             assert!(found.library.len() <= text.len().max("libjvm.so".len()), "{text}");
             Frame { name: &text, ..Frame::default() }.origin(OwnCode::default());
+            Frame::at(&text, &text).has_label(&format!("{text} ({})", Frame::at(&text, &text).stable_file()));
             assert_eq!(crate::frame::names_of(&text)[0], text);
         }
     }

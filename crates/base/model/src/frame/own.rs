@@ -122,7 +122,7 @@ fn is_package(library: &str) -> bool {
 fn organisation(package: &str) -> &str {
     let top = package.split(['.', '\\']).next().unwrap_or_default();
     let parts = match top {
-        _ if package.starts_with("io.github.") => 3,
+        _ if package.starts_with("io.github.") || package.starts_with("com.github.") => 3,
         _ if has(DOMAINS, top) || (top.len() == 2 && top.starts_with(char::is_lowercase)) => 2,
         _ => 1,
     };
@@ -148,6 +148,7 @@ mod tests {
             ("shop.web shop.db org.joda.time", "org.joda.time"),
             ("shop org.joda.time", "org.joda.time"),
             ("io.github.ann io.github.resilience4j", "io.github.resilience4j"),
+            ("com.github.ann shop.com.jayway com.github.rare", "shop.com.jayway com.github.rare"),
             ("org.thymeleaf.engine de.acme.shop", "org.thymeleaf.engine"),
             ("Acme.Shop Rare.Pdf Acme.Common", "Rare.Pdf"),
             (r"public App\Shop Rare\Pipe App\Http", r"Rare\Pipe"),

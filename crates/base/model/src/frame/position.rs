@@ -138,7 +138,7 @@ fn with_line(text: &str) -> Option<(&str, i64)> {
     with_number(rest).or(Some((rest, line)))
 }
 
-fn with_number(text: &str) -> Option<(&str, i64)> {
+pub(super) fn with_number(text: &str) -> Option<(&str, i64)> {
     let (rest, digits) = text.rsplit_once(':')?;
     let number = digits.parse::<u32>().ok().filter(|_| !digits.starts_with('+'))?;
     Some((rest, number.into()))

@@ -111,7 +111,7 @@ impl ProfiledProgram {
     }
 }
 
-fn reveals_jvm(name: &str) -> bool {
+pub(super) fn reveals_jvm(name: &str) -> bool {
     has_start_of("java/ java.lang. java.util. jdk/ sun/ libjvm.so", name) || name.contains(" java.lang.")
 }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use flamestore_model::frame::{CodeKind, OwnCode, shown_name};
+use flamestore_model::frame::{CodeKind, OwnCode, file_name, shown_name, split_line, without_position};
 use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
@@ -43,12 +43,14 @@ impl Tree {
             let Some(origin) = nodes.get(&*text).and_then(|node| self.origin(*node)) else { continue };
             let name = without_origin(&text);
             let looks_own = configured_origin(&text, own).kind == CodeKind::Own;
+            // The path in a label is shorter than that of the profile.
+            let stored = if origin.file.is_empty() { name } else { without_position(name) };
             listed.push(ListedOrigin {
                 name: name.to_owned(),
                 kind: origin.kind,
                 library: origin.library.clone(),
-                file: origin.file.clone(),
-                is_kind_inferred: looks_own && own.guesses(name, &origin.library),
+                file: file_name(split_line(&origin.file).0).to_owned(),
+                is_kind_inferred: looks_own && own.guesses(stored, &origin.library),
                 total,
             });
         }

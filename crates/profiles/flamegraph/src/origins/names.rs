@@ -1,13 +1,13 @@
 //! Decides the origins of the frames of a dataset, and appends them to their names.
 
 use flamestore_model::StackFilter;
-use flamestore_model::frame::{Frame, ProfiledProgram};
+use flamestore_model::frame::{Frame, ProfiledProgram, reveals_qualified_names};
 use flamestore_stacks::tables::ROOT;
-use flamestore_stacks::wanted::wanted;
+use flamestore_stacks::wanted::wanted_frames;
 use flamestore_stacks::{FnTree, Function, Line, Strings, Symbols};
 use hashbrown::HashMap;
 
-use super::{FrameOrigin, without_origin};
+use super::{FrameOrigin, SplitName};
 use crate::merge::{TreeMerger, fold, with_value};
 
 /// The function tree of a dataset with origins in its names. Siblings with one name and different origins are separate nodes.
@@ -17,6 +17,7 @@ pub struct NamesWithOrigins {
     tree: FnTree,
     /// The node of each stack.
     stack_nodes: Vec<u32>,
+    has_namesakes: bool,
 }
 
 impl NamesWithOrigins {
@@ -34,7 +35,13 @@ impl NamesWithOrigins {
             let caller = stack_nodes[symbols.stacks.parent[stack] as usize];
             stack_nodes[stack] = builder.add_calls(caller, finder.leaf_names(stack), symbols.stacks.fn_node[stack]);
         }
-        NamesWithOrigins { strings: finder.strings, tree: builder.tree, stack_nodes }
+        let has_namesakes = !builder.others.is_empty();
+        NamesWithOrigins { strings: finder.strings, tree: builder.tree, stack_nodes, has_namesakes }
+    }
+
+    /// Returns whether some siblings have one name. Sums by function name do not tell them apart.
+    pub fn has_namesakes(&self) -> bool {
+        self.has_namesakes
     }
 
     /// Numbers the stacks anew. `old_ids` has the present id of each new one.
@@ -49,13 +56,11 @@ impl NamesWithOrigins {
         self.strings.bytes() + ids * size_of::<u32>()
     }
 
-    /// Returns for each node whether its stacks match a filter, which sees the names without their origins.
+    /// Returns for each node whether its stacks match a filter.
     fn matches(&self, filter: &StackFilter) -> Vec<bool> {
-        let mut names = Strings::default();
-        for id in 1..self.strings.len() as u32 {
-            names.push(without_origin(self.strings.get(id)));
-        }
-        wanted(&names, &self.tree.parent, &self.tree.name, filter)
+        let split = (0..self.strings.len() as u32).map(|id| SplitName::parse(self.strings.get(id)));
+        let frames = Vec::from_iter(split.map(|it| it.map(|it| Frame::at(it.name, it.file)).unwrap_or_default()));
+        wanted_frames(|id| frames[id as usize], &self.tree.parent, &self.tree.name, filter)
     }
 }
 
@@ -126,8 +131,14 @@ impl<'a> TreeBuilder<'a> {
     }
 }
 
-/// The name, the file and the binary of a frame, as ids in the strings of its dataset.
-type FrameIds = [u32; 3];
+/// A frame whose texts are ids in the strings of its dataset.
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
+struct FrameIds {
+    name: u32,
+    file: u32,
+    start_line: i64,
+    binary: u32,
+}
 
 /// Decides the origin of each distinct frame once.
 struct OriginFinder<'a> {
@@ -167,8 +178,8 @@ impl<'a> OriginFinder<'a> {
 
     fn name_with_origin(&mut self, frame: FrameIds) -> u32 {
         *self.by_frame.entry(frame).or_insert_with(|| {
-            let [name, file, binary] = frame.map(|id| self.symbols.strings.get(id));
-            let frame = Frame { name, file, binary, program: Some(&self.program) };
+            let [name, file, binary] = [frame.name, frame.file, frame.binary].map(|id| self.symbols.strings.get(id));
+            let frame = Frame { name, file, start_line: frame.start_line, binary, program: Some(&self.program) };
             let text = FrameOrigin::from_frame(frame, self.service).appended_to(name);
             *self.by_text.entry(text).or_insert_with_key(|text| self.strings.push(text))
         })
@@ -182,12 +193,22 @@ fn leaf_frames(symbols: &Symbols, stack: usize) -> Vec<FrameIds> {
     let binary = mapping.map_or(0, |mapping| mapping.filename);
     match symbols.lines_of(location) {
         // Only the function tree has a name for it.
-        [] => vec![[symbols.fn_tree.name[symbols.stacks.fn_node[stack] as usize], 0, binary]],
+        [] => {
+            let name = symbols.fn_tree.name[symbols.stacks.fn_node[stack] as usize];
+            vec![FrameIds { name, file: 0, start_line: 0, binary }]
+        }
         lines => {
             let functions = lines.iter().map(|line| symbols.functions[line.function as usize]);
-            functions.map(|function| [function.name, function.filename, binary]).collect()
+            functions
+                .map(|it| FrameIds { name: it.name, file: it.filename, start_line: it.start_line, binary })
+                .collect()
         }
     }
+}
+
+/// Returns whether the functions of a dataset may need their files. Their names are enough to tell that.
+pub fn may_need_files(strings: &Strings) -> bool {
+    !(0..strings.len() as u32).any(|id| reveals_qualified_names(strings.get(id)))
 }
 
 /// Describes the program that has some functions.

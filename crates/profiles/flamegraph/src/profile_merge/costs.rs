@@ -45,7 +45,8 @@ impl ProfileMerge {
         for (location, row) in (0..).zip(&tables.locations) {
             let binary = tables.binary_path(row.mapping);
             if tables.lines_of(location).is_empty() {
-                let key = key_of(Frame { name: &tables.unsymbolized_name(location), file: "", binary, program });
+                let name = &tables.unsymbolized_name(location);
+                let key = key_of(Frame { binary, program, ..Frame::named(name) });
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: true }));
             }
             for (depth, line) in tables.lines_of(location).iter().enumerate() {
@@ -53,7 +54,7 @@ impl ProfileMerge {
                 let [name, file] = [function.name, function.filename].map(|id| tables.strings.get(id));
                 let key = keys
                     .entry((line.function, row.mapping))
-                    .or_insert_with(|| key_of(Frame { name, file, binary, program }));
+                    .or_insert_with(|| key_of(Frame { name, file, start_line: function.start_line, binary, program }));
                 marks.extend(key.map(|key| Mark { location, key, is_leaf: depth == 0 }));
             }
         }

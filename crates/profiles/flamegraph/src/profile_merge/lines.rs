@@ -10,7 +10,7 @@ use flamestore_stacks::Function;
 
 use crate::profile_merge::marks::{CodeCost, Mark};
 use crate::profile_merge::{ProfileMerge, Tables};
-use flamestore_model::frame::{NamedPosition, java_file};
+use flamestore_model::frame::{Frame, NamedPosition, java_file};
 
 /// The lines of a function in the binaries with one build id.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -172,7 +172,11 @@ fn position<'a>(
         let asked = asked.filter(|asked| file.is_empty() || asked.line == 0);
         asked.is_some_and(|asked| (asked.function, asked.file) == (named.function, named.file))
     };
-    if name != asked_name && !named.is_some_and(|named| named.function == asked_name || is_other_line(named)) {
+    let has_label = Frame { name, file, start_line: function.start_line, ..Frame::default() }.has_label(asked_name);
+    if name != asked_name
+        && !has_label
+        && !named.is_some_and(|named| named.function == asked_name || is_other_line(named))
+    {
         return None;
     }
     let file = match named {

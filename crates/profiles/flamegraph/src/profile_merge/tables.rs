@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use flamestore_model::frame::Frame;
 use flamestore_model::stacks::follow_call_site;
 use flamestore_model::{BuildId, FrameFilter, FrameVerdict, StackFilter};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT, push};
@@ -191,26 +192,30 @@ impl View<'_> {
         let row = &self.locations[location as usize];
         let lines = &self.lines[row.first_line as usize..row.end_line as usize];
         if lines.is_empty() {
-            return filter.judge(&self.unsymbolized_name(location));
+            return filter.judge(Frame::named(&self.unsymbolized_name(location)));
         }
-        let name = |line: &Line| self.strings.get(self.functions[line.function as usize].name);
-        lines.iter().fold(filter.no_frames(), |all, line| all.and(filter.judge(name(line))))
+        lines.iter().fold(filter.no_frames(), |all, line| all.and(filter.judge(self.frame(line))))
+    }
+
+    fn frame(&self, line: &Line) -> Frame<'_> {
+        let Function { name, filename, start_line, .. } = self.functions[line.function as usize];
+        Frame { name: self.strings.get(name), file: self.strings.get(filename), start_line, ..Frame::default() }
     }
 
     /// Matches the calls of one location, the outermost first.
     fn descend(&self, mut matched: u32, location: u32, call_site: &[String]) -> u32 {
         let row = &self.locations[location as usize];
         let lines = &self.lines[row.first_line as usize..row.end_line as usize];
-        let goes_on = |matched: u32, name: &str| follow_call_site(call_site, matched, name).unwrap_or(NONE);
+        let goes_on = |matched: u32, frame: Frame<'_>| follow_call_site(call_site, matched, frame).unwrap_or(NONE);
         let open = |matched: u32| (matched as usize) < call_site.len();
         if lines.is_empty() && open(matched) {
-            return goes_on(matched, &self.unsymbolized_name(location));
+            return goes_on(matched, Frame::named(&self.unsymbolized_name(location)));
         }
         for line in lines.iter().rev() {
             if !open(matched) {
                 break;
             }
-            matched = goes_on(matched, self.strings.get(self.functions[line.function as usize].name));
+            matched = goes_on(matched, self.frame(line));
         }
         matched
     }

@@ -1,7 +1,9 @@
 //! Tests the origins of the nodes of trees.
 
-use flamestore_flamegraph::{LibraryTotals, NamesWithOrigins, Tree, TreeMerger};
-use flamestore_model::frame::{CodeKind, OwnCode};
+use flamestore_flamegraph::{
+    FunctionTable, LibraryTotals, NamesWithOrigins, Tree, TreeLabels, TreeMerger, wanted_stacks,
+};
+use flamestore_model::frame::{CodeKind, OwnCode, without_position};
 use flamestore_model::{FrameFilter, FramePatterns, StackFilter};
 use proptest::prelude::*;
 
@@ -130,6 +132,30 @@ fn frames_with_one_shown_name_and_origin_are_listed_once() {
     assert_eq!(found, [("de.acme.Cart.load", CodeKind::Own, 5)]);
 }
 
+fn labelled(dataset: &Dataset, filter: &StackFilter) -> Tree {
+    let mut merger = TreeMerger::default();
+    merger.find_origins_and_add(&dataset.symbols, "shop", &dataset.values, filter);
+    merger.finish().into_labels(&TreeLabels::default())
+}
+
+#[test]
+fn namesakes_are_separate_functions_and_a_label_selects_one_in_every_kind_of_merge() {
+    let dataset = folded(&format!("{HANDLER};{OWN_SEARCH} 6\n{HANDLER};{STANDARD_SEARCH} 4"));
+    let table = FunctionTable::of(&labelled(&dataset, &StackFilter::default()));
+    let rows = Vec::from_iter(table.rows.iter().map(|row| (&*row.name, row.total)));
+    assert_eq!(rows, [("search (views.py)", 6), ("search (re/__init__.py)", 4), ("handle", 10)]);
+    for (name, total) in [("search", 10), ("search (views.py)", 6), ("search (re/__init__.py)", 4)] {
+        let frames = FrameFilter::new(FramePatterns { include: strings(&[name]), ..FramePatterns::default() }).unwrap();
+        for filter in [StackFilter { frames, ..StackFilter::default() }, StackFilter::at(strings(&["handle", name]))] {
+            let mut plain = TreeMerger::default();
+            plain.add_stacks(&dataset.symbols, dataset.values.clone(), &filter);
+            let stacks = dataset.values.iter().zip(wanted_stacks(&dataset.symbols, &filter));
+            let of_stacks = stacks.filter(|(_, is_wanted)| *is_wanted).map(|(value, _)| value).sum();
+            assert_eq!([labelled(&dataset, &filter).total(), plain.finish().total(), of_stacks], [total; 3], "{name}");
+        }
+    }
+}
+
 fn any_dataset() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
     let names = [OWN_SEARCH, STANDARD_SEARCH, HANDLER, "search", "a\0own code\0b\0c", "nul@/app/x\0y/z\0.py"];
     let line = (prop::sample::select(names.to_vec()), 0..3_i64).prop_map(|(name, line)| (name.to_owned(), line));
@@ -138,6 +164,22 @@ fn any_dataset() -> impl Strategy<Value = Vec<(Vec<Frame>, i64)>> {
 }
 
 proptest! {
+    #[test]
+    fn labelled_functions_add_up_to_those_of_their_name(samples in any_dataset()) {
+        let mut dataset = Dataset::default();
+        for (stack, value) in samples {
+            dataset.sample(&stack, value);
+        }
+        let tree = labelled(&dataset, &StackFilter::default());
+        let mut by_name = TreeMerger::default();
+        let mut nodes = vec![0];
+        for (node, value) in (0..).zip(tree.self_values()).skip(1) {
+            let parent = nodes[tree.parents()[node as usize] as usize];
+            nodes.push(by_name.add_child(parent, without_position(tree.name_of(node)), *value));
+        }
+        prop_assert_eq!(by_name.finish().to_bytes(), dataset.tree().to_bytes());
+    }
+
     #[test]
     fn origins_change_neither_names_nor_values(samples in prop::collection::vec(any_dataset(), 1..4), filter in 0..3) {
         let excluding = FramePatterns { exclude: strings(&["handle"]), ..FramePatterns::default() };

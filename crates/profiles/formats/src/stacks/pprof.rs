@@ -113,7 +113,7 @@ impl Stacks {
             let file = w.string(paths[source.file as usize]);
             let binary = paths[source.binary as usize];
             let mapping = if binary.is_empty() { 0 } else { w.symbolized_mapping(binary) };
-            let function = w.function(name, name, file, 0);
+            let function = w.function(name, name, file, source.start_line.into());
             w.location(mapping, 0, &[(function, source.line.into())], false)
         };
         (0..self.ends.len() as u32).map(location).collect()

@@ -37,6 +37,9 @@ struct JsonNode<'a> {
     function_name: Option<Text<'a>>,
     #[serde(borrow, default, deserialize_with = "or_missing")]
     url: Text<'a>,
+    /// From 1.
+    #[serde(default, deserialize_with = "or_missing")]
+    line_number: Option<Number>,
     #[serde(default)]
     id: Index,
     #[serde(default, alias = "selfSamplesCount")]
@@ -66,7 +69,11 @@ pub(super) fn nodes(head: &RawValue) -> Result<Vec<NestedNode<'_>>, Fault> {
             serde_json::from_str(json.get()).map_err(|e| Fault::unprocessable(format!("a node is invalid: {e}")))?;
         let call_frame = match (node.call_frame, node.function_name) {
             (Some(call_frame), _) => call_frame,
-            (None, Some(name)) => CallFrame { function_name: Some(name), url: node.url },
+            (None, Some(name)) => CallFrame {
+                function_name: Some(name),
+                url: node.url,
+                line_number: node.line_number.map(|line| Number(line.0 - 1.0)),
+            },
             (None, None) => return Err(Fault::unprocessable("a node has neither callFrame nor functionName")),
         };
         open.extend(node.children.into_iter().rev().map(|child| (child, Some(nodes.len()))));

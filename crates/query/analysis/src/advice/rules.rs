@@ -163,21 +163,6 @@ const START_UP: [Sign; 4] = [
     sign("org.springframework", "AbstractApplicationContext.refresh"),
 ];
 
-/// The libraries that record and upload profiles, or their first parts.
-const PROFILERS: [&str; 7] = [
-    "@datadog/pprof",
-    "@pyroscope",
-    "github.com/grafana/pyroscope-go",
-    "github.com/pyroscope-io/client",
-    "io.pyroscope",
-    "one.profiler",
-    "pyroscope",
-];
-
-pub(super) fn is_profiler(library: &str) -> bool {
-    PROFILERS.iter().any(|profiler| has_first_parts(library, profiler))
-}
-
 impl Sign {
     fn has_library(&self, library: &str) -> bool {
         has_first_parts(library, self.library)

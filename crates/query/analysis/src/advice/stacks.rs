@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_compare::{CallSite, CallTree};
 use flamestore_flamegraph::summary::CodeAmount;
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, is_profiler};
 use foldhash::HashMap;
 
 use super::rules::{
-    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule, rule_of,
+    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_start_up, is_without_code, number_of_rule, rule_of,
 };
 
 // Each rule, and the two kinds of frames without one, have a bit in `amounts_by_rule`.

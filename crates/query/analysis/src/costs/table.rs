@@ -8,7 +8,7 @@ use flamestore_flamegraph::summary::{CodeAmount, CodeRow, CodeTable};
 use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_model::frame::{
-    CodeKind, Frame, OwnCode, function_of, library_may_lack_path, may_be_foreign, names_of, selecting_name,
+    CodeKind, Frame, OwnCode, function_of, library_may_lack_path, may_be_foreign, selecting_name,
 };
 use flamestore_model::{Fault, QuantityKind};
 use flamestore_report::costs::CostRow;
@@ -77,10 +77,11 @@ impl RowChoice {
     }
 
     /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
-    fn row_of<'a>(&self, frame: &str, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
+    fn row_of<'a>(&self, frame: Frame<'_>, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
         let is_function = |wanted: &String| {
-            (frame.contains(wanted) || code.name.contains(wanted) || frame.contains(['<', '[']))
-                && names_of(frame).iter().any(|name| name == wanted)
+            let may_have_name =
+                frame.name.contains(wanted) || code.name.contains(wanted) || frame.name.contains(['<', '[']);
+            frame.has_label(wanted) || (may_have_name && frame.is_selected_by(wanted))
         };
         // Summaries of version 1 have no files.
         let is_file = |wanted: &String| code.file.is_empty() || wanted == code.file;
@@ -93,6 +94,10 @@ impl RowChoice {
             _ => RowName { name: value, ..RowName::default() },
         })
     }
+}
+
+fn frame_of<'a>(row: &CodeRow<'a>) -> Frame<'a> {
+    Frame { file: row.file, ..Frame::named(row.function) }
 }
 
 fn name_of<'a>(row: &CodeRow<'a>) -> RowName<'a> {
@@ -143,7 +148,7 @@ impl Table {
                 library: if is_rest { OTHER } else { &origin.library },
                 file: frame.file_beside_name(),
             };
-            let RowName { name, library, file } = self.choice.row_of(frame.name, code, &part.value)?;
+            let RowName { name, library, file } = self.choice.row_of(frame, code, &part.value)?;
             let key = (name.to_owned(), library.to_owned(), file.to_owned());
             if !is_rest {
                 kinds.entry(key.clone()).or_insert(origin.kind);
@@ -208,7 +213,7 @@ impl Table {
 
     /// Returns whether a function of a summary counts for a row.
     pub(super) fn selects(&self, row: &CodeRow<'_>) -> bool {
-        self.choice.row_of(row.function, name_of(row), "").is_some()
+        self.choice.row_of(frame_of(row), name_of(row), "").is_some()
     }
 
     /// Adds rows of a table of a summary.
@@ -231,7 +236,7 @@ impl Table {
         }
         let mut named = Vec::with_capacity(rows.len());
         for row in rows {
-            if let Some(name) = self.choice.row_of(row.function, name_of(row), &part.value) {
+            if let Some(name) = self.choice.row_of(frame_of(row), name_of(row), &part.value) {
                 named.push(NamedAmount { name, kind: Some(own.configured(row.library, row.kind)), amount: row.amount });
             }
         }

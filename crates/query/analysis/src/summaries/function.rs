@@ -9,7 +9,7 @@ use std::sync::Arc;
 use flamestore_contract::{CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps};
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, SectionLoad};
-use flamestore_model::frame::{function_of, names_of};
+use flamestore_model::frame::{Frame, function_of};
 use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
@@ -174,10 +174,11 @@ impl History {
         let mut found = vec![Matches::default(); sections];
         code(&mut |at, rows| {
             // Version 0.4 has a row for each address of an interpreter.
-            let similar = rows
-                .iter()
-                .filter(|row| row.function.contains(&self.function) || row.function.contains(['<', '[', '+']));
-            for row in similar.filter(|row| names_of(row.function).iter().any(|name| *name == self.function)) {
+            let is_similar = |name: &str| name.contains(&self.function) || name.contains(['<', '[', '+']);
+            let is_selected = |frame: Frame<'_>| {
+                frame.has_label(&self.function) || (is_similar(frame.name) && frame.is_selected_by(&self.function))
+            };
+            for row in rows.iter().filter(|row| is_selected(Frame { file: row.file, ..Frame::named(row.function) })) {
                 found[at] = Matches { rows: found[at].rows + 1, amount: row.amount.total, plain_sum: row.cost.total };
             }
             Ok(())

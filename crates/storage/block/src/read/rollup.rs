@@ -166,6 +166,11 @@ impl Block {
         ROLL_UPS.into_iter().filter(move |it| rolls_up && it.1 <= joining && rows.of(Table::RollUp(it.0)).count > 0)
     }
 
+    /// Returns whether a query can use a roll-up by function.
+    pub(crate) fn joins_lines(&self, dataset: usize, filter: &Filter<'_>) -> bool {
+        self.roll_ups(dataset, filter, Joining::Lines).any(|RollUp(_, joining)| joining == Joining::Lines)
+    }
+
     /// Selects the longest buckets that are completely in the range of the query, and removes their profiles from the
     /// pieces. Series with deleted profiles are read from samples.
     pub(crate) async fn roll_up(

@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_flamegraph::wanted_stacks;
 use flamestore_model::{Fault, Filter, StackFilter};
-use flamestore_stacks::Symbols;
-use flamestore_stacks::wanted::wanted;
 use flamestore_tasks::blocking;
 use futures::FutureExt;
 use futures::future::try_join_all;
@@ -256,12 +255,13 @@ impl Block {
         if filter.wants_all() {
             return Ok(Vec::new());
         }
-        let (names, filter) = (self.own_names_of(datasets).await?, filter.clone());
-        let evaluate = move |names: Arc<Symbols>| {
-            let nodes = wanted(&names.strings, &names.fn_tree.parent, &names.fn_tree.name, &filter);
-            names.stacks.fn_node.iter().map(|node| nodes[*node as usize]).collect()
-        };
-        blocking(move || names.into_iter().map(evaluate).collect()).await
+        let filter = filter.clone();
+        if filter.needs_files() {
+            let symbols = self.symbols_of(datasets).await?;
+            return blocking(move || symbols.iter().map(|all| all.wanted_stacks(&filter)).collect()).await;
+        }
+        let names = self.own_names_of(datasets).await?;
+        blocking(move || names.iter().map(|names| wanted_stacks(names, &filter)).collect()).await
     }
 
     /// The number of rows of both trees of a dataset.

@@ -3,8 +3,8 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::{NamesWithOrigins, SharedStacks};
-use flamestore_model::{BuildId, Fault};
+use flamestore_flamegraph::{NamesWithOrigins, SharedStacks, may_need_files, wanted_stacks};
+use flamestore_model::{BuildId, Fault, StackFilter};
 use flamestore_stacks::native::{UsedTables, may_have_addresses, unnamed_locations};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT};
 use flamestore_stacks::{
@@ -37,6 +37,27 @@ pub(crate) enum StackNames {
     Own(Arc<Symbols>),
     Shared(Arc<SharedStacks>),
     WithOrigins(Arc<NamesWithOrigins>),
+    /// For a filter that needs files.
+    All(Arc<AllSymbols>),
+}
+
+impl StackNames {
+    pub(crate) fn may_need_files(&self) -> bool {
+        match self {
+            StackNames::Own(symbols) => may_need_files(&symbols.strings),
+            StackNames::Shared(names) => names.may_need_files(),
+            StackNames::WithOrigins(_) | StackNames::All(_) => true,
+        }
+    }
+
+    /// Returns whether the roll-up by function may have joined stacks that the query tells apart.
+    pub(crate) fn splits_functions(&self) -> bool {
+        match self {
+            StackNames::Own(_) | StackNames::Shared(_) => false,
+            StackNames::WithOrigins(names) => names.has_namesakes(),
+            StackNames::All(_) => true,
+        }
+    }
 }
 
 /// All symbols of a dataset.
@@ -68,6 +89,13 @@ impl AllSymbols {
     pub(crate) fn translate(&self, values: Vec<i64>) -> Vec<i64> {
         let Some(ids) = &self.stack_ids else { return values };
         sum_by_id(ids.iter().copied(), &values, self.symbols.stacks.parent.len())
+    }
+
+    /// Returns for each stack of the block whether it matches a filter.
+    pub(crate) fn wanted_stacks(&self, filter: &StackFilter) -> Vec<bool> {
+        let wanted = wanted_stacks(&self.symbols, filter);
+        let Some(ids) = &self.stack_ids else { return wanted };
+        ids.iter().map(|id| wanted[*id as usize]).collect()
     }
 
     /// Returns the names with their origins, by stack of the block.
@@ -148,6 +176,10 @@ impl Block {
             Entry::NamesWithOrigins(names, _) => Some(StackNames::WithOrigins(names)),
             _ => None,
         })
+    }
+
+    pub(crate) async fn names_with_files_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
+        Ok(self.symbols_of(datasets).await?.into_iter().map(StackNames::All).collect())
     }
 
     pub(crate) async fn symbols_of(&self, datasets: &[usize]) -> Result<Vec<Arc<AllSymbols>>, Fault> {

@@ -1,7 +1,7 @@
 //! Tests that queries return the same results from roll-ups as from samples.
 
 use flamestore_block::{Block, BlockMeta, DatasetInput, Hidden, Written, upload, write_block};
-use flamestore_flamegraph::{ProfileMerge, TreeMerger};
+use flamestore_flamegraph::{FunctionTable, ProfileMerge, TreeLabels, TreeMerger};
 use flamestore_model::{Kind, ProfileId, ProfileType, Selector, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_stacks::tables::NO_MAPPING;
@@ -284,6 +284,34 @@ fn a_flame_graph_of_a_whole_block_reads_totals_by_function_and_an_export_does_no
         let fresh = open(&bucket, (**block.meta()).clone());
         assert_eq!(tree(&fresh, &query).await, naive::tree(&datasets, &query));
     });
+}
+
+#[test]
+fn siblings_with_one_name_stay_apart_although_the_totals_by_function_join_them() {
+    let mut dataset = with_many_lines();
+    let symbols = &mut dataset.symbols;
+    let name = symbols.functions[0].name;
+    for function in &mut symbols.functions {
+        let filename = symbols.strings.push(&format!("/app/{}.py", symbols.strings.get(function.name)));
+        *function = Function { name, system_name: name, filename, start_line: 0 };
+    }
+    let mut query = everything();
+    query.select.profile_type = Some(ProfileType::parse(TYPES[1]).unwrap());
+    let self_values = |block: &Block, query: &TreeQuery| {
+        let mut merger = TreeMerger::default();
+        runtime().block_on(block.add_tree(query, &mut merger)).unwrap();
+        let table = FunctionTable::of(&merger.finish().into_labels(&TreeLabels::default()));
+        Vec::from_iter(table.rows.into_iter().map(|row| (row.name, row.self_value)))
+    };
+    let (_, with_unique_names) = runtime().block_on(stored(&[with_many_lines()]));
+    let mut expected = self_values(&with_unique_names, &query);
+    for (name, _) in &mut expected {
+        *name = format!("f0 ({name}.py)");
+    }
+    fold_by_name(&mut dataset.symbols);
+    let (_, block) = runtime().block_on(stored(&[dataset]));
+    assert!(block.meta().datasets[0].rows.rollup_tree.count > 0);
+    assert_eq!(self_values(&block, &TreeQuery { files: true, ..query }), expected);
 }
 
 #[test]

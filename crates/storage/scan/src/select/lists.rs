@@ -6,12 +6,12 @@ use std::sync::Arc;
 use flamestore_block::Block;
 use flamestore_contract::{Answer, AnswerPart, AnswerSender, QueryResult};
 use flamestore_flamegraph::heatmap::{Observation, ObservedSeries, OmittedSpans};
+use flamestore_flamegraph::wanted_stacks;
 use flamestore_head::DatasetHead;
 use flamestore_model::{
     Fault, Label, Labels, Note, Point, Select, SeriesPoints, SpanQuery, TenantId, TimeRange, TreeQuery,
 };
 use flamestore_stacks::Reinterner;
-use flamestore_stacks::wanted::wanted;
 use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 use hashbrown::hash_map::Entry;
@@ -223,9 +223,8 @@ impl Gather for PointTable {
     }
 
     fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
-        let symbols = names.symbols();
-        let nodes = wanted(&symbols.strings, &symbols.fn_tree.parent, &symbols.fn_tree.name, &query.stacks);
-        let stacks: Vec<bool> = names.function_nodes().map(|node| nodes[node as usize]).collect();
+        let wanted = wanted_stacks(names.symbols(), &query.stacks);
+        let stacks: Vec<bool> = names.stack_ids().iter().map(|id| wanted[*id as usize]).collect();
         let points = head.read().points_of_stacks(query, &stacks);
         self.insert(points);
     }

@@ -113,7 +113,7 @@ impl Gather for Prepared {
     type Part = Self;
 
     fn costs(query: &Self::Query) -> Costs {
-        Costs::of_tree(query.trees.iter().any(|(_, tree)| tree.origins))
+        Costs::of_tree(query.trees.iter().any(|(_, tree)| tree.needs_files()))
     }
 
     fn select(query: &Self::Query) -> &Select {

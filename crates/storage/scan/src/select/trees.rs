@@ -5,6 +5,7 @@ use std::io;
 use std::sync::Arc;
 
 use flamestore_block::{Block, QueryPlace, SumsAhead};
+use flamestore_flamegraph::may_need_files;
 use flamestore_flamegraph::runs::{heaviest, merge_runs};
 use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
 use flamestore_head::DatasetHead;
@@ -103,7 +104,7 @@ impl Gather for TreeSum {
     type Part = TreePart;
 
     fn costs(PlacedTree { query, .. }: &PlacedTree) -> Costs {
-        Costs::of_tree(query.origins)
+        Costs::of_tree(query.needs_files())
     }
 
     fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
@@ -129,13 +130,12 @@ impl Gather for TreeSum {
     fn add_named_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &SharedHead, names: &Reinterner) {
         let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
         let symbols = names.symbols();
-        if query.origins {
-            let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, symbols.stacks.parent.len());
+        let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, symbols.stacks.parent.len());
+        if query.origins || (query.files && may_need_files(&symbols.strings)) {
             let service = head.read().service().to_owned();
             self.merger.find_origins_and_add(symbols, &service, &sums, &query.stacks);
         } else {
-            let sums = sum_by_id(names.function_nodes(), &sums, symbols.fn_tree.parent.len());
-            self.merger.add(&symbols.strings, &symbols.fn_tree, sums, &query.stacks);
+            self.merger.add_stacks(symbols, sums, &query.stacks);
         }
     }
 
