@@ -2098,6 +2098,7 @@ components:
         change: { type: number, description: "The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it." }
         difference: { type: number }
         endpoint: { type: string, description: "The span name to which the growth of the first row is confined." }
+        file: { type: string, description: "The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a side of the request, `name` and all other names of the response are labels that have it." }
         folded: { type: array, items: { type: string }, description: "Up to 20 of the callers and callees that changed by the same amount and have no row." }
         foldedCount: { type: integer, format: int64, description: "The number of all such callers and callees." }
         growthPerHour: { type: number, description: "The `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a later time." }
@@ -2251,6 +2252,8 @@ components:
       required: [name, perHour, processes, level, isSteady]
       properties:
         caller: { type: string, description: "The nearest own code in these stacks, unless the function is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
+        file: { type: string, description: "The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name)." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if a steady growth is confined to a few. Only the first five rows have them." }
         isSteady: { type: boolean, description: "The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process." }
         level: { type: number, description: "The level at the end of the latest process." }
@@ -2298,7 +2301,7 @@ components:
       description: "Each figure is a part of the former cost of an instance. The four parts add up to `change`."
       required: [change, function, runtime, otherFunctions, rest]
       properties:
-        change: { type: number, description: "The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount." }
+        change: { type: number, description: "The change of the rate of an instance. For a deploy or a step, it is measured in the nearest thirds of `baseline` and `comparison`. It is that of all instances if another number of them has the same load, and that of the amount for short runs." }
         function: { type: number, description: "The growth of the function beyond the load." }
         otherFunctions: { type: number, description: "The same for the other causes that began with it." }
         rest: { type: number, description: "The load, and changes that no cause explains. Profiles cannot tell these apart." }
@@ -2347,6 +2350,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
@@ -2355,6 +2359,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
@@ -2364,8 +2369,10 @@ components:
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
         isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
+        library: { type: string, description: "The library that has the change, if no own code has it. It is `profiling` for the work of a profiler." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
         measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
         parts: { type: string, description: "The parts of `measured` in words, such as `+61 % in main.save, +9 % for the runtime, +6 % load or unexplained`." }
@@ -2539,6 +2546,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
@@ -2548,6 +2556,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
@@ -2557,8 +2566,10 @@ components:
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
         isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
+        library: { type: string, description: "The library that has the change, if no own code has it. It is `profiling` for the work of a profiler." }
         link: { type: string, description: "The page in the UI: a path, or a URL that starts with `api.external-url`." }
         measured: { $ref: "#/components/schemas/MeasuredChange", description: "The measured change of an affected instance, with which `size` starts, and its parts. It is missing for leaks and waiting, and if a version up to 0.6 has made the finding." }
         openedAtMs: { type: integer, format: int64 }
@@ -2620,6 +2631,7 @@ components:
         maxNodes: { type: [string, integer], format: int64 }
         maxFunctions: { type: [string, integer], format: int64 }
         origins: { type: boolean }
+        withFiles: { type: boolean }
     adhocprofiles.v1.AdHocProfilesDiffResponse:
       type: object
       properties:
@@ -2636,6 +2648,7 @@ components:
         maxFunctions: { type: [string, integer], format: int64 }
         origins: { type: boolean }
         linesOf: { type: string }
+        withFiles: { type: boolean }
     adhocprofiles.v1.AdHocProfilesGetResponse:
       type: object
       properties:
@@ -3067,6 +3080,7 @@ components:
         maxFunctions: { type: [string, integer], format: int64 }
         origins: { type: boolean }
         groups: { $ref: "#/components/schemas/querier.v1.GroupsRequest" }
+        withFiles: { type: boolean }
     querier.v1.SelectMergeStacktracesResponse:
       type: object
       properties:

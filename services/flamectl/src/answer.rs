@@ -56,6 +56,9 @@ impl Functions {
         match found[..] {
             // If names have lines, a function has several.
             [first, ..] if found.iter().all(|name| function_of(name) == function_of(first)) => Ok(first.to_owned()),
+            [first, ..] if found.iter().all(|name| without_position(name) == without_position(first)) => {
+                Ok(without_position(first).to_owned())
+            }
             [] => Err(Failure::nothing(format!("no function contains {text:?}: `flamectl query` lists the functions"))),
             _ => {
                 let count = found.len();

@@ -19,7 +19,7 @@ use std::borrow::Cow;
 pub use dotnet::is_allocated_class;
 pub use generated::fold_generated_name;
 pub use identity::{file_name, may_be_label, reveals_qualified_names, split_line};
-pub use known::{PROFILERS, RuntimeWork, is_profiler};
+pub use known::{PROFILERS, RuntimeWork, is_operator, is_profiler};
 pub use labels::{FunctionInFile, FunctionLabels};
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};
 pub use own::{OwnCode, library_may_lack_path, may_be_bundle, may_be_foreign, may_lack_path};

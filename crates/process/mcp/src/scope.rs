@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use flamestore_analysis::quantities::{WeightedTree, WeightedTreeRequest};
 use flamestore_analysis::select::CheckedSelect;
 use flamestore_flamegraph::quantity::{Summary, reach_range};
+use flamestore_model::frame::may_be_label;
 use flamestore_model::labels::names::{IDS, PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::meaning::most_useful;
 use flamestore_model::measure::{Gauge, estimate, gaps, instances, is_estimate};
@@ -97,9 +98,11 @@ impl Scope {
     }
 
     pub(crate) fn link_parameters(&self) -> Vec<(String, String)> {
-        let FramePatterns { include_regex, exclude_regex, .. } = self.wanted.stacks.frames.patterns();
+        let FramePatterns { include, exclude, include_regex, exclude_regex } = self.wanted.stacks.frames.patterns();
         let mut parameters = [vec![pair("query", self.query())], period_parameters(self.period)].concat();
         parameters.extend(self.id.map(|id| pair(id.kind(), id)));
+        parameters.extend(include.iter().map(|name| pair("keep", name)));
+        parameters.extend(exclude.iter().map(|name| pair("hide", name)));
         parameters.extend(include_regex.iter().map(|pattern| pair("keep", format!("/{pattern}/"))));
         parameters.extend(exclude_regex.iter().map(|pattern| pair("hide", format!("/{pattern}/"))));
         parameters
@@ -288,8 +291,17 @@ fn stack_filter(arguments: &Arguments) -> Result<StackFilter, Fault> {
         let alone = FramePatterns { include_regex: vec![text.to_owned()], ..FramePatterns::default() };
         if literal != text && FrameFilter::new(alone).is_ok() { format!("{literal}|{text}") } else { literal }
     };
-    let [include_regex, exclude_regex] =
-        ["stacks_with", "stacks_without"].map(|name| arguments.get(name).map(pattern).into_iter().collect());
-    let frames = FrameFilter::new(FramePatterns { include_regex, exclude_regex, ..FramePatterns::default() })?;
+    let mut patterns = FramePatterns::default();
+    let FramePatterns { include, exclude, include_regex, exclude_regex } = &mut patterns;
+    for (argument, names, expressions) in
+        [("stacks_with", include, include_regex), ("stacks_without", exclude, exclude_regex)]
+    {
+        match arguments.get(argument) {
+            // Expressions do not see the file of a label.
+            Some(label) if may_be_label(label) => names.push(label.to_owned()),
+            text => expressions.extend(text.map(pattern)),
+        }
+    }
+    let frames = FrameFilter::new(patterns)?;
     Ok(StackFilter { call_site: Vec::new(), frames })
 }

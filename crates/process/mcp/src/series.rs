@@ -63,7 +63,6 @@ impl Toolbox {
         }
         tables.push(steps(&scope, &found));
         let mut parameters = scope.link_parameters();
-        parameters.extend(function.map(|name| pair("keep", name)));
         parameters.extend(group_by.map(|label| pair("group", label)));
         let mut next = scope.arguments.clone();
         if let Some(peak) = found.total.points.iter().max_by(|a, b| a.value.total_cmp(&b.value)) {

@@ -10,6 +10,7 @@ mod describe;
 mod digests;
 mod growth;
 mod history;
+mod owner;
 mod rebuilds;
 mod screen;
 mod subjects;

@@ -1,12 +1,13 @@
 //! Finds the own code that is responsible for each stack: its innermost own function, and the library call below it.
 //!
 //! A wrapper of all requests, such as a middleware, is responsible for its own work, but not for the call that passes the
-//! requests on. Comparisons, findings, growth and advice all name own code by this rule.
+//! requests on. No own code is responsible for the work of a profiler. Comparisons, findings, growth and advice all name own code by this rule.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_flamegraph::Tree;
 
+use crate::role::Role;
 use crate::stacks::ROOT;
 
 /// Maximum number of calls that are tested for wrapping all requests. Each test visits the whole tree.
@@ -25,7 +26,8 @@ pub struct CallSite {
 pub fn call_sites(tree: &Tree) -> Vec<CallSite> {
     let is_own = (0..=tree.len() as u32).map(|node| node > 0 && tree.is_own_code(node) == Some(true)).collect();
     let values = tree.self_values().iter().map(|value| *value as f64).collect();
-    CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, values }.call_sites()
+    let is_profiler = (0..=tree.len() as u32).map(|node| Role::of(tree, node) == Role::Profiler).collect();
+    CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, is_profiler, values }.call_sites()
 }
 
 /// A call tree. The columns have one entry for each node, and parents precede their children.
@@ -34,6 +36,7 @@ pub struct CallTree<'a> {
     pub parents: &'a [u32],
     pub functions: &'a [u32],
     pub is_own: Vec<bool>,
+    pub is_profiler: Vec<bool>,
     /// The self values.
     pub values: Vec<f64>,
 }
@@ -45,10 +48,16 @@ impl CallTree<'_> {
     /// Returns the site of the stacks that end in each node.
     pub fn call_sites(&self) -> Vec<CallSite> {
         let wrappers = self.wrappers();
+        // An SDK also calls the own code to which it gives labels.
+        let mut has_own_below = self.is_own.clone();
+        for node in (1..has_own_below.len()).rev() {
+            has_own_below[self.parents[node] as usize] |= has_own_below[node];
+        }
         let mut sites = vec![CallSite::default(); self.parents.len()];
         for node in 1..sites.len() {
             let parent = self.parents[node];
             sites[node] = match self.library_call(node) {
+                _ if self.is_profiler[node] && !has_own_below[node] => CallSite::default(),
                 Some(call) if wrappers.contains(&call) => CallSite::default(),
                 Some(_) => CallSite { own: parent, call: node as u32 },
                 None if self.is_own[node] => CallSite { own: node as u32, call: ROOT },

@@ -6,6 +6,7 @@
 
 mod dominant;
 mod own_code;
+mod plumbing;
 mod replacements;
 mod runs;
 
@@ -23,6 +24,7 @@ use crate::setting::Runs;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
 use own_code::Lead;
+use plumbing::Plumbing;
 pub(crate) use replacements::MIN_PART;
 
 /// The number of nodes and keys that all rounds may visit together, and the limits for the number of rounds.
@@ -201,6 +203,7 @@ struct Search<'a> {
     keys: &'a Keys,
     layout: &'a Layout,
     locator: &'a Locator<'a>,
+    plumbing: &'a Plumbing,
     noise: &'a Noise,
     expected_scale: f64,
     /// The caller weighs several readings, so a round need not judge which stacks are the load.
@@ -239,6 +242,7 @@ pub(crate) fn find(
 ) -> (Causes, Option<Causes>) {
     let layout = keys.layout(stacks);
     let locator = Locator::new(stacks, &layout, names);
+    let plumbing = Plumbing::new(stacks, names.len());
     let self_values: Vec<Sums> = stacks.self_values.iter().map(|value| Sums::of(*value)).collect();
     let sums = layout.sums(keys, stacks, &self_values);
     let mut is_runtime =
@@ -252,6 +256,7 @@ pub(crate) fn find(
         keys,
         layout: &layout,
         locator: &locator,
+        plumbing: &plumbing,
         noise,
         expected_scale,
         is_of_runs: false,
@@ -297,7 +302,7 @@ impl Search<'_> {
             let best = self.choose(&candidates).or_else(|| self.growth_beside_constants(&candidates))?;
             self.rounds_left -= 1;
             match self.follow(best, &candidates) {
-                Lead::Cause(cause) => self.remove(cause, &candidates),
+                Lead::Cause(cause) => self.remove_beyond_plumbing(cause, &candidates),
                 Lead::AllRequests(nodes) => return Some(nodes),
             }
         }
@@ -309,7 +314,7 @@ impl Search<'_> {
         let candidates = self.candidates();
         if let Some(best) = self.choose(&candidates) {
             let members = self.layout.members(self.keys, self.stacks, best.key);
-            self.remove(self.own_function_of(best, &members).unwrap_or(best), &candidates);
+            self.remove_beyond_plumbing(self.own_function_of(best, &members).unwrap_or(best), &candidates);
         }
     }
 
@@ -770,7 +775,8 @@ impl Search<'_> {
         for ((caller, _), group) in groups {
             let sum: f64 = group.iter().map(|(_, change)| change).sum();
             let is_spread = group.iter().all(|(_, change)| *change <= MOST_OF_CHANGE * sum);
-            if is_spread && self.is_specific(caller) {
+            let functions = group.iter().map(|(i, _)| self.attributions[*i].function);
+            if is_spread && self.is_specific(caller) && !self.would_hide(caller, functions) {
                 for (i, _) in group {
                     let callee = std::mem::replace(&mut self.attributions[i].function, caller);
                     self.attributions[i].rivals.insert(0, callee);

@@ -12,6 +12,7 @@ use crate::comparison::Comparison;
 use crate::keys::{Keys, Layout};
 use crate::locator::{CauseSite, Changed, Locator};
 use crate::noise::{HeapSampling, Noise, Split, Splits};
+use crate::role::Role;
 use crate::sample_weight::{Values, heap_sample, sample_weight};
 use crate::setting::Setting;
 use crate::sides::{Side, Sides};
@@ -170,6 +171,7 @@ impl Comparer {
             self.is_truncated |= child.is_none();
             if let Some((child, is_own)) = child.zip(tree.is_own_code(node as u32)) {
                 self.stacks.vote_for_own_code(child, if is_own { 1 } else { -1 });
+                self.stacks.note_role(child, || Role::of(tree, node as u32));
             }
             nodes[node] = (child.unwrap_or(parent), child.is_none());
         }

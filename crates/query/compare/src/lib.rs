@@ -21,6 +21,7 @@ mod load;
 mod locator;
 mod moves;
 mod noise;
+mod role;
 mod runtime;
 mod sample_weight;
 mod setting;

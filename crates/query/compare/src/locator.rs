@@ -7,6 +7,7 @@ use flamestore_model::frame::{RuntimeWork, without_position};
 
 use crate::call_sites::{CallSite, CallTree};
 use crate::keys::Layout;
+use crate::role::Role;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, Stacks, excess};
 
@@ -20,7 +21,7 @@ pub struct CauseSite<F> {
     pub caller: Option<F>,
     /// The function of a library that the own function calls, if it has most of the change.
     pub call: Option<F>,
-    /// The function directly above the cause.
+    /// The function directly above the cause, if one of the two may be own code of unknown origin.
     pub parent: Option<F>,
     /// Set if most of the change is work of the runtime.
     pub work: Option<RuntimeWork>,
@@ -52,7 +53,7 @@ pub(crate) struct Locator<'a> {
     layout: &'a Layout,
     names: &'a [Arc<str>],
     program: CallTree<'a>,
-    /// By function: whether most of its stacks have it as own code. Functions of different files can share a name.
+    /// By function: whether most of its stacks have it as own code.
     is_own: Vec<bool>,
     /// By node.
     sites: Vec<CallSite>,
@@ -65,6 +66,7 @@ impl<'a> Locator<'a> {
             parents: &stacks.parent,
             functions: &stacks.function,
             is_own: stacks.own_code_votes.iter().map(|votes| *votes > 0).collect(),
+            is_profiler: stacks.roles.iter().map(|role| *role == Role::Profiler).collect(),
             values: stacks.self_values.iter().map(|values| values.sum()).collect(),
         };
         let of_functions: Vec<Option<RuntimeWork>> = names.iter().map(|name| RuntimeWork::of(name)).collect();
@@ -137,15 +139,22 @@ impl<'a> Locator<'a> {
         let nodes = || (1..parts.len()).filter(|node| is_inside[*node]);
         let entries = || nodes().filter(|node| !is_inside[self.stacks.parent[*node] as usize]);
         let work = largest(nodes().map(|node| (self.works[node], parts[node])));
-        let parent = largest(entries().map(|node| (self.function_at(self.stacks.parent[node]), totals[node])));
         let function = changed.function.after;
         let is_own = largest(entries().map(|node| (Some(self.program.is_own[node]), totals[node])));
-        let caller = if is_own == Some(true) || work.is_some() {
-            None
-        } else {
+        let needs_caller = is_own != Some(true) && work.is_none();
+        let caller = if needs_caller {
             largest(entries().map(|node| (self.owner(node), totals[node])))
                 .or_else(|| self.caller_of_async_twin(entries().map(|node| (node, totals[node]))))
+        } else {
+            None
         };
+        let unknown_parent = |node: usize| {
+            let parent = self.stacks.parent[node];
+            let roles = [node, parent as usize].map(|node| self.stacks.roles[node]);
+            if roles.contains(&Role::Unknown) { self.function_at(parent) } else { None }
+        };
+        let parent =
+            if needs_caller { largest(entries().map(|node| (unknown_parent(node), totals[node]))) } else { None };
         let owner = caller.unwrap_or(function);
         let owned = nodes().filter(|node| self.owner(*node) == Some(owner));
         let calls = sums(owned.map(|node| (self.function_at(self.sites[node].call), parts[node])));
@@ -171,7 +180,7 @@ impl<'a> Locator<'a> {
     }
 
     /// Returns the part of the change that ends in each node.
-    fn parts(&self, changed: &Changed<'_>) -> Vec<f64> {
+    pub(crate) fn parts(&self, changed: &Changed<'_>) -> Vec<f64> {
         let change = |(node, values)| if (changed.includes)(node) { excess(values, changed.scale) } else { 0.0 };
         let changes: Vec<f64> = self.stacks.self_values.iter().copied().enumerate().map(change).collect();
         let whole: f64 = changes.iter().sum();

@@ -4,6 +4,7 @@ use std::ops::AddAssign;
 
 use flamestore_stacks::ChildIndex;
 
+use crate::role::Role;
 use crate::sides::Sides;
 
 /// The root node, and its function. No other node has this function.
@@ -18,6 +19,8 @@ pub(crate) struct Stacks {
     pub(crate) self_values: Vec<Sides<f64>>,
     /// The number of trees in which the node is own code, less those in which it is known not to be.
     pub(crate) own_code_votes: Vec<i16>,
+    /// That of the first tree that knows it.
+    pub(crate) roles: Vec<Role>,
     index: ChildIndex,
 }
 
@@ -28,6 +31,7 @@ impl Default for Stacks {
             function: vec![ROOT],
             self_values: vec![Sides::ZERO],
             own_code_votes: vec![0],
+            roles: vec![Role::Unknown],
             index: ChildIndex::default(),
         }
     }
@@ -55,6 +59,7 @@ impl Stacks {
             self.function.push(function);
             self.self_values.push(Sides::ZERO);
             self.own_code_votes.push(0);
+            self.roles.push(Role::Unknown);
             self.index.insert(&self.parent, &self.function, node);
             node
         })
@@ -63,6 +68,13 @@ impl Stacks {
     pub(crate) fn vote_for_own_code(&mut self, node: u32, votes: i16) {
         let sum = &mut self.own_code_votes[node as usize];
         *sum = sum.saturating_add(votes);
+    }
+
+    pub(crate) fn note_role(&mut self, node: u32, role: impl FnOnce() -> Role) {
+        let known = &mut self.roles[node as usize];
+        if *known == Role::Unknown {
+            *known = role();
+        }
     }
 
     /// Converts the self values of the nodes to totals.
@@ -103,6 +115,7 @@ impl Stacks {
             new_nodes[node] = function_of(node).map_or(parent, |function| new.child(parent, function));
             if new_nodes[node] != parent {
                 new.vote_for_own_code(new_nodes[node], self.own_code_votes[node]);
+                new.note_role(new_nodes[node], || self.roles[node]);
             }
             new.self_values[new_nodes[node] as usize] += self.self_values[node];
         }

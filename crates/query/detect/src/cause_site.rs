@@ -23,23 +23,13 @@ pub(crate) struct Site {
 
 impl Site {
     pub(crate) fn of(trees: Sides<&Tree>, function: &str, site: CauseSite<Arc<str>>) -> Site {
-        let itself = is_own_code(trees.after, function);
-        let needs_caller = itself != Some(true) && site.work.is_none();
-        let parent =
-            site.parent.filter(|parent| needs_caller && itself.and(is_own_code(trees.after, parent)).is_none());
         Site {
-            caller: site.caller.or(parent).map(|name| name.to_string()),
+            caller: site.caller.or(site.parent).map(|name| name.to_string()),
             call: site.call.map(|name| name.to_string()),
             work: site.work,
             new_share: unknown_share(trees.after, function, &functions(trees.before)),
         }
     }
-}
-
-/// Returns whether the largest node of a function is own code, or `None` if that is unknown.
-fn is_own_code(tree: &Tree, function: &str) -> Option<bool> {
-    let nodes = (0..).zip(tree.totals()).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
-    tree.is_own_code(nodes.max_by_key(|(_, total)| *total)?.0)
 }
 
 fn functions(tree: &Tree) -> HashSet<&str> {

@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 
 use flamestore_compare::call_sites;
 use flamestore_flamegraph::Tree;
+use flamestore_model::frame::CodeKind;
 
 use crate::function_shares::{FunctionShares, Key};
 use crate::history::{History, HistoryScope};
@@ -44,12 +45,19 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller>
         wraps[*parent as usize] |= wraps[node] || sites[node].own == 0;
     }
     let mut depths = vec![0_u32];
+    let mut leads_to_gain = vec![true];
     let mut best = None;
     for (node, parent) in after.parents().iter().enumerate().skip(1) {
         let depth = depths[*parent as usize] + 1;
         depths.push(depth);
         let name = after.name_of(node as u32);
-        if gain(Key::total(name)) >= min_gain.max(MOST * largest) {
+        let kind = after.origin(node as u32).map(|origin| origin.kind);
+        // Places that only share a built-in callee, such as the one in which all goroutines wait, have nothing in common.
+        let is_built_in = matches!(kind, Some(CodeKind::Runtime | CodeKind::StandardLibrary));
+        let is_shared_callee = is_built_in && !leads_to_gain[*parent as usize];
+        let has_gain = !is_shared_callee && gain(Key::total(name)) >= min_gain.max(MOST * largest);
+        leads_to_gain.push(has_gain);
+        if has_gain && kind != Some(CodeKind::Runtime) {
             // Recursion makes a caller deep too, but it has more stacks than its callee.
             let size = (new.share(&[Key::total(name)]).value * new.total) as i64;
             let is_own = after.is_own_code(node as u32) == Some(true) && !wraps[node];
@@ -62,7 +70,7 @@ fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller>
 #[cfg(test)]
 mod tests {
     use flamestore_flamegraph::{FrameOrigin, TreeMerger};
-    use flamestore_model::frame::CodeKind;
+    use flamestore_model::frame::OwnCode;
 
     use super::*;
 
@@ -97,6 +105,21 @@ mod tests {
         };
         let caller = innermost(&heap(10), &heap(500), 0.025);
         assert_eq!(caller, Some(CommonCaller { function: "route".into(), is_own: false }));
+    }
+
+    #[test]
+    fn two_loops_that_wait_in_the_same_function_of_the_runtime_have_no_common_caller() {
+        let goroutines = |leaked: i64| {
+            let mut merger = TreeMerger::default();
+            merger.add_child(0, "main.main", 20);
+            for name in ["net/http.(*persistConn).readLoop", "net/http.(*persistConn).writeLoop"] {
+                let wait = ["sync.(*Cond).Wait", "runtime.selectgo", "runtime.gopark"];
+                let leaf = [name].into_iter().chain(wait).fold(0, |node, name| merger.add_child(node, name, 0));
+                merger.add_child(leaf, "runtime.mcall", leaked);
+            }
+            merger.finish().with_origins(OwnCode::default())
+        };
+        assert_eq!(innermost(&goroutines(1), &goroutines(100), 0.025), None);
     }
 
     #[test]

@@ -126,6 +126,8 @@ fn program_name(service: &str, workload: Option<&str>) -> String {
 
 /// The function of a finding about a version that is slower everywhere than the one beside it.
 pub const ALL_FUNCTIONS: &str = "(all functions)";
+/// The library of a regression in the work of a profiler.
+pub const PROFILING: &str = "profiling";
 
 /// Qualifies an empty list of regressions.
 pub const LIMITS_OF_SEARCH: &str = "The search can miss a small change, or one in a single instance. It also misses one \
@@ -162,6 +164,18 @@ pub struct Regression {
     /// The nearest own code that calls the function, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// The same for `caller`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller_file: Option<String>,
+    /// The library that has the change, if no own code has it. It is `profiling` for the work of a profiler.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub library: Option<String>,
+    /// Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_own_code_inferred: bool,
     /// The work of the runtime, if only that takes more time. The shares and the cost are then those of this work.
     /// `function` is the function that allocates more if the allocation profiles explain the work, and else the one
     /// that does it.

@@ -116,6 +116,7 @@ fn late_profiles_are_seen_after_a_longer_retention() {
             form: MergeForm::Flamegraph,
             max_functions: None,
             origins: false,
+            with_files: false,
             groups: None,
             go_pgo: None,
         };

@@ -137,3 +137,26 @@ pub(super) fn save(profile: &Recorded, service: &str, from_ms: i64) -> Result<Pa
         .or_else(|_| write_in(&std::env::temp_dir()))
         .map_err(|error| Failure::new(Exit::File, format!("the recording cannot be saved: {error}")))
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_pprof::encode::PprofWriter;
+
+    use super::*;
+
+    #[test]
+    fn a_recording_for_the_browser_keeps_its_intervals_beside_their_sum() {
+        let kept = KeptProfiles::with_intervals();
+        for start_nanos in [10, 50] {
+            let mut pprof = PprofWriter::new();
+            pprof.sample_type("cpu", "nanoseconds");
+            pprof.time_nanos(start_nanos);
+            let frame = pprof.frame("work");
+            pprof.sample(&[frame], &[3], &[]);
+            kept.add(&Recorded { id: String::new(), labels: Vec::new(), pprof: pprof.finish() }).unwrap();
+        }
+        let start = |profile: &Recorded| flamestore_pprof::decode(&profile.pprof, 0).unwrap().time_nanos;
+        assert_eq!(Vec::from_iter(kept.take_intervals().unwrap().iter().map(start)), [10, 50]);
+        assert_eq!(Vec::from_iter(kept.sums().unwrap().iter().map(start)), [10]);
+    }
+}

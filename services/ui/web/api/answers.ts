@@ -245,6 +245,11 @@ export interface ComparisonRow {
   difference?: number;
   /** The span name to which the growth of the first row is confined. */
   endpoint?: string;
+  /**
+   * The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a
+   * side of the request, `name` and all other names of the response are labels that have it.
+   */
+  file?: string;
   /** Up to 20 of the callers and callees that changed by the same amount and have no row. */
   folded: string[];
   /** The number of all such callers and callees. */
@@ -498,6 +503,10 @@ export interface GrowthReport {
 export interface GrowthRow {
   /** The nearest own code in these stacks, unless the function is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
+  /** The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name). */
+  file?: string;
   /** The instances, if a steady growth is confined to a few. Only the first five rows have them. */
   instanceNames?: string[];
   /** The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process. */
@@ -562,7 +571,11 @@ export interface Mark {
 
 /** Each figure is a part of the former cost of an instance. The four parts add up to `change`. */
 export interface MeasuredChange {
-  /** The change of the rate of an instance between `baseline` and `comparison`. For short runs, it is that of their amount. */
+  /**
+   * The change of the rate of an instance. For a deploy or a step, it is measured in the nearest thirds of `baseline` and
+   * `comparison`. It is that of all instances if another number of them has the same load, and that of the amount for
+   * short runs.
+   */
   change: number;
   /** The growth of the function beyond the load. */
   function: number;
@@ -627,6 +640,8 @@ export interface Regression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -644,6 +659,8 @@ export interface Regression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
+  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
+  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
@@ -666,9 +683,13 @@ export interface Regression {
    * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
+  /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
+  isOwnCodeInferred?: boolean;
   kind: RegressionKind;
   /** The value of another label, such as a tenant, to which the change is confined. */
   label?: ConfiningLabel;
+  /** The library that has the change, if no own code has it. It is `profiling` for the work of a profiler. */
+  library?: string;
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
   /**
@@ -914,6 +935,8 @@ export interface TrackedRegression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -933,6 +956,8 @@ export interface TrackedRegression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
+  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
+  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
@@ -955,9 +980,13 @@ export interface TrackedRegression {
    * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
+  /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
+  isOwnCodeInferred?: boolean;
   kind: RegressionKind;
   /** The value of another label, such as a tenant, to which the change is confined. */
   label?: ConfiningLabel;
+  /** The library that has the change, if no own code has it. It is `profiling` for the work of a profiler. */
+  library?: string;
   /** The page in the UI: a path, or a URL that starts with `api.external-url`. */
   link: string;
   /**

@@ -4,7 +4,7 @@ import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/gra
 import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
-import type { MissingNames } from './answers';
+import type { ComparisonReport, MissingNames } from './answers';
 import type { Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
@@ -269,7 +269,9 @@ export class Querier {
   }
 
   async functions(selection: Selection, limit: number, signal?: AbortSignal): Promise<FunctionTable> {
-    return tableOf(await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit, ...WITH_FILES }, signal));
+    return tableOf(
+      await this.merge(selection, { format: 'PROFILE_FORMAT_FUNCTIONS', maxNodes: limit, ...WITH_FILES }, signal),
+    );
   }
 
   /** Both are made of one merge. `origins` and `groups` are empty unless they are asked for, and during an upgrade from 0.5. */
@@ -321,7 +323,8 @@ export class Querier {
     options: { limit: number; search?: string; functions?: readonly string[] },
     signal?: AbortSignal,
   ): Promise<Comparison> {
-    const ask = (side: object) => this.client.call('api/v1/compare', { left: side, right: select(right), ...options }, signal);
+    const ask = (side: object) =>
+      this.client.call<ComparisonReport>('api/v1/compare', { left: side, right: select(right), ...options }, signal);
     // During an upgrade, a query-frontend of version 0.6 refuses the field.
     const answer = await ask({ ...select(left), ...WITH_FILES }).catch((error: Error) => {
       if (error.message.includes('withFiles')) return ask(select(left));

@@ -157,3 +157,9 @@ test('a span is compared with the mean of the other spans', () => {
   expect(stacksOf(graph, graph.difference?.leftSelf)).toEqual({ 'm;a': 10, 'm;b': 4 });
   expect(stacksOf(graph, graph.difference?.rightSelf)).toEqual({ 'm;a': 10, 'm;slow': 90 });
 });
+
+test('a path of bare names leads to the largest function of each name', () => {
+  const graph = graphOf({ '<module> (a.py);load (b.py)': 1, '<module> (a.py);load (c.py)': 2 });
+  expect(nameOf(graph, nodeAt(graph, ['<module>', 'load']))).toBe('load (c.py)');
+  expect(nameOf(graph, nodeAt(graph, ['<module>', 'load (b.py)']))).toBe('load (b.py)');
+});

@@ -216,14 +216,22 @@ export function pathOf(graph: FlameGraph, node: number): string[] {
   return path.reverse();
 }
 
+/** The child with a name. Another range can have other namesakes, so a bare name and a label also stand for each other. */
+function childNamed(graph: FlameGraph, node: number, name: string): number | undefined {
+  const [first, end] = children(graph, node);
+  const all = Array.from({ length: end - first }, (_, i) => first + i);
+  const isAlike = (one: string) => one.startsWith(`${name} (`) || name.startsWith(`${one} (`);
+  const alike = all.filter((child) => isAlike(nameOf(graph, child)));
+  alike.sort((a, b) => (graph.value[b] ?? 0) - (graph.value[a] ?? 0));
+  return all.find((child) => nameOf(graph, child) === name) ?? alike[0];
+}
+
 /** The node at a path of names; the deepest that exists if the whole path does not. */
 export function nodeAt(graph: FlameGraph, path: readonly string[]): number {
   let at = 0;
   for (const name of path) {
-    const [first, end] = children(graph, at);
-    let found = first;
-    while (found < end && nameOf(graph, found) !== name) found += 1;
-    if (found === end) return at;
+    const found = childNamed(graph, at, name);
+    if (found === undefined) return at;
     at = found;
   }
   return at;

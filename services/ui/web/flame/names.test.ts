@@ -1,5 +1,14 @@
 import { expect, test } from 'vitest';
-import { functionEnd, functionOf, libraryOf, longestFitting, packageOf, shorterNames, shortName, withoutFolders } from './names';
+import {
+  functionEnd,
+  functionOf,
+  libraryOf,
+  longestFitting,
+  packageOf,
+  shorterNames,
+  shortName,
+  withoutFolders,
+} from './names';
 
 /** The characters that a frame of 170 pixels has room for. */
 const ROOM = 22;

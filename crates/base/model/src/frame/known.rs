@@ -146,6 +146,31 @@ pub fn is_profiler(library: &str) -> bool {
     rests.any(|rest| rest.is_empty() || rest.starts_with(['.', '/']))
 }
 
+/// The packages of operators, which pass on the work of any code. Those of the JVM have dots here.
+const OPERATORS: [&str; 14] = [
+    "akka.stream.impl.",
+    "cats.effect.",
+    "io.reactivex.",
+    "io.smallrye.mutiny.",
+    "io.vertx.core.impl.future.",
+    "java.util.concurrent.CompletableFuture",
+    "java.util.stream.",
+    "kotlinx.coroutines.",
+    "org.apache.pekko.stream.impl.",
+    "reactor.core.",
+    "rx.internal.",
+    "scala.concurrent.",
+    "System.Reactive",
+    "zio.internal.",
+];
+
+/// Returns whether a function is an operator of streams or futures, also in a shaded copy of its library.
+pub fn is_operator(function: &str) -> bool {
+    let name = function.replace('/', ".");
+    let starts = std::iter::once(0).chain(name.match_indices(['.', ' ']).map(|(at, _)| at + 1));
+    starts.map(|start| &name[start..]).any(|rest| OPERATORS.iter().any(|package| rest.starts_with(package)))
+}
+
 pub(super) fn has_start_of(list: &str, name: &str) -> bool {
     list.split(' ').any(|start| name.starts_with(start))
 }

@@ -110,11 +110,6 @@ impl FunctionLabels {
         self.by_name.get(name)?.shown.values().any(|shown| shown == path).then_some((name, path))
     }
 
-    /// Returns whether some function had a file beside its name.
-    pub fn has_files(&self) -> bool {
-        self.count > 0
-    }
-
     fn shown(&self, function: &FunctionInFile<'_>) -> Option<&str> {
         self.by_name.get(function.name)?.shown.get(function.path()).map(String::as_str)
     }

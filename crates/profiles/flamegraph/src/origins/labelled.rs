@@ -19,11 +19,6 @@ impl TreeLabels {
         TreeLabels(Arc::new(Mutex::new(FunctionLabels::keeping(names))))
     }
 
-    /// Returns whether some function had a file beside its name.
-    pub fn has_files(&self) -> bool {
-        self.0.lock().has_files()
-    }
-
     /// Makes a bare name of a label, and returns its file.
     pub fn take_file(&self, label: &mut String) -> Option<String> {
         let (name, file) = self.0.lock().split(label)?;

@@ -131,7 +131,9 @@ impl Stacks {
         }
         let is_own = roles.iter().map(|role| *role == Role::Own).collect();
         let values = tree.self_values().iter().map(|value| *value as f64).collect();
-        let sites = CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, values }.call_sites();
+        let is_profiler = roles.iter().map(|role| *role == Role::Profiler).collect();
+        let sites =
+            CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, is_profiler, values }.call_sites();
         Stacks { tree, roles, sites }
     }
 

@@ -86,7 +86,7 @@ impl Search<'_> {
     }
 
     /// Returns all stacks of a function, if they have the change of a candidate. That change is already known to be real.
-    fn in_place_of(&self, best: Candidate, function: u32) -> Option<Candidate> {
+    pub(super) fn in_place_of(&self, best: Candidate, function: u32) -> Option<Candidate> {
         let whole = Candidate { dispersion: best.dispersion, ..self.candidate(self.keys.total(function))? };
         let has_change = whole.is_significant(self.noise) && whole.has_grown() == best.has_grown();
         (has_change && !self.is_reference(&whole)).then_some(whole)

@@ -225,3 +225,49 @@ fn a_shorter_start_up_excuses_its_time_only_once() {
     let after = "my.main;my.work 9000, my.main;my.write 1000, my.main;my.sort 800, [start-up];python 200, load 700";
     assert_eq!(compare(SETTING, before, after).rows(None, 1).0[0].name, "my.sort");
 }
+
+#[test]
+fn a_new_thread_is_called_after_its_library_and_not_after_its_start() {
+    let start = "java/lang/Thread.run;java/util/concurrent/FutureTask.run";
+    let thread = format!("{start};io/grpc/Worker.loop;io/grpc/Worker.send;java/util/zip/Deflater.deflate 900");
+    assert_eq!(cause_of(&thread), ["io/grpc/Worker.loop", "", ""]);
+}
+
+#[test]
+fn an_operator_leaves_the_cause_to_the_library_that_feeds_it() {
+    let stacks = |failed: u32| {
+        let map = "reactor/core/publisher/Map.onNext";
+        let client = "io/netty/Loop.run;io/netty/Client.read";
+        let error = "reactor/core/publisher/Retry.onError";
+        let server = format!("io/netty/Loop.run;io/netty/Server.read;{map};io/netty/Server.write 5000");
+        format!("{server}, {client};io/netty/Parser.next 900, {client};{map};{error} {failed}, timer 3000")
+    };
+    let comparison = compare(SETTING, &stacks(50), &stacks(1500));
+    assert_eq!(comparison.rows(None, 1).0[0].name, "io/netty/Client.read");
+}
+
+#[test]
+fn a_handler_does_not_answer_for_the_profiler_that_it_serves() {
+    let [name, caller, _] = cause_of("serve;my.trace;net/http/pprof.Profile;compress/gzip.Write 900");
+    assert_eq!([name, caller], ["net/http/pprof.Profile", ""]);
+}
+
+#[test]
+fn two_new_threads_with_one_start_are_two_causes() {
+    let threads = "java/lang/Thread.run;io/grpc/Worker.loop 900, java/lang/Thread.run;io/netty/Timer.tick 600";
+    let comparison = compare(SETTING, &service(1000), &format!("{}, {threads}", service(1000)));
+    assert_eq!(findings(&comparison), ["io/grpc/Worker.loop Slower +15.0%", "io/netty/Timer.tick Slower +10.0%"]);
+}
+
+#[test]
+fn a_server_of_the_standard_library_keeps_the_growth_of_all_handlers_for_the_locator() {
+    let stacks = |load: u32| {
+        let handlers = ["list", "show", "save"].map(|name| format!("net/http.(*conn).serve;main.{name} {load}, "));
+        tree(&(handlers.concat() + "runtime.mcall 3000, database/sql.clean 3000")).with_origins(OwnCode::default())
+    };
+    let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+    comparer.add_slice(Side::Left, &stacks(1000), SETTING.profiled[0]);
+    comparer.add_slice(Side::Right, &stacks(2000), SETTING.profiled[1]);
+    comparer.forget_own_code();
+    assert_eq!(findings(&comparer.finish(SETTING)), ["net/http.(*conn).serve Slower +33.3%"]);
+}

@@ -40,18 +40,14 @@ pub(super) fn without_idle_workers(tree: &Tree) -> Vec<i64> {
 /// Returns whether a function is called only at the start of threads of its own. So it handles no request.
 pub(super) fn is_loop_of_threads(tree: &Tree, function: &str) -> bool {
     let mut of_function = (0..).zip(positions(tree)).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
-    let has_own_code = || (1..tree.parents().len() as u32).any(|node| is_own(tree, node));
+    let has_own_code = || (1..tree.parents().len() as u32).any(|node| tree.is_own_code(node) == Some(true));
     of_function.all(|(_, position)| position != Position::Work) || !has_own_code()
-}
-
-fn is_own(tree: &Tree, node: u32) -> bool {
-    tree.origin(node).is_some_and(|origin| origin.kind == CodeKind::Own)
 }
 
 fn positions(tree: &Tree) -> Vec<Position> {
     let mut positions = vec![Position::Start];
     for node in 1..tree.parents().len() as u32 {
-        let is_own = is_own(tree, node);
+        let is_own = tree.is_own_code(node) == Some(true);
         let position = match positions[tree.parents()[node as usize] as usize] {
             Position::Start if is_own => Position::Entry,
             Position::Start if starts_threads(tree, node) => Position::Start,

@@ -13,6 +13,8 @@ use crate::costs::amount;
 /// A larger factor says only that the baseline was near zero.
 const MAX_FACTOR: f64 = 100.0;
 
+const INFERRED: &str = "Own code was inferred from the packages. If this is a library, list yours in limits.own_code.";
+
 impl Regression {
     /// Sets the topic, the size and all texts. `change` is the part that the cause adds to the cost of an affected instance, at
     /// equal load. `waste` is the title of the rule of advice that matches. The remedy of such a rule stays.
@@ -21,9 +23,20 @@ impl Regression {
         self.topic = Some(topic);
         self.size = Some(self.find_size(topic, change));
         self.parts = self.usable_measurement().map(|measured| self.find_parts(measured));
-        self.cause = Some(self.find_cause(topic, waste));
+        self.cause = Some(self.with_library(topic, self.find_cause(topic, waste)));
         self.remedy = self.remedy.take().or_else(|| self.usual_remedy(topic).map(str::to_owned));
+        if self.is_own_code_inferred {
+            self.remedy = Some(self.remedy.take().map_or(INFERRED.to_owned(), |remedy| format!("{remedy} {INFERRED}")));
+        }
         self.renew_sentence();
+    }
+
+    fn with_library(&self, topic: Topic, cause: String) -> String {
+        match (&self.library, topic) {
+            (None, _) => cause,
+            (Some(library), Topic::Slower) => format!("the extra time is in {library}, where {cause}"),
+            (Some(library), _) => format!("{cause}, within {library}"),
+        }
     }
 
     /// Writes the headline and the summary again, as after the end of a finding. One without a size keeps its summary.

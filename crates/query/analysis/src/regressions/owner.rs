@@ -1,0 +1,80 @@
+//! Finds whose code a finding names: that of the service, or else that of a library.
+
+use flamestore_detect::{Finding, History};
+use flamestore_flamegraph::{FrameOrigin, Tree};
+use flamestore_model::Fault;
+use flamestore_model::frame::{CodeKind, OwnCode, is_profiler};
+use flamestore_report::regressions::PROFILING;
+
+use super::history::StoredHistory;
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Owner {
+    /// Set unless it is own code.
+    pub(super) library: Option<String>,
+    /// Only the names and sizes of packages make it own code.
+    pub(super) is_inferred: bool,
+}
+
+impl StoredHistory<'_> {
+    pub(super) async fn owner(&self, found: &Finding) -> Result<Owner, Fault> {
+        let own = OwnCode { prefixes: &self.session.limits.own_code, service: &self.subject.service };
+        let mut owner = Owner::default();
+        let find = |tree: Tree| owner = owner_in(&tree.by_function().unwrap_or(tree), found.place(), own);
+        self.trees_with_origins(std::slice::from_ref(&found.scopes.after), find).await?;
+        Ok(owner)
+    }
+}
+
+/// The largest node of a function decides. A function of the standard library works for the nearest library above it.
+fn owner_in(tree: &Tree, function: &str, own: OwnCode<'_>) -> Owner {
+    let nodes = (0..).zip(tree.totals()).skip(1).filter(|(node, _)| tree.name_of(*node) == function);
+    let largest = nodes.max_by_key(|(_, total)| *total).map(|(node, _)| node);
+    let stack = std::iter::successors(largest, |node| Some(tree.parents()[*node as usize]));
+    let is_built_in = |origin: &&FrameOrigin| {
+        matches!(origin.kind, CodeKind::Runtime | CodeKind::StandardLibrary) && !is_profiler(&origin.library)
+    };
+    let mut origins = stack.take_while(|node| *node != 0).filter_map(|node| tree.origin(node));
+    let Some(FrameOrigin { kind, library, file }) = origins.find(|origin| !is_built_in(origin)) else {
+        return Owner::default();
+    };
+    match kind {
+        CodeKind::Own => Owner { library: None, is_inferred: file.is_empty() && own.guesses(function, library) },
+        _ if is_profiler(library) => Owner { library: Some(PROFILING.to_owned()), is_inferred: false },
+        CodeKind::Dependency => Owner { library: Some(library.clone()), is_inferred: false },
+        _ => Owner::default(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    fn owner_of_leaf(stack: &str, prefixes: &[String]) -> (Option<String>, bool) {
+        let mut merger = TreeMerger::default();
+        stack.split(';').fold(0, |node, name| merger.add_child(node, name, 1));
+        let own = OwnCode { prefixes, service: "shop" };
+        let owner = owner_in(&merger.finish().with_origins(own), stack.rsplit(';').next().unwrap(), own);
+        (owner.library, owner.is_inferred)
+    }
+
+    #[test]
+    fn a_cause_without_own_code_belongs_to_the_nearest_library() {
+        for (stack, library) in [
+            ("run (threading.py:9);send (sentry_sdk/worker.py:3);compress (gzip.py:5)", Some("sentry_sdk")),
+            ("main.serve;net/http/pprof.Profile;runtime/pprof.StopCPUProfile", Some(PROFILING)),
+            ("net/http.(*persistConn).readLoop", None),
+            ("main.serve", None),
+        ] {
+            assert_eq!(owner_of_leaf(stack, &[]), (library.map(str::to_owned), false), "{stack}");
+        }
+    }
+
+    #[test]
+    fn a_package_is_inferred_own_code_until_the_tenant_lists_it() {
+        assert_eq!(owner_of_leaf("com/acme/Cart.add", &[]), (None, true));
+        assert_eq!(owner_of_leaf("com/acme/Cart.add", &["com.acme".to_owned()]), (None, false));
+    }
+}
