@@ -5,11 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_compare::{CallSite, CallTree};
 use flamestore_flamegraph::summary::CodeAmount;
 use flamestore_flamegraph::{FrameOrigin, Tree};
-use flamestore_model::frame::function_of;
+use flamestore_model::frame::{function_of, is_profiler};
 use foldhash::HashMap;
 
 use super::rules::{
-    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_profiler, is_start_up, is_without_code, number_of_rule, rule_of,
+    GARBAGE_COLLECTION, RULES, Rule, STACK_TRACE, is_start_up, is_without_code, number_of_rule, rule_of,
 };
 
 // Each rule, and the two kinds of frames without one, have a bit in `amounts_by_rule`.
@@ -131,7 +131,9 @@ impl Stacks {
         }
         let is_own = roles.iter().map(|role| *role == Role::Own).collect();
         let values = tree.self_values().iter().map(|value| *value as f64).collect();
-        let sites = CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, values }.call_sites();
+        let is_profiler = roles.iter().map(|role| *role == Role::Profiler).collect();
+        let sites =
+            CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, is_profiler, values }.call_sites();
         Stacks { tree, roles, sites }
     }
 
