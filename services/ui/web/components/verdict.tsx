@@ -2,7 +2,15 @@ import type { ComponentChildren } from 'preact';
 import type { Breakdown, ComparisonRow } from '../api/answers';
 import { type Amounts, amountsOfEach, basisOf, type Comparison, ownFunctionOf, unitOfSides } from '../api/comparison';
 import { shortName } from '../flame/names';
-import { columnUnit, formatChange, formatDifference, formatShare, formatSides, NO_DIFFERENCE, type Unit } from '../query/units';
+import {
+  columnUnit,
+  formatChange,
+  formatDifference,
+  formatShare,
+  formatSides,
+  NO_DIFFERENCE,
+  type Unit,
+} from '../query/units';
 import { Estimate } from './estimate';
 import { Marks } from './marks';
 import { formatInstances, formatScaling } from './side-summary';
@@ -115,7 +123,8 @@ interface Props {
 
 /** The change of the total or of the cost for each instance, and its explanation. */
 export function Verdict({ comparison, growthLink, size }: Props) {
-  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, otherReading, benchmarkAdvice } = comparison;
+  const { type, left, right, verdict, breakdown, areRuns, totalChange, warnings, otherReading, benchmarkAdvice } =
+    comparison;
   if (verdict === 'no-data') return null;
   const { tone } = outcomeOf(comparison);
   const each = amountsOfEach(comparison);
