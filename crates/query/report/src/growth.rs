@@ -44,12 +44,6 @@ pub struct GrowthRow {
     /// The nearest own code in these stacks, unless the function is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
-    /// The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub file: Option<String>,
-    /// The same for `caller`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub caller_file: Option<String>,
     /// The line that has most of a steady growth, if the own function has no name. Only the first five rows have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<SourcePosition>,
@@ -70,9 +64,9 @@ pub struct GrowthRow {
 impl GrowthRow {
     /// Says which code holds the growth, such as `bytes.Clone, called by main.remember (only in shop-1)`.
     fn place(&self) -> String {
-        let mut place = label(&self.name, self.file.as_deref());
+        let mut place = self.name.clone();
         if let Some(caller) = &self.caller {
-            place += &format!(", called by {}", label(caller, self.caller_file.as_deref()));
+            place += &format!(", called by {caller}");
         }
         if let Some(source) = &self.source {
             place += &format!(", at {source}");
@@ -82,10 +76,6 @@ impl GrowthRow {
         }
         place
     }
-}
-
-fn label(name: &str, file: Option<&str>) -> String {
-    file.map_or_else(|| name.to_owned(), |file| format!("{name} ({file})"))
 }
 
 impl GrowthReport {

@@ -164,12 +164,6 @@ pub struct Regression {
     /// The nearest own code that calls the function, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
-    /// The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name).
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub file: Option<String>,
-    /// The same for `caller`.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub caller_file: Option<String>,
     /// The library that has the change, if no own code has it. It is `profiling` for the work of a profiler.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library: Option<String>,

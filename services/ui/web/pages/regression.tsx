@@ -1,6 +1,5 @@
 import type { QueryWindow } from '../api/answers';
-import { ownLabel, withFile } from '../api/place';
-import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
+import { ALL_FUNCTIONS, ownFunction, type Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
 import {
   DifferenceTable,
@@ -66,7 +65,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const matchers = readQuery(comparison.query).matchers.filter(({ name }) => name !== versionLabel);
   const allVersions = { type: type.id, service, matchers };
   const range = timelineRange(regression, wanted);
-  const cause = functionToOpen(withFile(regression.function, regression.file));
+  const cause = functionToOpen(regression.function);
   const overTime = (name: string | undefined) =>
     href('explore', { ...showing(range), query: writeQuery(allVersions), keep: name, group: versionLabel });
   const sides = {
@@ -78,7 +77,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
-  const own = functionToOpen(ownLabel(regression.function, regression));
+  const own = functionToOpen(ownFunction(regression));
   const overVersions = selectionOf(allVersions, type, range);
   const kinds = useKindsOfDifference(difference.data);
   return (

@@ -84,9 +84,9 @@ impl StoredHistory<'_> {
                 unless_refused("library", self.owner(found).await)?;
         }
         regression.remedy = remedy.as_ref().map(|remedy| remedy.text.to_owned());
+        regression.id = id(&regression);
         regression.group = group(&regression);
         regression.put_into_words(found.change, remedy.map(|remedy| remedy.title));
-        self.remove_labels(&mut regression, all);
         Ok(regression)
     }
 
@@ -107,25 +107,6 @@ impl StoredHistory<'_> {
         let is_short = |run: &QuantitySeries| run.summary.is_short_run;
         let amount: f64 = runs.iter().map(|run| run.summary.amount).sum();
         Ok((amount > 0.0 && runs.iter().all(is_short)).then(|| amount / runs.len() as f64))
-    }
-
-    /// Leaves the labels of functions only in the sentence, and sets the id. That has a label only if it would otherwise be
-    /// the id of a namesake too.
-    fn remove_labels(&self, regression: &mut Regression, all: &[Finding]) {
-        let id_with_label = id(regression);
-        let label = regression.function.clone();
-        let take_file = |name: &mut String| self.function_labels.take_file(name);
-        regression.file = take_file(&mut regression.function);
-        regression.caller_file = regression.caller.as_mut().and_then(take_file);
-        if let Some(call) = &mut regression.call {
-            take_file(call);
-        }
-        let is_namesake = |other: &Finding| {
-            let mut name = other.function.clone();
-            take_file(&mut name);
-            other.function != label && name == regression.function
-        };
-        regression.id = if all.iter().any(is_namesake) { id_with_label } else { id(regression) };
     }
 
     /// Adds the endpoint, the instances and the label value that have a change.

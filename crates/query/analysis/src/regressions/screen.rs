@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Finding, PreCheck, Recheck, recheck};
-use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Matcher, Selector, SeriesPoints, TreeQuery};
@@ -197,11 +196,7 @@ impl Session {
     }
 
     pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {
-        let mut history =
-            self.recent_history(&request.subject, request.version_label.as_deref(), request.until_ms).await?;
-        let Finding { function, caller, call, .. } = &request.detected;
-        history.function_labels =
-            TreeLabels::keeping([function].into_iter().chain(caller).chain(call).map(String::as_str));
+        let history = self.recent_history(&request.subject, request.version_label.as_deref(), request.until_ms).await?;
         recheck(&history, history.measure(), &request.detected, request.until_ms).await
     }
 }
