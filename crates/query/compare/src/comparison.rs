@@ -12,7 +12,7 @@ use crate::keys::{Key, Keys};
 use crate::load::Rest;
 use crate::locator::CauseSite;
 use crate::moves::{self, Moves};
-use crate::noise::{Noise, sampling_error};
+use crate::noise::{LARGE_CHANGE, Noise, sampling_error};
 use crate::setting::{Runs, Setting};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, Stacks, excess};
@@ -130,7 +130,7 @@ impl Comparison {
             profiled,
             moved_with_start_up: Vec::new(),
             scale: 1.0,
-            floor: if noise.compares_amounts { 0.0 } else { MIN_CAUSE },
+            floor: 0.0,
         };
         let whole = this.total(ROOT);
         if whole.before > 0.0 && whole.after > 0.0 && profiled.before > 0.0 && profiled.after > 0.0 {
@@ -162,6 +162,8 @@ impl Comparison {
     fn adopt(&mut self, moves: &Moves, causes: &Causes, noise: &Noise, setting: &Setting) {
         self.find_load(causes, noise);
         self.moved_with_start_up = self.find_moves_with_start_up(causes);
+        self.floor = if noise.compares_amounts || self.do_small_causes_add_up(causes) { 0.0 } else { MIN_CAUSE };
+        // `stands` must not see the value of another reading.
         self.is_warming_up = false;
         self.is_warming_up = setting.may_warm_up
             && causes.found.iter().any(|cause| self.stands(cause, causes) && self.compiles_more(cause));
@@ -427,6 +429,12 @@ impl Comparison {
     /// Returns whether the cost of a cause has changed like its share. `rest` is the ratio between the sides in the other stacks.
     fn is_measured(&self, cause: &Cause, rest: f64) -> bool {
         excess(cause.values, self.expected_scale()) / excess(cause.values, rest) >= MIN_MEASURED
+    }
+
+    fn do_small_causes_add_up(&self, causes: &Causes) -> bool {
+        let changes =
+            causes.found.iter().filter(|cause| cause.moved.is_none()).map(|cause| self.change_of(cause.values));
+        changes.filter(|change| change.abs() < MIN_CAUSE).sum::<f64>().abs() >= LARGE_CHANGE
     }
 
     fn is_too_small(&self, cause: &Cause) -> bool {

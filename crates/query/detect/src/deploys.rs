@@ -86,9 +86,10 @@ pub(crate) async fn compare<H: History>(
         let Some(mut deploy) = compare_at(reader, windows, grid, [old, new], spans[new].from_ms).await? else {
             continue;
         };
-        if deploy.contrast.suspects.is_empty()
+        if deploy.contrast.certain_suspects().next().is_none()
             && let Some(promoted_ms) = promotion(windows.fleet, &deploy)
             && let Some(promoted) = compare_at(reader, windows, grid, [old, new], promoted_ms).await?
+            && (deploy.contrast.suspects.is_empty() || !promoted.contrast.suspects.is_empty())
         {
             deploy = promoted;
         }
@@ -157,7 +158,8 @@ pub(crate) async fn regressions<H: History>(
         let (old, new) = (&fleet.spans[deploy.old], &fleet.spans[deploy.new]);
         found.extend(slower_everywhere(reader, fleet, [old, new], &deploy.contrast, deploy.taken_over).await?);
         for suspect in &deploy.contrast.suspects {
-            let was_reported = found.iter().any(|earlier| earlier.function == *suspect.function);
+            let was_reported =
+                found.iter().any(|earlier| !earlier.is_notice() && earlier.function == *suspect.function);
             if !was_reported && is_restored_by_rollback(reader, fleet, deploy, suspect).await? {
                 continue;
             }

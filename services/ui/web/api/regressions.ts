@@ -37,14 +37,16 @@ export interface Report {
 
 /**
  * The services that were searched for slower code, and the others. Locks, leaks and further measures count only for a
- * service without another rate.
+ * service without another rate, or if their search has failed.
  */
 export function countExamined({ checks, otherChecks }: Report): { examined: number; others: number } {
   const ofRates = checks.filter((check) => profileType(check.profileType).cumulative);
   const withRates = new Set(ofRates.map(({ service }) => service));
   const all = [...ofRates, ...[...checks, ...otherChecks].filter(({ service }) => !withRates.has(service))];
   const count = (some: readonly answers.ServiceCheck[]) => new Set(some.map(({ service }) => service)).size;
-  const examined = count(all.filter(({ status }) => status === 'examined'));
+  const failed = [...checks, ...otherChecks].filter(({ status }) => status === 'skipped' || status === 'partial');
+  const withFailures = new Set(failed.map(({ service }) => service));
+  const examined = count(all.filter(({ service, status }) => status === 'examined' && !withFailures.has(service)));
   return { examined, others: count(all) - examined };
 }
 

@@ -377,8 +377,10 @@ fn the_duration_is_the_time_that_the_chunks_cover() {
 #[test]
 fn the_first_allocation_sample_of_a_thread_weighs_no_more_than_the_later_ones() {
     let sample = |thread, weight| event(ALLOCATION_SAMPLE, &numbers(&[2, thread, weight]));
-    let read = read_events(&[sample(1, 355_000), sample(2, 50), sample(1, 2000), sample(1, 3000)]);
-    assert!(read[0].ends_with("a/B.main 8050"), "{read:?}");
+    let read = read_events(&[sample(1, 355_000), sample(2, 50), sample(1, 2000), sample(1, 3000), sample(2, 10)]);
+    assert!(read[0].ends_with("a/B.main 8060"), "{read:?}");
+    let of_short_threads = read_events(&[sample(1, 9000), sample(2, 9000), sample(3, 1), sample(3, 1)]);
+    assert!(of_short_threads[0].ends_with("a/B.main 18002"), "{of_short_threads:?}");
 }
 
 #[test]

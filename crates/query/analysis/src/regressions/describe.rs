@@ -56,7 +56,7 @@ impl StoredHistory<'_> {
             instances: found.instances,
             instance_names: found.leak().map_or(Vec::new(), |leak| leak.instance_names.clone()),
             call: found.call.clone(),
-            measured: self.measured(found).await?,
+            measured: unless_refused("size", self.measured(found).await)?.filter(|measured| measured.rest.is_finite()),
             is_gradual: found.evidence == Evidence::Creep,
             waiting: found.waiting().map(|it| Waiting { before: it.before * scale, after: it.after * scale }),
             baseline: window(&found.scopes.before),

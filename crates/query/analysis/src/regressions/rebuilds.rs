@@ -52,7 +52,11 @@ impl StoredHistory<'_> {
             for found in of_images.regressions.iter().chain(&of_images.notices) {
                 if found.kind() == RegressionKind::Deploy {
                     detection.regressions.retain(|other| found.is_notice() || !is_step_of(other, found));
-                    described.push((found.clone(), history.describe(found, &of_images.regressions).await?));
+                    match history.describe(found, &of_images.regressions).await {
+                        Ok(regression) => described.push((found.clone(), regression)),
+                        Err(fault) if found.is_notice() => detection.notices_error = Some(fault),
+                        Err(fault) => return Err(fault),
+                    }
                 }
             }
             if matches!(detection.sufficiency, Sufficiency::Enough) {

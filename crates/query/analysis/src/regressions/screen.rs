@@ -9,12 +9,13 @@ use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Finding, PreCheck, Recheck, recheck};
 use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, Matcher, Selector, SeriesPoints, TreeQuery};
+use flamestore_model::{Fault, Kind, Matcher, Selector, SeriesPoints, TreeQuery};
 use flamestore_report::regressions::Regression;
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
 use super::history::{LoadedPoints, StoredHistory};
+use super::rebuilds::Described;
 use super::{RegressionRequest, Subject};
 use crate::quantities::without_end;
 use crate::select::CheckedSelect;
@@ -176,7 +177,14 @@ impl Session {
         let history =
             self.history(&subject, &RegressionRequest::everything(from_ms, until_ms), BASELINE_MS, None).await?;
         let rebuilds = history.rebuilds(from_ms, until_ms).await?;
-        let mut found = history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?.found;
+        let Described { mut found, notices_error, .. } =
+            history.regressions(rebuilds.as_ref(), from_ms, until_ms).await?;
+        // A failed analysis is repeated. That must not delay a finding.
+        if let Some(fault) =
+            notices_error.filter(|fault| with_notices && found.is_empty() && fault.kind != Kind::Invalid)
+        {
+            return Err(fault);
+        }
         found.retain(|(_, one)| with_notices || !one.is_notice);
         // A notice must not hide an open regression of its function.
         found.sort_by_key(|(detected, one)| (one.is_notice || one.ended_ms.is_some(), Reverse(detected.since_ms)));

@@ -21,7 +21,7 @@ const SAME_POINTS: f64 = 0.5;
 /// Two runs of equal code and equal work on one machine differ by less than this factor.
 const MAX_MACHINE_FACTOR: f64 = 1.5;
 
-struct Reading<'a> {
+struct RunReading<'a> {
     search: Search<'a>,
     /// The ratio between the sides in the unchanged stacks.
     load: f64,
@@ -34,7 +34,7 @@ struct Reading<'a> {
 }
 
 impl<'a> Search<'a> {
-    /// Returns the simplest reading, or the two most different of equally simple ones. Returns none if too little is unchanged.
+    /// Returns the simplest reading, or two between which the samples cannot decide. Returns none if too little is unchanged.
     pub(super) fn readings(mut self, runs: Runs) -> Vec<Causes> {
         self.is_of_runs = true;
         let aside = self.take_stacks(&self.beside_the_program());
@@ -47,7 +47,7 @@ impl<'a> Search<'a> {
             if fixed.evidence >= TIE {
                 readings.clear();
             }
-            readings.insert(0, fixed);
+            readings.insert(if fixed.evidence > 0.0 { 0 } else { readings.len() }, fixed);
         }
         readings.into_iter().map(|reading| reading.finish(&aside)).collect()
     }
@@ -60,7 +60,7 @@ impl<'a> Search<'a> {
     }
 
     /// Returns the result of the usual search, and those that take one of its causes as unchanged instead.
-    fn readings_by_shares(&self, runs: Runs) -> Vec<Reading<'a>> {
+    fn readings_by_shares(&self, runs: Runs) -> Vec<RunReading<'a>> {
         let mut first = self.clone();
         first.remove_all_causes();
         let mut changed = Vec::from_iter(first.attributions.iter().map(|attribution| attribution.best.set));
@@ -94,7 +94,7 @@ impl<'a> Search<'a> {
 
     /// Few samples may show that a run is longer, but not that a share has changed. Returns the reading in which both runs have
     /// done the same work, and one function has the whole change. Its evidence is that against a change of all stacks alike.
-    fn reading_by_amounts(&self, runs: Runs) -> Option<Reading<'a>> {
+    fn reading_by_amounts(&self, runs: Runs) -> Option<RunReading<'a>> {
         let mut search = self.clone();
         search.add_constant_reference();
         search.remove_one_cause();
@@ -109,7 +109,7 @@ impl<'a> Search<'a> {
         // A recording can have any length, but a benchmark usually has the same time or the same work.
         let is_possible = (has_kept_rest || runs == Runs::Benchmark)
             && self.totals[ROOT as usize].values().ratio().ln().abs() > MAX_MACHINE_FACTOR.ln();
-        (evidence >= TIE || is_possible).then_some(Reading {
+        (evidence >= TIE || is_possible).then_some(RunReading {
             search,
             load: 1.0,
             causes: 1.0,
@@ -119,12 +119,17 @@ impl<'a> Search<'a> {
     }
 
     /// `program` has the stacks that were searched. Returns `None` if those that remain cannot be the load.
-    fn into_reading(self, program: Sums, runs: Runs) -> Option<Reading<'a>> {
+    fn into_reading(self, program: Sums, runs: Runs) -> Option<RunReading<'a>> {
         let rest = self.whole();
-        if !self.is_large_enough_for_load(rest.values()) || self.is_rest_new_or_gone() {
+        let load = rest.values().ratio();
+        // A benchmark can spend nearly all of its fixed time in one function. Unlike its set-up, the small rest follows the iterations.
+        let may_follow_iterations = runs == Runs::Benchmark
+            && !rest.values().has_empty_side()
+            && rest.size() >= MIN_TESTED_SAMPLES * self.noise.weight
+            && load.ln().abs() > program.values().ratio().ln().abs();
+        if !(self.is_large_enough_for_load(rest.values()) || may_follow_iterations) || self.is_rest_new_or_gone() {
             return None;
         }
-        let load = rest.values().ratio();
         let size = program.before.max(program.after / load);
         let mut causes = 0.0;
         let mut evidence = 0.0;
@@ -143,7 +148,7 @@ impl<'a> Search<'a> {
         let of_fixed_time = if runs == Runs::Benchmark { GROSS_COST } else { 0.0 };
         let has_fixed_work = f64::max(gains, losses) >= MOST_OF_CHANGE * (gains + losses)
             && program.values().ratio().ln().abs() > (STEADIER * load.ln().abs()).max(of_fixed_time);
-        Some(Reading { search: self, load, causes, evidence, has_fixed_work })
+        Some(RunReading { search: self, load, causes, evidence, has_fixed_work })
     }
 
     /// Returns whether most of the remaining stacks of a side are in functions that the other side lacks.
@@ -163,9 +168,9 @@ impl<'a> Search<'a> {
     }
 }
 
-impl Reading<'_> {
+impl RunReading<'_> {
     /// Readings with about the same load differ only in details.
-    fn has_load_of(&self, other: &Reading<'_>) -> bool {
+    fn has_load_of(&self, other: &RunReading<'_>) -> bool {
         (self.load / other.load).ln().abs() <= self.search.noise.of_cost.max(STEADY_COST)
     }
 
@@ -189,18 +194,22 @@ impl Reading<'_> {
 }
 
 /// Of two readings, the one whose load has changed less is first.
-fn simplest(mut readings: Vec<Reading<'_>>) -> Vec<Reading<'_>> {
+fn simplest(mut readings: Vec<RunReading<'_>>) -> Vec<RunReading<'_>> {
     let best_evidence = readings.iter().map(|reading| reading.evidence).fold(0.0, f64::max);
     // A run of fixed time can have the same amounts by chance, so they support no reading that explains less.
     for reading in &mut readings {
         reading.has_fixed_work &= reading.evidence >= best_evidence - MIN_EVIDENCE.max(MIN_PART * best_evidence);
     }
-    let fewest = readings.iter().map(|reading| reading.points(best_evidence)).fold(f64::INFINITY, f64::min);
-    readings.retain(|reading| reading.points(best_evidence) < fewest + SAME_POINTS);
-    // A machine can change the amounts too, so fixed work only breaks a tie.
+    readings.sort_by(|a, b| a.points(best_evidence).total_cmp(&b.points(best_evidence)));
+    let limit = readings.first().map_or(0.0, |reading| reading.points(best_evidence) + SAME_POINTS);
+    // A machine can change the amounts too, so fixed work decides only a tie. But it is never ruled out.
     if let Some(at) = readings.iter().position(|reading| reading.has_fixed_work) {
-        return vec![readings.swap_remove(at)];
+        let fixed = readings.remove(at);
+        readings.truncate(usize::from(fixed.points(best_evidence) >= limit));
+        readings.insert(0, fixed);
+        return readings;
     }
+    readings.retain(|reading| reading.points(best_evidence) < limit);
     readings.sort_by(|a, b| a.load.total_cmp(&b.load));
     if readings.len() > 2 {
         readings.drain(1..readings.len() - 1);

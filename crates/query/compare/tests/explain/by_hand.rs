@@ -211,6 +211,13 @@ fn a_rename_does_not_hide_a_regression() {
 }
 
 #[test]
+fn changes_below_the_floor_are_causes_if_they_add_up() {
+    let side = |each: u32| (0..20).map(|n| format!("m;f{n} {each}, ")).collect::<String>() + "m;a 450000, m;b 450000";
+    let found = findings(&compare(&side(5000), &side(11_000)));
+    assert!(found.len() == 20 && found.iter().all(|one| one.ends_with("Slower +0.6%")), "{found:?}");
+}
+
+#[test]
 fn a_certain_change_below_the_floor_is_the_first_row_of_noise() {
     let side = |smallest: u32| {
         (0..2000).map(|n| format!("m;f{n} {}, ", 100 + n)).collect::<String>() + &format!("m;small {smallest}")

@@ -75,6 +75,21 @@ fn the_set_up_and_the_runtime_do_not_decide() {
 }
 
 #[test]
+fn fixed_work_with_many_causes_is_not_ruled_out() {
+    let slow = "main.parse 600, main.price 600, main.pack 600, main.ship 400";
+    let fast = "main.parse 200, main.price 200, main.pack 200, main.ship 400";
+    let [fixed, other] = &readings(slow, fast)[..] else { panic!("{:?}", readings(slow, fast)) };
+    assert!(!fixed.contains('+') && !fixed.is_empty(), "{fixed}");
+    assert_eq!(other, "main.ship +36%");
+}
+
+#[test]
+fn a_function_with_nearly_all_of_a_fixed_time_has_a_reading_too() {
+    let compared = compare_as(Runs::Benchmark, "main.parse 9600, main.price 400", "main.parse 9863, main.price 137");
+    assert_eq!(readings_of(&compared), ["main.price -3%", "main.parse +192%"]);
+}
+
+#[test]
 fn a_cheaper_call_in_most_of_a_run_is_a_saving() {
     let indented = "main.encode;encoding/json.MarshalIndent;encoding/json.Marshal 250, \
                     main.encode;encoding/json.MarshalIndent;encoding/json.Indent 350, main.decode 400";
@@ -112,7 +127,7 @@ fn few_samples_of_fixed_work_are_judged_by_their_amounts() {
 #[test]
 fn a_benchmark_that_needs_twice_as_much_in_everything_is_undecided_and_a_recording_is_longer() {
     let [short, long] = ["main.parse 600, main.price 600", "main.parse 1200, main.price 1200"];
-    assert_eq!(readings_of(&compare_as(Runs::Benchmark, short, long)), ["main.BenchmarkOrder +100%", ""]);
+    assert_eq!(readings_of(&compare_as(Runs::Benchmark, short, long)), ["", "main.BenchmarkOrder +100%"]);
     assert_eq!(readings(short, long), [""]);
 }
 

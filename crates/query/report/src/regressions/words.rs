@@ -73,10 +73,7 @@ impl Regression {
             return Size { text: format!("grows by {} an hour", self.amount(growth)), change: None };
         }
         let Some(Waiting { before, after }) = self.waiting else {
-            return Size {
-                text: self.more_resource(topic),
-                change: Some(change).filter(|change| *change < MAX_FACTOR),
-            };
+            return Size { text: self.more_resource(topic), change: Some(change) };
         };
         let object = if topic == Topic::Lock { " for a lock" } else { "" };
         if after < MAX_FACTOR * before {
@@ -92,7 +89,8 @@ impl Regression {
         self.measured.filter(|measured| measured.change.max(measured.function) < MAX_FACTOR)
     }
 
-    /// The size stands alone in lists, so it also has the part of the cause if that is far from the measured change.
+    /// The size stands alone in lists, so it also has the part of the function if that and the runtime are far from
+    /// the measured change.
     fn more_resource(&self, topic: Topic) -> String {
         let resource = self.resource(topic);
         let Some(MeasuredChange { change, function, runtime, .. }) = self.usable_measurement() else {
@@ -355,7 +353,7 @@ mod tests {
         found.put_into_words(4000.0, None);
         assert_eq!(
             (found.size, found.parts),
-            (Some(Size { text: "0.0800 cores more CPU".into(), change: None }), None)
+            (Some(Size { text: "0.0800 cores more CPU".into(), change: Some(4000.0) }), None)
         );
     }
 
