@@ -283,7 +283,7 @@ fn errors_say_how_to_go_on() {
     }
     push(&client, "cart.cpu{}", now() - MINUTE, &[("main", 1)]);
     let young = call(&client, "regressions", json!({"service": "cart"}));
-    has(&young, &["Too little data to judge: cart:cpu", "Nothing could be examined."]);
+    has(&young, &["Nothing could be examined.", "Too little data to judge: cart:cpu", "The search can miss"]);
 }
 
 #[test]
