@@ -2098,7 +2098,7 @@ components:
         change: { type: number, description: "The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it." }
         difference: { type: number }
         endpoint: { type: string, description: "The span name to which the growth of the first row is confined." }
-        file: { type: string, description: "The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a side of the request, `name` and all other names of the response are labels that have it." }
+        file: { type: string, description: "The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a side of the request, `name` and all other names of the response are labels that have it. Otherwise it is absent." }
         folded: { type: array, items: { type: string }, description: "Up to 20 of the callers and callees that changed by the same amount and have no row." }
         foldedCount: { type: integer, format: int64, description: "The number of all such callers and callees." }
         growthPerHour: { type: number, description: "The `difference` per hour. It is set for a gauge that is `slower` if the right side has the same instances at a later time." }

@@ -134,6 +134,19 @@ fn siblings_with_one_name_stay_apart_in_heads_and_in_blocks() {
 }
 
 #[test]
+fn the_series_of_a_function_in_mcp_keeps_a_label_in_stacks_with() {
+    let server = Server::start(&["-validation.reject-older-than=0"]);
+    let client = server.client();
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600;
+    push(&client, end - 600, &[(&[SEARCH, RENDER], 3000), (&[REGEX_SEARCH, RENDER], 6000)]);
+    let arguments = json!({
+        "service": "shop", "from": end - 3600, "until": end, "function": RENDER.0, "stacks_with": "search (views.py)",
+    });
+    let answer = crate::mcp::call(&client, "series", arguments);
+    assert!(answer.contains("0.100 cores") && !answer.contains("0.300 cores"), "{answer}");
+}
+
+#[test]
 fn a_comparison_tells_namesakes_apart_in_a_build_with_another_path() {
     let server = Server::start(&["-validation.reject-older-than=0"]);
     let client = server.client();
@@ -145,11 +158,15 @@ fn a_comparison_tells_namesakes_apart_in_a_build_with_another_path() {
         } else {
             ("/new/orders.py", "/new/users.py", 6000)
         };
-        let stacks: [(&[Frame], i64); 3] =
-            [(&[HANDLER, ("load", orders)], 9001), (&[HANDLER, ("load", users)], samples), (&[HANDLER, RENDER], 7000)];
+        let stacks: [(&[Frame], i64); 3] = [
+            (&[HANDLER, ("load", orders)], 9001),
+            (&[HANDLER, ("load", users)], samples),
+            (&[HANDLER, RENDER], 30_000),
+        ];
         push(&client, from, &stacks);
     }
     for (with_files, name) in [(false, "load"), (true, "load (users.py)")] {
+        let file = with_files.then_some("users.py");
         let side = |from: i64, until: i64| json!({"profileTypeID": "cpu", "labelSelector": "{}", "start": from * 1000, "end": until * 1000, "withFiles": with_files});
         let request = json!({"left": side(start, middle), "right": side(middle, end)}).to_string();
         let (_, body) = client.post("/api/v1/compare", "application/json", &[], request.as_bytes()).unwrap();
@@ -157,6 +174,8 @@ fn a_comparison_tells_namesakes_apart_in_a_build_with_another_path() {
         let changed =
             report["rows"].as_array().unwrap().iter().filter(|row| row["kind"] != "noise" && row["kind"] != "follows");
         let found = Vec::from_iter(changed.map(|row| json!([row["kind"], row["name"], row["file"]])));
-        assert_eq!(found, [json!(["slower", name, "users.py"])], "{body}");
+        assert_eq!(found, [json!(["slower", name, file])], "{body}");
+        let rows = report["rows"].as_array().unwrap();
+        assert_eq!(rows.iter().filter(|row| row["name"] == name).count(), 1, "{body}");
     }
 }

@@ -114,6 +114,50 @@ fn an_old_file_is_read_without_the_server_and_the_token_of_the_environment() {
     assert!(desk.run(&["calls", "after.pb.gz", "main.price"]).text().contains("main.main"));
 }
 
+/// Returns the pprof of a run in which two modules have a function `load`.
+fn run_with_namesakes(users_seconds: i64) -> Vec<u8> {
+    let mut out = PprofWriter::new();
+    out.sample_type("cpu", "nanoseconds");
+    out.period("cpu", "nanoseconds", SECOND / 100);
+    let mut location = |name: &str, file: &str| {
+        let [name, file] = [name, file].map(|text| out.string(text));
+        let function = out.function(name, name, file, 1);
+        out.location(0, 0, &[(function, 2)], false)
+    };
+    let module = location("<module>", "/srv/shop/app.py");
+    let callees = [
+        (location("load", "/srv/shop/users.py"), users_seconds),
+        (location("load", "/srv/shop/orders.py"), 4),
+        (location("pack", "/srv/shop/orders.py"), 2),
+        (location("bill", "/srv/shop/orders.py"), 1),
+    ];
+    for (callee, seconds) in callees {
+        out.sample(&[callee, module], &[seconds * SECOND], &[]);
+    }
+    let mut profile = flamestore_pprof::decode(&out.finish(), 0).unwrap();
+    profile.time_nanos = LONG_AGO;
+    profile.duration_nanos = (users_seconds + 7) * SECOND;
+    encode_profile(&profile)
+}
+
+#[test]
+fn tables_have_labels_and_json_has_bare_names() {
+    let desk = Desk::new();
+    desk.write("before.pb.gz", &run_with_namesakes(3));
+    desk.write("after.pb.gz", &run_with_namesakes(9));
+    assert!(desk.run(&["query", "after.pb.gz"]).text().contains("load (users.py)"));
+    let query = desk.run(&["query", "after.pb.gz", "-o", "json"]).json();
+    let diff = desk.run(&["diff", "before.pb.gz", "after.pb.gz", "-o", "json"]).json();
+    for answer in [&query, &diff] {
+        let functions = answer["functions"].as_array().unwrap();
+        let mut names = Vec::from_iter(functions.iter().map(|function| function["name"].as_str().unwrap()));
+        names.sort_unstable();
+        assert_eq!(names, ["<module>", "bill", "load", "pack"]);
+    }
+    let cause = &diff["comparison"]["rows"][0];
+    assert_eq!([&cause["name"], &cause["file"]], ["load", "users.py"], "{diff}");
+}
+
 #[test]
 fn two_files_are_the_whole_gate_of_a_build() {
     let desk = Desk::new();

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::{Args, ColorChoice, ValueEnum};
+use flamestore_model::frame::may_be_label;
 use flamestore_model::measure::Measure;
 use flamestore_model::query_text::sides;
 use flamestore_model::{MillisRange, Missing, Selector};
@@ -14,7 +15,7 @@ use crate::client::Client;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
 use crate::local::{Loaded, Subject, TakesFiles};
-use crate::merged::{Selection, Weights};
+use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::push::FileOptions;
@@ -31,7 +32,7 @@ mod sums;
 mod table;
 mod verdict;
 
-use changes::Changes;
+use changes::{Change, Changes};
 use condition::Condition;
 use verdict::{Outcome, Verdict};
 
@@ -120,12 +121,19 @@ pub(crate) struct Compared {
     left: Selection,
     right: Selection,
     changes: Changes,
+    /// The rows for scripts: functions of one name are merged, and the lines in names stay.
+    by_name: Vec<Change>,
 }
 
 impl Compared {
     fn of(left: Functions, right: Functions) -> Compared {
         let changes = Changes::of(&left.table, &right.table);
-        Compared { left: left.selection, right: right.selection, changes }
+        Compared { left: left.selection, right: right.selection, by_name: changes.rows.clone(), changes }
+    }
+
+    fn fetch(client: &Client, [left, right]: [&Selection; 2], naming: Naming) -> Result<Compared, Failure> {
+        let sums = |side: &Selection| query::functions(client, side, Weights::Equal, naming);
+        Ok(Compared::of(sums(left).map_err(|e| e.at("left"))?, sums(right).map_err(|e| e.at("right"))?))
     }
 
     fn measure(&self) -> Measure {
@@ -161,7 +169,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         std::mem::swap(&mut left, &mut right);
         eprintln!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
-    let report = match explained::fetch(client, [&left, &right], args.limit, form != Form::Json) {
+    let report = match explained::fetch(client, [&left, &right], args.limit) {
         Ok(report) if report.change.is_none() => {
             Err(Failure::nothing("a side has no profiles before the end of its range"))
         }
@@ -174,17 +182,19 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         || matches!(form, Form::Sums | Form::Json)
         || args.fail_if.iter().any(Condition::compares_sums);
     let compared = if needs_sums {
-        let sums =
-            |side: &Selection, name: &str| query::functions(client, side, Weights::Equal).map_err(|e| e.at(name));
         // Sums include the end of their range, and a profile at that time belongs to the side that starts there.
         let is_adjacent = left.range.until_ms == right.range.from_ms && left.range.from_ms < left.range.until_ms;
         let range = MillisRange { until_ms: left.range.until_ms - i64::from(is_adjacent), ..left.range };
-        let mut compared = Compared::of(sums(&Selection { range, ..left.clone() }, "left")?, sums(&right, "right")?);
+        let sides = [&Selection { range, ..left.clone() }, &right];
+        let mut compared = Compared::fetch(client, sides, Naming::Labels)?;
+        if form == Form::Json && compared.by_name.iter().any(|row| may_be_label(&row.name)) {
+            compared.by_name = Compared::fetch(client, sides, Naming::Names)?.by_name;
+        }
         compared.changes.join_by_function(client, [&compared.left, &compared.right], &args.fail_if)?;
         compared.left.range = left.range;
         compared
     } else {
-        Compared { left, right, changes: Changes::default() }
+        Compared { left, right, changes: Changes::default(), by_name: Vec::new() }
     };
     // A wrong baseline would keep a build green, because no function of it gets slower.
     if compared.right.file.is_some() && compared.changes.are_of_different_programs() {

@@ -17,7 +17,7 @@ use crate::columns::plain;
 use crate::failure::{Exit, Failure};
 use crate::function_args::FunctionArgs;
 use crate::local::{Loaded, Subject, TakesFiles};
-use crate::merged::{Selection, Weights};
+use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::query;
@@ -141,7 +141,8 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
     let (mut response, mut report) = fetch(client, &selection, &args.subject.function)?;
     if report.builds.is_empty() {
-        let name = query::functions(client, &selection, Weights::Equal)?.whole_name(&args.subject.function)?;
+        let naming = if matches!(args.output, Form::Json) { Naming::Names } else { Naming::Labels };
+        let name = query::functions(client, &selection, Weights::Equal, naming)?.whole_name(&args.subject.function)?;
         (response, report) = fetch(client, &selection, &name)?;
     }
     let mut out = Output::open_painted(None)?;

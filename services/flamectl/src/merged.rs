@@ -40,6 +40,15 @@ pub(crate) enum Weights {
     Equal,
 }
 
+/// How functions of one name are listed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Naming {
+    /// Apart, by labels such as `load (orders.py)`.
+    Labels,
+    /// As one function, which is what scripts expect.
+    Names,
+}
+
 /// The selection to merge.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Selection {
@@ -107,12 +116,15 @@ impl Selection {
     /// Returns all functions with their values.
     ///
     /// If the server does not support function tables or limits their size, computes the table from the complete stacks.
-    pub(crate) fn functions(&self, client: &Client, wanted: Weights) -> Result<Functions, Failure> {
+    pub(crate) fn functions(&self, client: &Client, wanted: Weights, naming: Naming) -> Result<Functions, Failure> {
+        let with_files = naming == Naming::Labels;
         let mut max_nodes = None;
         let mut quantity = None;
         // The first response says how many functions there are.
         for _ in 0..2 {
-            let answer = match self.weighted(client, max_nodes, ProfileFormat::Functions, wanted) {
+            let request =
+                SelectMergeStacktracesRequest { max_nodes, with_files, ..self.request(ProfileFormat::Functions) };
+            let answer = match weighted(client, request, wanted) {
                 Ok(answer) => answer,
                 // The server may reject only the format. If it rejects the query itself, the next request fails too.
                 Err(failure) if failure.exit == Exit::Refused => break,
@@ -125,7 +137,7 @@ impl Selection {
             }
             max_nodes = i64::try_from(table.functions.saturating_mul(2)).ok();
         }
-        let tree = self.whole(client, Some(&TreeLabels::default()))?;
+        let tree = self.whole(client, with_files.then(TreeLabels::default).as_ref())?;
         Ok(Functions { selection: self.clone(), table: FunctionTable::of(&tree.into_shown()), quantity })
     }
 
@@ -143,7 +155,9 @@ impl Selection {
     /// Returns a tree with at most `max_nodes` nodes. The default is that of the server. Truncated nodes are merged
     /// into `other`.
     pub(crate) fn cut(&self, client: &Client, max_nodes: Option<i64>, wanted: Weights) -> Result<Stacks, Failure> {
-        self.stacks_in(&self.weighted(client, max_nodes, ProfileFormat::Tree, wanted)?)
+        let request =
+            SelectMergeStacktracesRequest { max_nodes, with_files: true, ..self.request(ProfileFormat::Tree) };
+        self.stacks_in(&weighted(client, request, wanted)?)
     }
 
     /// Like [`Selection::cut`], for other programs: it has plain sums, and the names of the profiles instead of labels.
@@ -151,9 +165,7 @@ impl Selection {
         if max_nodes.is_none() {
             return Ok(Stacks { selection: self.clone(), tree: self.whole(client, None)?, quantity: None });
         }
-        let request =
-            SelectMergeStacktracesRequest { max_nodes, with_files: false, ..self.request(ProfileFormat::Tree) };
-        self.stacks_in(&client.call(STACKTRACES, &request)?)
+        self.stacks_in(&self.stacktraces(client, max_nodes, ProfileFormat::Tree)?)
     }
 
     fn stacks_in(&self, answer: &SelectMergeStacktracesResponse) -> Result<Stacks, Failure> {
@@ -163,14 +175,14 @@ impl Selection {
 
     /// Returns the call graph of the server in DOT.
     pub(crate) fn dot(&self, client: &Client, max_nodes: Option<i64>) -> Result<String, Failure> {
-        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot, false)?.dot)
+        Ok(self.stacktraces(client, max_nodes, ProfileFormat::Dot)?.dot)
     }
 
     /// Streams an uncompressed pprof.
     pub(crate) fn pprof(&self, client: &Client, max_nodes: Option<i64>) -> Result<Box<dyn Read>, Failure> {
         // The call that streams cannot select spans.
         if !self.samples.ids("span").is_empty() {
-            let profile = self.stacktraces(client, max_nodes, ProfileFormat::Pprof, false)?.pprof;
+            let profile = self.stacktraces(client, max_nodes, ProfileFormat::Pprof)?.pprof;
             let bytes = profile.and_then(|pprof| pprof.profile).unwrap_or_default().encode_to_vec();
             return Ok(Box::new(Cursor::new(bytes)));
         }
@@ -188,6 +200,7 @@ impl Selection {
         let request = SelectMergeStacktracesRequest {
             sandwich_function: Some(function.to_owned()),
             weighted: weights == Weights::Time,
+            with_files: true,
             ..self.request(ProfileFormat::Sandwich)
         };
         let response: SelectMergeStacktracesResponse = client.call(STACKTRACES, &request)?;
@@ -239,33 +252,13 @@ impl Selection {
         shown::nothing(client, &what, self.range)
     }
 
-    /// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.
-    fn weighted(
-        &self,
-        client: &Client,
-        max_nodes: Option<i64>,
-        format: ProfileFormat,
-        wanted: Weights,
-    ) -> Result<SelectMergeStacktracesResponse, Failure> {
-        if wanted == Weights::Time {
-            match self.stacktraces(client, max_nodes, format, true) {
-                // A weighted range excludes its end, which may have the only profile.
-                Ok(answer) if answer.quantity.as_ref().is_some_and(|quantity| Quantity::of(quantity).mean == 0.0) => {}
-                Err(failure) if failure.is_answer() => {}
-                answer => return answer,
-            }
-        }
-        self.stacktraces(client, max_nodes, format, false)
-    }
-
     fn stacktraces(
         &self,
         client: &Client,
         max_nodes: Option<i64>,
         format: ProfileFormat,
-        weighted: bool,
     ) -> Result<SelectMergeStacktracesResponse, Failure> {
-        client.call(STACKTRACES, &SelectMergeStacktracesRequest { max_nodes, weighted, ..self.request(format) })
+        client.call(STACKTRACES, &SelectMergeStacktracesRequest { max_nodes, ..self.request(format) })
     }
 
     fn request(&self, format: ProfileFormat) -> SelectMergeStacktracesRequest {
@@ -279,10 +272,28 @@ impl Selection {
             profile_id_selector: self.samples.ids("profile"),
             trace_id_selector: self.samples.ids("trace"),
             span_selector: self.samples.ids("span"),
-            with_files: true,
             ..SelectMergeStacktracesRequest::default()
         }
     }
+}
+
+/// Asks for the wanted values, and for plain sums if the server cannot weight the profiles.
+fn weighted(
+    client: &Client,
+    request: SelectMergeStacktracesRequest,
+    wanted: Weights,
+) -> Result<SelectMergeStacktracesResponse, Failure> {
+    if wanted == Weights::Time {
+        let by_time = SelectMergeStacktracesRequest { weighted: true, ..request.clone() };
+        let answer: Result<SelectMergeStacktracesResponse, Failure> = client.call(STACKTRACES, &by_time);
+        match answer {
+            // A weighted range excludes its end, which may have the only profile.
+            Ok(answer) if answer.quantity.as_ref().is_some_and(|quantity| Quantity::of(quantity).mean == 0.0) => {}
+            Err(failure) if failure.is_answer() => {}
+            answer => return answer,
+        }
+    }
+    client.call(STACKTRACES, &request)
 }
 
 fn table_of(wire: wire::FunctionTable) -> FunctionTable {

@@ -12,7 +12,7 @@ use crate::client::Client;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
 use crate::local::{Loaded, Subject, TakesFiles};
-use crate::merged::{Selection, Weights};
+use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
 use crate::progress;
@@ -184,16 +184,21 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             out.write_all(dot.as_bytes())?;
         }
         Form::Table => {
-            let functions = functions(client, &selection, weights)?;
+            let functions = functions(client, &selection, weights, Naming::Labels)?;
             note_sums(weights, functions.quantity);
             note_marks(&selection, functions.quantity);
             table::write(&mut out, &functions, args.limit, paint)?;
         }
         Form::Json => {
-            let sums = functions(client, &selection, Weights::Equal)?;
-            let means = (weights == Weights::Time).then(|| selection.functions(client, weights)).transpose()?;
-            note_sums(weights, means.as_ref().and_then(|means| means.quantity));
-            write_json(&mut out, &client.marked(json::object(&sums, means.as_ref())))?;
+            let tables = |naming: Naming| {
+                let sums = functions(client, &selection, Weights::Equal, naming)?;
+                let means = (weights == Weights::Time).then(|| selection.functions(client, weights, naming));
+                Ok::<_, Failure>(json::Tables { sums, means: means.transpose()? })
+            };
+            let by_name = tables(Naming::Names)?;
+            let labelled = by_name.has_anonymous().then(|| tables(Naming::Labels)).transpose()?;
+            note_sums(weights, by_name.means.as_ref().and_then(|means| means.quantity));
+            write_json(&mut out, &client.marked(json::object(&by_name, labelled.as_ref())))?;
         }
         Form::Tree => tree::write(&mut out, &cut(Some(args.max_nodes.unwrap_or(TREE_NODES)))?, paint)?,
         Form::Svg => svg::write(&mut out, &cut(args.max_nodes)?)?,
@@ -206,8 +211,13 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
 }
 
 /// Returns the functions of a selection. Fails if there are none.
-pub(crate) fn functions(client: &Client, selection: &Selection, weights: Weights) -> Result<Functions, Failure> {
-    let functions = selection.functions(client, weights)?;
+pub(crate) fn functions(
+    client: &Client,
+    selection: &Selection,
+    weights: Weights,
+    naming: Naming,
+) -> Result<Functions, Failure> {
+    let functions = selection.functions(client, weights, naming)?;
     if functions.table.rows.is_empty() { Err(selection.nothing(client)) } else { Ok(functions) }
 }
 

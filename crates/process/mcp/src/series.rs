@@ -4,7 +4,7 @@ use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_flamegraph::FunctionTable;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantityPoint, QuantitySeries};
 use flamestore_model::time_text::rfc3339;
-use flamestore_model::{Fault, FrameFilter, FramePatterns};
+use flamestore_model::{Fault, FrameFilter};
 use flamestore_tasks::blocking;
 
 use crate::arguments::Arguments;
@@ -79,7 +79,9 @@ impl Toolbox {
         let name = blocking(move || names::function(&asked, &all_names(&FunctionTable::of(&tree))).map(str::to_owned));
         let name = name.await??;
         let frames = &mut scope.wanted.stacks.frames;
-        *frames = FrameFilter::new(FramePatterns { include: vec![name.clone()], ..frames.patterns().clone() })?;
+        let mut patterns = frames.patterns().clone();
+        patterns.include.push(name.clone());
+        *frames = FrameFilter::new(patterns)?;
         Ok(Some(name))
     }
 }

@@ -8,11 +8,11 @@ use flamestore_contract::Query;
 use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_flamegraph::{LibraryTotals, TreeLabels};
-use flamestore_model::Fault;
 use flamestore_model::frame::is_anonymous;
 use flamestore_model::marks::Mark;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
+use flamestore_model::{Fault, TreeQuery};
 use flamestore_report::{Amount, Report, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
@@ -71,7 +71,9 @@ impl Session {
             parts.extend(of_side.parts.iter().enumerate().map(|(turn, part)| (turn, side, part)));
         }
         parts.sort_by_key(|(turn, ..)| *turn);
-        let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(part.query.clone())).collect();
+        let with_files = request.left.with_files || request.right.with_files;
+        let query_of = |query: &TreeQuery| TreeQuery { files: with_files && !query.origins, ..query.clone() };
+        let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(query_of(&part.query))).collect();
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);
         let labels = TreeLabels::keeping(request.search.labels());
@@ -81,9 +83,11 @@ impl Session {
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
             let service = &sides[side as usize].labels.service;
-            let tree = match part.query.origins {
-                true => trees.next_labelled_with_origins(service, LibraryTotals::default(), &labels).await?,
-                false => trees.next_labelled(&labels).await?,
+            let tree = match (part.query.origins, with_files) {
+                (true, true) => trees.next_labelled_with_origins(service, LibraryTotals::default(), &labels).await?,
+                (true, false) => trees.next_with_origins(service, LibraryTotals::default()).await?,
+                (false, true) => trees.next_labelled(&labels).await?,
+                (false, false) => trees.next().await?.tree()?.value,
             };
             if may_be_runs && benchmark_advice.is_none() {
                 benchmark_advice = benchmarks::advice(&tree);
@@ -111,7 +115,7 @@ impl Session {
         let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         self.confine_first_cause(&mut report, &sides, &request).await?;
-        report.set_files(|name| labels.take_file(name), request.left.with_files || request.right.with_files);
+        report.set_files(|label| labels.take_file(&mut label.to_owned()));
         Ok(report)
     }
 

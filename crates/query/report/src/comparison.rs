@@ -72,20 +72,24 @@ pub struct OtherReading {
 }
 
 impl Report {
-    /// Sets the file of each row. `take_file` makes a bare name of a label, and returns its file.
-    pub fn set_files(&mut self, take_file: impl Fn(&mut String) -> Option<String>, keeps_labels: bool) {
+    /// Sets the file of each row. `file_of` returns the file in a label.
+    pub fn set_files(&mut self, file_of: impl Fn(&str) -> Option<String>) {
+        for row in self.all_rows() {
+            row.file = file_of(&row.name);
+        }
+    }
+
+    /// Changes the names of functions in all fields.
+    pub fn rename(&mut self, change: impl Fn(&mut String)) {
+        self.all_rows().flat_map(Row::names).for_each(&change);
+        for cause in self.breakdown.iter_mut().flat_map(|breakdown| &mut breakdown.causes) {
+            change(&mut cause.name);
+        }
+    }
+
+    fn all_rows(&mut self) -> impl Iterator<Item = &mut Row> {
         let other_rows = self.other_reading.iter_mut().flat_map(|reading| &mut reading.rows);
-        let mut rows = Vec::from_iter(self.rows.iter_mut().chain(other_rows));
-        for row in &mut rows {
-            row.file = take_file(&mut row.name.clone());
-        }
-        if keeps_labels {
-            return;
-        }
-        let causes = self.breakdown.iter_mut().flat_map(|breakdown| &mut breakdown.causes);
-        for name in rows.into_iter().flat_map(Row::names).chain(causes.map(|cause| &mut cause.name)) {
-            take_file(name);
-        }
+        self.rows.iter_mut().chain(other_rows)
     }
 }
 
@@ -218,7 +222,7 @@ impl RowKind {
 pub struct Row {
     pub name: String,
     /// The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a
-    /// side of the request, `name` and all other names of the response are labels that have it.
+    /// side of the request, `name` and all other names of the response are labels that have it. Otherwise it is absent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
     pub kind: RowKind,

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use flamestore_flamegraph::{FunctionTable, Sandwich, Tree, TreeLabels};
-use flamestore_model::frame::{NamedPosition, names_of, selecting_name};
+use flamestore_model::frame::{NamedPosition, may_be_label, names_of, selecting_name};
 use flamestore_model::measure::percent;
 
 use crate::client::Client;
@@ -94,12 +94,12 @@ impl Changes {
             What::Function(name, _) => Some(name.as_str()),
             _ => None,
         }));
-        let has_positions = self.rows.iter().any(|row| NamedPosition::parse(&row.name).is_some());
+        let has_file = |name: &&str| may_be_label(name) || NamedPosition::parse(name).is_some();
+        let has_positions = self.rows.iter().any(|row| has_file(&row.name.as_str()));
         let selects_others = |name: &&str| {
             let selecting = selecting_name(name);
             self.rows.iter().any(|row| row.name != *name && names_of(&row.name).contains(&selecting))
         };
-        let has_file = |name: &&str| NamedPosition::parse(name).is_some();
         if has_positions || names.iter().any(|name| has_file(name) || selects_others(name)) {
             let labels = TreeLabels::keeping(names.iter().copied().filter(has_file));
             let [left, right] = sides.map(|side| side.whole(client, Some(&labels)));

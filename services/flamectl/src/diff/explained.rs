@@ -14,24 +14,16 @@ const MAX_ROWS: usize = 10_000;
 const MIN_ROWS: usize = 500;
 
 /// Returns at least the first `limit` rows, or as many as possible if `limit` is 0.
-pub(crate) fn fetch(
-    client: &Client,
-    [left, right]: [&Selection; 2],
-    limit: usize,
-    with_labels: bool,
-) -> Result<Report, Failure> {
+pub(crate) fn fetch(client: &Client, [left, right]: [&Selection; 2], limit: usize) -> Result<Report, Failure> {
     let limit = if limit == 0 { MAX_ROWS } else { limit.clamp(MIN_ROWS, MAX_ROWS) };
     let body = json!({"left": left.json(), "right": right.json(), "limit": limit});
-    if with_labels {
-        let mut body = body.clone();
-        body["left"]["withFiles"] = true.into();
-        match client.post_json(PATH, &body) {
-            // A server of version 0.6 refuses the field.
-            Err(failure) if failure.message.contains("withFiles") => {}
-            answer => return answer,
-        }
+    let mut with_files = body.clone();
+    with_files["left"]["withFiles"] = true.into();
+    match client.post_json(PATH, &with_files) {
+        // A server of version 0.6 refuses the field.
+        Err(failure) if failure.message.contains("withFiles") => client.post_json(PATH, &body),
+        answer => answer,
     }
-    client.post_json(PATH, &body)
 }
 
 /// Returns the functions that explain a growth, with their changes in percent of the baseline.

@@ -1,7 +1,10 @@
 //! Writes a comparison as JSON.
 
+use std::borrow::Cow;
+use std::collections::HashSet;
 use std::io::{self, Write};
 
+use flamestore_model::frame::{function_of, split_label};
 use flamestore_report::Report;
 use serde_json::{Value, json};
 
@@ -12,7 +15,7 @@ use crate::merged::Selection;
 
 /// Writes an object with both selections and their totals, the functions of both sides, and the conditions. The
 /// functions with the largest changes are first. The values are sums in the unit in `unit`. The explained comparison
-/// is added if there is one.
+/// is added if there is one. No name is a label.
 pub(crate) fn write(
     out: &mut dyn Write,
     compared: &Compared,
@@ -30,12 +33,12 @@ pub(crate) fn write(
         })
     };
     let functions: Vec<Value> = compared
-        .changes
-        .rows
+        .by_name
         .iter()
         .map(|row| json!({"name": row.name, "self": pair(row.own), "total": pair(row.total)}))
         .collect();
-    let conditions: Vec<Value> = verdicts.iter().map(condition).collect();
+    let names = ProfileNames(compared.by_name.iter().map(|row| function_of(&row.name)).collect());
+    let conditions: Vec<Value> = verdicts.iter().map(|verdict| condition(verdict, &names)).collect();
     let profile_type = &compared.right.profile_type;
     let mut object = json!({
         "profileType": profile_type.to_string(),
@@ -49,14 +52,31 @@ pub(crate) fn write(
         object["swapped"] = true.into();
     }
     if let Some(report) = report {
+        let mut report = report.clone();
+        report.rename(|name| name.truncate(names.without_label(name).len()));
         object["comparison"] = serde_json::to_value(report)?;
     }
     serde_json::to_writer_pretty(&mut *out, &object)?;
     writeln!(out)
 }
 
-fn condition(verdict: &Verdict) -> Value {
-    let Verdict { condition, found, is_known, .. } = verdict;
+/// The names that the profiles have for their functions. Some profilers write them in the form of labels.
+struct ProfileNames<'a>(HashSet<Cow<'a, str>>);
+
+impl ProfileNames<'_> {
+    fn without_label<'n>(&self, name: &'n str) -> &'n str {
+        match split_label(name) {
+            Some((bare, _)) if self.0.contains(bare) && !self.0.contains(name) => bare,
+            _ => name,
+        }
+    }
+}
+
+fn condition(verdict: &Verdict, names: &ProfileNames<'_>) -> Value {
+    let Verdict { condition, is_known, .. } = verdict;
+    let mut seen = HashSet::new();
+    let found = verdict.found.iter().map(|name| names.without_label(name));
+    let found = Vec::from_iter(found.filter(|name| seen.insert(*name)));
     let mut object = json!({"condition": condition, "holds": verdict.holds(), "for": found, "known": is_known});
     if verdict.outcome == Outcome::Undecided {
         object["undecided"] = true.into();
@@ -84,5 +104,12 @@ mod tests {
         let mut out = Vec::new();
         write(&mut out, &compared, None, &verdicts, false).unwrap();
         golden::check("diff.json", &String::from_utf8(out).unwrap());
+    }
+
+    #[test]
+    fn a_label_loses_its_file_and_a_name_of_a_profiler_keeps_it() {
+        let names = ProfileNames(["load", "parse (a.py:6)"].into_iter().map(function_of).collect());
+        assert_eq!(names.without_label("load (orders.py)"), "load");
+        assert_eq!(names.without_label("parse (a.py)"), "parse (a.py)");
     }
 }

@@ -1,28 +1,78 @@
 //! Converts functions to JSON.
 
-use std::collections::HashMap;
+use std::cmp::Reverse;
+use std::collections::{HashMap, HashSet};
 
 use flamestore_flamegraph::FunctionTableRow;
+use flamestore_model::frame::{split_label, split_line};
 use serde_json::{Value, json};
 
 use crate::answer::Functions;
 
-/// Returns an object with the selection, the total, and the self value and total of each function. The largest self
-/// value is first. The values are sums in the unit in `unit`. If `means` has rates or levels, they are added.
-pub(crate) fn object(answer: &Functions, means: Option<&Functions>) -> Value {
-    let means = means.and_then(|means| Some((means.quantity?, &means.table)));
-    let weighted: HashMap<&str, _> =
-        means.iter().flat_map(|(_, table)| &table.rows).map(|row| (&*row.name, row)).collect();
-    let function = |row: &FunctionTableRow| {
-        let mut function = json!({"name": row.name, "self": row.self_value, "total": row.total});
-        if let Some((quantity, table)) = means {
-            let (own, total) = weighted.get(&*row.name).map_or((0, 0), |row| (row.self_value, row.total));
-            function["selfMean"] = quantity.part(own, table.total).into();
-            function["totalMean"] = quantity.part(total, table.total).into();
+/// The name that V8 has for all functions without one.
+const ANONYMOUS: &str = "(anonymous)";
+
+/// The functions of a selection with their sums, and with their rates or levels if these are wanted.
+pub(crate) struct Tables {
+    pub(crate) sums: Functions,
+    pub(crate) means: Option<Functions>,
+}
+
+impl Tables {
+    pub(crate) fn has_anonymous(&self) -> bool {
+        self.sums.table.rows.iter().any(|row| row.name == ANONYMOUS)
+    }
+
+    fn functions(&self) -> Vec<Value> {
+        let means = self.means.as_ref().and_then(|means| Some((means.quantity?, &means.table)));
+        let weighted: HashMap<&str, _> =
+            means.iter().flat_map(|(_, table)| &table.rows).map(|row| (&*row.name, row)).collect();
+        let function = |row: &FunctionTableRow| {
+            let mut function = json!({"name": row.name, "self": row.self_value, "total": row.total});
+            if let Some((quantity, table)) = means {
+                let (own, total) = weighted.get(&*row.name).map_or((0, 0), |row| (row.self_value, row.total));
+                function["selfMean"] = quantity.part(own, table.total).into();
+                function["totalMean"] = quantity.part(total, table.total).into();
+            }
+            function
+        };
+        self.sums.table.rows.iter().map(function).collect()
+    }
+
+    /// Like [`Tables::functions`], with a row for each anonymous function of the same selection with labels.
+    fn functions_with_anonymous_of(&self, labelled: &Tables) -> Vec<Value> {
+        let names: HashSet<&str> = self.sums.table.rows.iter().map(|row| &*row.name).collect();
+        let mut functions = self.functions();
+        functions.retain(|function| function["name"] != ANONYMOUS);
+        for (row, mut function) in labelled.sums.table.rows.iter().zip(labelled.functions()) {
+            match split_label(&row.name) {
+                // Some profilers write names in the form of labels.
+                Some((ANONYMOUS, position)) if !names.contains(&*row.name) => {
+                    let (file, line) = split_line(position);
+                    function["name"] = ANONYMOUS.into();
+                    function["file"] = file.into();
+                    if line > 0 {
+                        function["line"] = line.into();
+                    }
+                    functions.push(function);
+                }
+                _ if row.name == ANONYMOUS => functions.push(function),
+                _ => {}
+            }
         }
-        function
+        functions.sort_by_key(|function| Reverse(function["self"].as_i64()));
+        functions
+    }
+}
+
+/// Returns an object with the selection, the total, and the self value and total of each function. The largest self
+/// value is first. The values are sums in the unit in `unit`. Rates or levels are added if the tables have them.
+pub(crate) fn object(by_name: &Tables, labelled: Option<&Tables>) -> Value {
+    let functions = match labelled {
+        Some(labelled) => by_name.functions_with_anonymous_of(labelled),
+        None => by_name.functions(),
     };
-    let functions: Vec<_> = answer.table.rows.iter().map(function).collect();
+    let answer = &by_name.sums;
     let selection = &answer.selection;
     let mut object = json!({
         "profileType": selection.profile_type.to_string(),
@@ -33,7 +83,7 @@ pub(crate) fn object(answer: &Functions, means: Option<&Functions>) -> Value {
         "total": answer.table.total,
         "functions": functions,
     });
-    if let Some((quantity, _)) = means {
+    if let Some(quantity) = by_name.means.as_ref().and_then(|means| means.quantity) {
         object["quantity"] = json!({
             "kind": if quantity.is_rate { "rate" } else { "level" },
             "mean": quantity.mean,
@@ -53,12 +103,30 @@ pub(crate) fn object(answer: &Functions, means: Option<&Functions>) -> Value {
 
 #[cfg(test)]
 mod tests {
+    use flamestore_flamegraph::FunctionTable;
+
     use super::*;
-    use crate::answer::tests::functions;
+    use crate::answer::tests::{functions, tree};
     use crate::golden;
 
     #[test]
     fn the_json_form_is_as_it_was() {
-        golden::check("query.json", &format!("{:#}\n", object(&functions(), None)));
+        golden::check("query.json", &format!("{:#}\n", object(&Tables { sums: functions(), means: None }, None)));
+    }
+
+    #[test]
+    fn only_anonymous_functions_are_listed_by_file() {
+        let tables = |stacks: &[&str]| Tables {
+            sums: Functions { table: FunctionTable::of(&tree(stacks)), ..functions() },
+            means: None,
+        };
+        let by_name = tables(&["(anonymous) 9", "load 5"]);
+        let labelled = tables(&["(anonymous) (a.js:3) 6", "(anonymous) 3", "load (a.js) 4", "load (b.js) 1"]);
+        let expected = json!([
+            {"name": "(anonymous)", "file": "a.js", "line": 3, "self": 6, "total": 6},
+            {"name": "load", "self": 5, "total": 5},
+            {"name": "(anonymous)", "self": 3, "total": 3},
+        ]);
+        assert_eq!(object(&by_name, Some(&labelled))["functions"], expected);
     }
 }

@@ -247,7 +247,7 @@ export interface ComparisonRow {
   endpoint?: string;
   /**
    * The end of the path that tells the function from its [namesakes](frames.md#functions-of-one-name). With `withFiles` in a
-   * side of the request, `name` and all other names of the response are labels that have it.
+   * side of the request, `name` and all other names of the response are labels that have it. Otherwise it is absent.
    */
   file?: string;
   /** Up to 20 of the callers and callees that changed by the same amount and have no row. */

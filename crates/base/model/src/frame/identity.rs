@@ -16,11 +16,13 @@ pub(super) fn is_nameless(name: &str) -> bool {
 
 /// Returns whether a name has the form of a label, `name (file)`.
 pub fn may_be_label(name: &str) -> bool {
-    let Some((function, position)) = name.strip_suffix(')').and_then(|rest| rest.rsplit_once(" (")) else {
-        return false;
-    };
-    let (file, _) = split_line(position);
-    Frame { name: function, file, ..Frame::default() }.needs_file()
+    split_label(name).is_some()
+}
+
+/// Returns the function and the [stable file](Frame::stable_file) of a name that has the form of a label.
+pub fn split_label(label: &str) -> Option<(&str, &str)> {
+    let (function, position) = label.strip_suffix(')')?.rsplit_once(" (")?;
+    Frame::at(function, position).needs_file().then_some((function, position))
 }
 
 /// Returns whether a name tells a program of Go or of the JVM, in which no function needs its file.
@@ -79,14 +81,27 @@ impl<'a> Frame<'a> {
         }
     }
 
-    /// Returns whether a label, such as `load (orders.py)`, stands for this frame. It can have any end of the path.
+    /// Returns whether a label, such as `load (orders.py)`, stands for this frame. It can have any end of the
+    /// [stable file](Frame::stable_file), which is all that trees with origins know of a path.
     pub fn has_label(&self, label: &str) -> bool {
-        let position = label.strip_prefix(self.name).and_then(|rest| rest.strip_prefix(" (")?.strip_suffix(')'));
-        let Some((path, line)) = position.map(split_line) else { return false };
-        let mut folders = self.file.rsplit(['/', '\\']);
-        // Summaries know only the name of a file.
-        let is_in_file = path.rsplit('/').all(|part| folders.next().is_none_or(|folder| folder == part));
+        let Some((path, line)) = self.position_in(label) else { return false };
+        let file = self.file.replace('\\', "/");
+        let mut own_parts = stable_path(&file).rsplit('/');
+        let is_in_file = stable_path(path).rsplit('/').all(|part| own_parts.next() == Some(part));
         is_in_file && self.needs_file() && (line == 0 || line == self.start_line)
+    }
+
+    /// Returns whether only the samples tell if a label stands for this row of a summary. A row has no folder and no line,
+    /// and older versions have stored some rows without a file.
+    pub fn may_have_label(&self, label: &str) -> bool {
+        let Some((path, _)) = self.position_in(label) else { return false };
+        let may_be_in_file = self.file.is_empty() || self.file == file_name(path);
+        may_be_in_file && may_be_label(label) && !self.has_label(label)
+    }
+
+    /// Returns the path and the line of a label that has the name of this frame.
+    fn position_in<'l>(&self, label: &'l str) -> Option<(&'l str, i64)> {
+        label.strip_prefix(self.name)?.strip_prefix(" (")?.strip_suffix(')').map(split_line)
     }
 
     /// Returns whether a name is the label of this frame, or one of its [names](names_of).
@@ -119,6 +134,7 @@ fn stable_path(file: &str) -> &str {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::frame::without_position;
 
     fn frame<'a>(name: &'a str, file: &'a str) -> Frame<'a> {
         Frame { name, file, start_line: 7, ..Frame::default() }
@@ -139,6 +155,8 @@ mod tests {
             ("next", "/app/node_modules/express/lib/router/index.js", "express/lib/router/index.js"),
             ("(anonymous)", "/srv/shop/cart.js", "shop/cart.js:7"),
             ("(anonymous)", "node:internal/timers", "node:internal/timers:7"),
+            ("load", "/srv/shop/cart.mts", "shop/cart.mts"),
+            ("block (2 levels) in run", "/srv/shop/cart.rb", "shop/cart.rb"),
             ("main.load", "/src/orders.go", ""),
             ("./cart.js:load:3", "./cart.js", ""),
             ("(anonymous)", "", ""),
@@ -148,6 +166,9 @@ mod tests {
             assert_eq!(frame(name, file).has_label(&label), !position.is_empty(), "{label}");
             assert_eq!(Frame::at(name, position).has_label(&label), !position.is_empty(), "{label}");
             assert_eq!(may_be_label(&label), !position.is_empty(), "{label}");
+            if !position.is_empty() {
+                assert_eq!(without_position(&label), name);
+            }
         }
     }
 
@@ -159,6 +180,33 @@ mod tests {
         }
         for name in ["load (users.py)", "load (blog/orders.py)", "load (ders.py)", "load (orders.py:8)", "load ()"] {
             assert!(!load.is_selected_by(name), "{name}");
+        }
+    }
+
+    #[test]
+    fn a_label_selects_the_same_functions_by_their_paths_and_by_their_stable_files() {
+        for (file, label, expected) in [
+            ("/usr/lib/python3.12/queue.py", "get (shop/queue.py)", false),
+            ("/srv/shop/queue.py", "get (shop/queue.py)", true),
+            ("/srv/shop/queue.py", "get (/srv/shop/queue.py)", true),
+        ] {
+            let get = frame("get", file);
+            assert_eq!(get.has_label(label), expected, "{file} {label}");
+            assert_eq!(Frame::at("get", &get.stable_file()).has_label(label), expected, "{file} {label}");
+        }
+    }
+
+    #[test]
+    fn a_row_of_a_summary_leaves_a_label_open_if_it_lacks_the_folder_or_the_file() {
+        for (file, label, is_open) in [
+            ("views.py", "get (views.py)", false),
+            ("views.py", "get (shop/views.py)", true),
+            ("views.py", "get (shop/queue.py)", false),
+            ("", "get (cart.js)", true),
+            ("", "put (cart.js)", false),
+            ("", "get", false),
+        ] {
+            assert_eq!(frame("get", file).may_have_label(label), is_open, "{file} {label}");
         }
     }
 }

@@ -116,8 +116,11 @@ impl FunctionLabels {
 
     fn given_path(&self, function: &FunctionInFile<'_>) -> Option<&str> {
         let frame = Frame::at(function.name, function.file);
-        let label = self.given.iter().find(|given| *given == function.name || frame.has_label(given))?;
-        Some(label[function.name.len()..].trim_start_matches(" (").trim_end_matches(')'))
+        let selecting = self.given.iter().filter(|given| *given == function.name || frame.has_label(given));
+        let mut paths =
+            selecting.map(|label| label[function.name.len()..].trim_start_matches(" (").trim_end_matches(')'));
+        let exact = paths.clone().find(|path| *path == function.path());
+        exact.or_else(|| paths.next())
     }
 
     /// Finds the function under another path: in a build whose folder has replaced that of an earlier tree, or from a process
@@ -224,5 +227,12 @@ mod tests {
     fn a_given_name_stays_whatever_namesakes_a_tree_has() {
         let mut labels = FunctionLabels::keeping(["load (orders.py)", "get"]);
         assert_eq!(labels_in(&mut labels, "load@/srv/orders.py get@/a.py get@/b.py"), "load (orders.py), get, get");
+    }
+
+    #[test]
+    fn a_function_gets_the_given_label_with_its_whole_path() {
+        let mut labels = FunctionLabels::keeping(["get (queue.py)", "get (shop/queue.py)"]);
+        let tree = "get@/srv/shop/queue.py get@/usr/lib/python3.12/queue.py";
+        assert_eq!(labels_in(&mut labels, tree), "get (shop/queue.py), get (queue.py)");
     }
 }

@@ -4,6 +4,7 @@ use super::dotnet::dotnet;
 use super::known::{self, has};
 use super::origin::CodeKind::{self, Dependency, Own, Runtime, StandardLibrary, Unknown};
 use super::origin::{CodeOrigin, origin};
+use super::own::DOMAINS;
 
 /// Returns the kind of a library that only its name shows.
 pub(super) fn listed(name: &str, standard: &str, common: &str) -> CodeKind {
@@ -179,7 +180,10 @@ pub(super) fn jvm(package: &[&str]) -> CodeOrigin {
 /// an own package.
 fn is_shaded_at(package: &[&str], start: usize) -> bool {
     let rest = &package[start..];
-    has(known::JVM_SHADING, package[start - 1])
+    let has_domain = rest.len() > 1 && (has(DOMAINS, rest[0]) || rest[0] == "io");
+    // Applications have packages such as `thirdparty` too, for their own clients of other services.
+    let may_be_library = has_domain || is_jvm_package(rest[0]);
+    (may_be_library && has(known::JVM_SHADING, package[start - 1]))
         || has("jakarta javax", rest[0])
         || (rest.len() > 1 && has(known::JVM_COMMON, &rest[..2].join(".")))
 }

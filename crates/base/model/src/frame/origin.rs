@@ -390,6 +390,7 @@ mod tests {
         com/acme/shaded/okhttp3/Call.execute|||okhttp3|dependency
         com/acme/shaded/org/rare/pdf/Page.draw|||org.rare.pdf|dependency
         wiremock/javax/servlet/http/HttpServlet.service|||javax.servlet|dependency
+        com/acme/thirdparty/stripe/Client.pay|||com.acme.thirdparty|own code
         com/acme/graphql/Schema.build|||com.acme.graphql|own code
         com/acme/org/chart/Team.size|||com.acme.org|own code
         com/github/ann/shop/Cart.add|||com.github.ann|own code

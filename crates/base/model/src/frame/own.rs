@@ -16,7 +16,7 @@ const USUAL_PARTS: &str = "admin auth base cache client common config core data 
 /// A shorter part is the start of too many names.
 const MIN_PART_BYTES: usize = 4;
 /// The top-level domains that are longer than those of countries.
-const DOMAINS: &str = "biz com dev edu gov info net org";
+pub(super) const DOMAINS: &str = "biz com dev edu gov info net org";
 
 /// The configured prefixes and the service name, which mark a library as own code.
 #[derive(Debug, Clone, Copy, Default)]

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 
 use super::dotnet::MappedMethod;
+use super::identity::split_label;
 use super::known::is_interpreter;
 
 /// The extensions that mark a file in a name without a line.
@@ -129,7 +130,11 @@ pub(super) fn without_line(name: &str) -> Cow<'_, str> {
 
 /// Returns the name of a frame without its file, its line and its tier.
 pub fn without_position(name: &str) -> &str {
-    NamedPosition::parse(name).map_or(without_tier(name), |position| position.function)
+    match split_label(name) {
+        // A bracket that only closes belongs to a path such as `C:\Program Files (x86)\a.py`.
+        Some((function, file)) if file.contains('(') == file.contains(')') => function,
+        _ => NamedPosition::parse(name).map_or(without_tier(name), |position| position.function),
+    }
 }
 
 /// A column after the line is dropped.
@@ -208,6 +213,7 @@ mod tests {
             ("f (a.py)", "f", "a.py", 0),
         ] {
             assert_eq!(parts(name), Some((function, file, line)), "{name}");
+            assert_eq!(without_position(name), function);
         }
         for name in
             ["main.work", "T0:9", "std::get<0>::at:3", "10.0.0.1:80", "thread (pool:3)", ":1", "", "node::Start"]

@@ -31,25 +31,41 @@ impl TreeLabels {
 impl Tree {
     /// Replaces each name and its origin with its label.
     pub fn into_labels(self, labels: &TreeLabels) -> Tree {
-        self.labelled(labels).with_plain_names()
+        if !self.add_functions_to(labels) {
+            return self.with_plain_names();
+        }
+        let labels = labels.0.lock();
+        self.renamed(|text| label_of(text, &labels)).unwrap_or(self)
     }
 
     /// Replaces each name with its label. The origins must still be in the names, and stay there.
     pub fn labelled(self, labels: &TreeLabels) -> Tree {
-        let texts = (0..self.names.len() as u32).map(|id| self.names.get(id));
-        let functions = Vec::from_iter(texts.filter_map(function_in));
-        if functions.iter().all(|function| function.file.is_empty()) {
+        if !self.add_functions_to(labels) {
             return self;
         }
-        let mut labels = labels.0.lock();
-        labels.add(&functions);
+        let labels = labels.0.lock();
         self.renamed(|text| with_label(text, &labels)).unwrap_or(self)
+    }
+
+    /// Returns false if no function has a file, so that none gets a label.
+    fn add_functions_to(&self, labels: &TreeLabels) -> bool {
+        let texts = (0..self.names.len() as u32).map(|id| self.names.get(id));
+        let functions = Vec::from_iter(texts.filter_map(function_in));
+        let has_files = functions.iter().any(|function| !function.file.is_empty());
+        if has_files {
+            labels.0.lock().add(&functions);
+        }
+        has_files
     }
 }
 
 fn function_in(text: &str) -> Option<FunctionInFile<'_>> {
     let SplitName { name, kind, library, file } = SplitName::parse(text)?;
     Some(FunctionInFile { name, file, library, kind })
+}
+
+fn label_of<'a>(text: &'a str, labels: &FunctionLabels) -> Cow<'a, str> {
+    function_in(text).map_or(text.into(), |function| labels.label(&function))
 }
 
 fn with_label<'a>(text: &'a str, labels: &FunctionLabels) -> Cow<'a, str> {

@@ -145,7 +145,7 @@ impl Parts {
         let groups = instances(&quantities);
         let count = groups.len().min(INSTANCES);
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
-            let mut query = TreeQuery { files: true, ..query(start_ms, end_ms) };
+            let mut query = query(start_ms, end_ms);
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
             parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
         }

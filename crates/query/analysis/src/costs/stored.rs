@@ -140,18 +140,22 @@ pub(super) async fn add_by_names(
     Ok(is_complete.then_some(table))
 }
 
-/// Returns the services in which the total of namesakes is uncertain.
+/// Returns the services in which the total of namesakes, or the file of a label, is uncertain.
 fn add_code(table: &mut Table, code: CodeTable, batch: &Batch, decode: CodeDecoder) -> Result<BTreeSet<String>, Fault> {
     let joins_functions =
         code == CodeTable::Functions && table.choice.function.is_some() && table.choice.by != "function";
     let mut selected = BTreeMap::<usize, Namesakes>::new();
+    let mut uncertain = BTreeSet::new();
     decode(&mut |at, rows| {
         let stored = &batch.sections[at];
+        if rows.iter().any(|row| table.choice.may_be_other_file(row)) {
+            uncertain.insert(at);
+        }
         for row in rows.iter_mut().filter(|row| joins_functions && table.selects(row)) {
             selected.entry(at).or_default().add(&mut row.amount, stored.section.amount);
         }
         table.add_code(code, rows, stored.part(), stored.scales)
     })?;
-    let uncertain = selected.iter().filter(|(_, namesakes)| !namesakes.is_exact());
-    Ok(uncertain.map(|(at, _)| batch.sections[*at].section.service.to_string()).collect())
+    uncertain.extend(selected.iter().filter(|(_, namesakes)| !namesakes.is_exact()).map(|(at, _)| *at));
+    Ok(uncertain.into_iter().map(|at| batch.sections[at].section.service.to_string()).collect())
 }

@@ -76,18 +76,30 @@ impl RowChoice {
         matches!(&*self.by, "function" | "library")
     }
 
-    /// Returns the row for which a frame counts. `code` names its function, and `value` is that of the label.
-    fn row_of<'a>(&self, frame: Frame<'_>, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
-        let is_function = |wanted: &String| {
-            let may_have_name =
-                frame.name.contains(wanted) || code.name.contains(wanted) || frame.name.contains(['<', '[']);
-            frame.has_label(wanted) || (may_have_name && frame.is_selected_by(wanted))
-        };
+    /// Returns whether a frame is of the chosen function, if there is one. `function` is its name in a row.
+    fn selects_function(&self, frame: Frame<'_>, function: &str) -> bool {
+        let Some(wanted) = &self.function else { return true };
+        let may_have_name = frame.name.contains(wanted) || function.contains(wanted) || frame.name.contains(['<', '[']);
+        frame.has_label(wanted) || (may_have_name && frame.is_selected_by(wanted))
+    }
+
+    /// Returns whether only the samples tell if a function of a summary has the chosen label.
+    pub(super) fn may_be_other_file(&self, row: &CodeRow<'_>) -> bool {
+        self.function.as_ref().is_some_and(|wanted| frame_of(row).may_have_label(wanted))
+    }
+
+    /// Like [`RowChoice::row_of`], for a row of a summary. It also checks the function.
+    fn row_of_stored<'a>(&self, row: &CodeRow<'a>, value: &'a str) -> Option<RowName<'a>> {
+        let is_selected = self.selects_function(frame_of(row), row.function) || self.may_be_other_file(row);
+        if is_selected { self.row_of(name_of(row), value) } else { None }
+    }
+
+    /// Returns the row for which a selected function counts. `value` is that of the label.
+    fn row_of<'a>(&self, code: RowName<'a>, value: &'a str) -> Option<RowName<'a>> {
         // Summaries of version 1 have no files.
         let is_file = |wanted: &String| code.file.is_empty() || wanted == code.file;
-        let is_chosen = self.function.as_ref().is_none_or(is_function)
-            && self.library.as_ref().is_none_or(|wanted| wanted == code.library)
-            && self.file.as_ref().is_none_or(is_file);
+        let is_chosen =
+            self.library.as_ref().is_none_or(|wanted| wanted == code.library) && self.file.as_ref().is_none_or(is_file);
         is_chosen.then(|| match &*self.by {
             "function" => code,
             "library" => RowName { name: code.library, ..RowName::default() },
@@ -143,12 +155,15 @@ impl Table {
             let origin = frame.origin(own);
             has_packages = has_packages || (origin.kind == CodeKind::Own && may_be_foreign(&origin.library));
             let function = function_of(frame.name);
+            if !self.choice.selects_function(frame, &function) {
+                return None;
+            }
             let code = RowName {
                 name: &function,
                 library: if is_rest { OTHER } else { &origin.library },
                 file: frame.file_beside_name(),
             };
-            let RowName { name, library, file } = self.choice.row_of(frame, code, &part.value)?;
+            let RowName { name, library, file } = self.choice.row_of(code, &part.value)?;
             let key = (name.to_owned(), library.to_owned(), file.to_owned());
             if !is_rest {
                 kinds.entry(key.clone()).or_insert(origin.kind);
@@ -213,7 +228,7 @@ impl Table {
 
     /// Returns whether a function of a summary counts for a row.
     pub(super) fn selects(&self, row: &CodeRow<'_>) -> bool {
-        self.choice.row_of(frame_of(row), name_of(row), "").is_some()
+        self.choice.row_of_stored(row, "").is_some()
     }
 
     /// Adds rows of a table of a summary.
@@ -236,7 +251,7 @@ impl Table {
         }
         let mut named = Vec::with_capacity(rows.len());
         for row in rows {
-            if let Some(name) = self.choice.row_of(frame_of(row), name_of(row), &part.value) {
+            if let Some(name) = self.choice.row_of_stored(row, &part.value) {
                 named.push(NamedAmount { name, kind: Some(own.configured(row.library, row.kind)), amount: row.amount });
             }
         }

@@ -45,6 +45,8 @@ struct Batch {
 #[derive(Clone, Copy, Default)]
 struct Matches {
     rows: usize,
+    /// The name is a label, and some row may be of another file.
+    may_be_other_file: bool,
     amount: f64,
     plain_sum: i64,
 }
@@ -157,7 +159,8 @@ impl History {
         loads(&mut |at, rows| {
             let section = &sections[at].section;
             // Only the stacks tell how often several functions of one name are together.
-            if matches[at].rows > 1 || (self.has_long_profiles(rows) && !batch.piece.is_final) {
+            let is_ambiguous = matches[at].rows > 1 || matches[at].may_be_other_file;
+            if is_ambiguous || (self.has_long_profiles(rows) && !batch.piece.is_final) {
                 missed.insert(section.service.to_string());
             }
             let rows = matches[at].share_of(rows, section.amount);
@@ -178,8 +181,14 @@ impl History {
             let is_selected = |frame: Frame<'_>| {
                 frame.has_label(&self.function) || (is_similar(frame.name) && frame.is_selected_by(&self.function))
             };
-            for row in rows.iter().filter(|row| is_selected(Frame { file: row.file, ..Frame::named(row.function) })) {
-                found[at] = Matches { rows: found[at].rows + 1, amount: row.amount.total, plain_sum: row.cost.total };
+            for row in rows.iter() {
+                let frame = Frame { file: row.file, ..Frame::named(row.function) };
+                let may_be_other_file = frame.may_have_label(&self.function);
+                if may_be_other_file || is_selected(frame) {
+                    let rows = found[at].rows + 1;
+                    found[at] =
+                        Matches { rows, may_be_other_file, amount: row.amount.total, plain_sum: row.cost.total };
+                }
             }
             Ok(())
         })?;

@@ -195,7 +195,8 @@ impl Gather for PointTable {
     type Part = Self;
 
     fn costs(query: &TreeQuery) -> Costs {
-        Costs::of_list(!query.timed && (query.joins_points || query.select.filters_samples()))
+        let is_short = !query.timed && (query.joins_points || query.select.filters_samples());
+        Costs::of_list(is_short).with_filter(&query.stacks)
     }
 
     fn select(query: &TreeQuery) -> &Select {

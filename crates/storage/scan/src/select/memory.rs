@@ -12,7 +12,7 @@ use flamestore_flamegraph::budget;
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
-use flamestore_model::{Fault, FaultId, Select, TimeRange};
+use flamestore_model::{Fault, FaultId, Select, StackFilter, TimeRange};
 use flamestore_stacks::native::AddedNames;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
@@ -72,6 +72,12 @@ impl Costs {
     /// A short list has a row for each series, or for each profile with some id. It is read like a flame graph.
     pub(super) fn of_list(is_short: bool) -> Costs {
         if is_short { Costs::OF_FLAME_GRAPHS } else { Costs::OF_PROFILES }
+    }
+
+    /// A filter with a label needs all symbols.
+    pub(super) fn with_filter(self, filter: &StackFilter) -> Costs {
+        let Costs { per_profile, largest_spans, .. } = self;
+        if filter.needs_files() { Costs { per_profile, largest_spans, ..Costs::OF_ORIGINS } } else { self }
     }
 
     fn of(self, stacks: u64, function_nodes: u64, functions: u64, profiles: u64) -> usize {
