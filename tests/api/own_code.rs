@@ -142,7 +142,7 @@ fn the_series_of_a_function_in_mcp_keeps_a_label_in_stacks_with() {
     let arguments = json!({
         "service": "shop", "from": end - 3600, "until": end, "function": RENDER.0, "stacks_with": "search (views.py)",
     });
-    let answer = crate::mcp::call(&client, "series", arguments);
+    let answer = super::mcp::call(&client, "series", arguments);
     assert!(answer.contains("0.100 cores") && !answer.contains("0.300 cores"), "{answer}");
 }
 
