@@ -19,6 +19,7 @@ interface Finding {
   kind: string;
   profileType: string;
   headline: string;
+  parts?: string;
   remedy?: string;
   size: { text: string };
   source: { line: number };
@@ -46,7 +47,7 @@ const firstChange = (page: Page) => page.locator('.changes tbody .function-name'
 
 for (const { topic, service, cause, file, code } of INCIDENTS) {
   test(`${service} has one size on each page, in flamectl and for agents`, async ({ page, request, server, end }) => {
-    const { kind, headline, size, remedy, source, profileType } = await findingOf(request, service, end);
+    const { kind, headline, size, parts, remedy, source, profileType } = await findingOf(request, service, end);
     const [figure = ''] = /[\d.]+ \S+/.exec(size.text) ?? [];
     expect(figure).toMatch(/^\d/);
     expect(headline).toContain(figure);
@@ -67,8 +68,11 @@ for (const { topic, service, cause, file, code } of INCIDENTS) {
     await expect(marked).toBeInViewport();
     await expect(page.getByRole('application')).toBeVisible();
     await loaded(page);
-    // The figures of a change have a sign or an arrow. Only the headline may size it outside of Evidence.
-    expect((await page.locator('main').innerText()).replace(/^.*\t.*$/gm, '')).not.toMatch(/[+−±→] ?\d/);
+    // The figures of a change have a sign or an arrow. Only the headline and its parts may size it outside of Evidence.
+    await expect(page.locator('.finding-head .parts')).toHaveText(parts ? [`Of the change: ${parts}.`] : []);
+    expect((await page.locator('main').innerText()).replace(/^(.*\t|Of the change: ).*$/gm, '')).not.toMatch(
+      /[+−±→] ?\d/,
+    );
 
     await page.goto(`explore?${new URLSearchParams({ query: `${profileType}{service_name="${service}"}` })}`);
     await expect(page.locator('.glance-finding')).toContainText(`${topic}: ${size.text}`);
