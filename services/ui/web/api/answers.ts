@@ -503,10 +503,6 @@ export interface GrowthReport {
 export interface GrowthRow {
   /** The nearest own code in these stacks, unless the function is own code itself. */
   caller?: string;
-  /** The same for `caller`. */
-  callerFile?: string;
-  /** The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name). */
-  file?: string;
   /** The instances, if a steady growth is confined to a few. Only the first five rows have them. */
   instanceNames?: string[];
   /** The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process. */
@@ -572,8 +568,8 @@ export interface Mark {
 /** Each figure is a part of the former cost of an instance. The four parts add up to `change`. */
 export interface MeasuredChange {
   /**
-   * The change of the rate of an instance. For a deploy or a step, it is measured in the nearest thirds of `baseline` and
-   * `comparison`. It is that of all instances if another number of them has the same load, and that of the amount for
+   * The change of the rate of an instance. For a deploy or a step, it is measured in the parts of `baseline` and
+   * `comparison` next to the change. It is that of all instances if another number of them has the same load, and that of the amount for
    * short runs.
    */
   change: number;
@@ -640,8 +636,6 @@ export interface Regression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
-  /** The same for `caller`. */
-  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -659,8 +653,6 @@ export interface Regression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
-  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
-  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
@@ -935,8 +927,6 @@ export interface TrackedRegression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
-  /** The same for `caller`. */
-  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -956,8 +946,6 @@ export interface TrackedRegression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
-  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
-  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
