@@ -193,10 +193,9 @@ fn two_readings_of_a_benchmark_of_fixed_time_leave_the_gate_undecided() {
     desk.write("fixed-work.folded", benchmark(1200, 400).as_bytes());
     let gate = |before, after, condition| desk.run(&["diff", before, after, "--fail-if", condition, "--file", "out"]);
 
-    let undecided = gate("base.folded", "fixed-time.folded", "regression>5%");
-    undecided.failed(9, "two readings");
-    undecided.failed(9, "-benchtime=1000x");
+    gate("base.folded", "fixed-time.folded", "regression>5%").failed(9, "two readings");
     let report = desk.read("out");
+    assert!(report.contains("-benchtime=1000x"), "{report}");
     assert!(report.contains("shop.price is slower (+100.0%)") && report.contains("shop.ship is faster"), "{report}");
     assert_eq!(gate("base.folded", "fixed-time.folded", "regression>150%").code, Some(0), "both readings agree");
 

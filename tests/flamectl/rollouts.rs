@@ -50,7 +50,7 @@ fn the_first_line_of_an_all_clear_names_what_was_not_judged() {
     past.push(&client, "old", "", 120..END, USUAL);
     past.push(&client, "young", "", END - 5..END, USUAL);
     let listed = run(&server, &["regressions", "--from", "now-1h"]);
-    assert!(listed.text().starts_with("Not judged: CPU of young. No regressions in the rest from "), "{listed:?}");
+    assert!(listed.text().starts_with("Not judged: CPU time of young. No regressions in the rest from "), "{listed:?}");
 }
 
 #[test]
