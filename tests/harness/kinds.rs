@@ -139,6 +139,10 @@ impl Kind {
             remove_words(&mut answer);
             if self.name == "comparison" {
                 remove_amounts(&mut answer);
+                round_at_equal_load(&mut answer["rows"]);
+            }
+            if self.name == "regressions" {
+                round_at_equal_load(&mut answer["regressions"]);
             }
         }
         if answer["partial"] == true { Err(format!("{answer}")) } else { Ok(answer) }
@@ -146,9 +150,9 @@ impl Kind {
 }
 
 /// Version 0.2 leaves the differences between new instances out of the noise of a comparison, 0.3 has no amounts, and
-/// 0.4 has no marks, totals and places of causes.
+/// 0.4 has no marks, totals and places of causes. 0.6 has no measured change of a finding.
 fn remove_newer_fields(value: &mut Value) {
-    const NEWER: [&str; 10] = [
+    const NEWER: [&str; 12] = [
         "noise",
         "amount",
         "measuredAmount",
@@ -159,6 +163,8 @@ fn remove_newer_fields(value: &mut Value) {
         "marks",
         "totalChange",
         "call",
+        "measured",
+        "parts",
     ];
     match value {
         Value::Array(values) => values.iter_mut().for_each(remove_newer_fields),
@@ -185,6 +191,26 @@ fn remove_amounts(comparison: &mut Value) {
         row.as_object_mut()
             .expect("a row")
             .retain(|key, _| !["before", "after", "difference", "caller"].contains(&&**key));
+    }
+}
+
+/// Up to version 0.6, the work of the runtime counts for the load. So figures at equal load agree only to two decimals,
+/// and calls that hardly changed can have another order.
+fn round_at_equal_load(value: &mut Value) {
+    match value {
+        Value::Array(values) => values.iter_mut().for_each(round_at_equal_load),
+        Value::Object(fields) => {
+            for (key, field) in fields {
+                if let Some(calls) = field.as_array_mut().filter(|_| key == "callers" || key == "callees") {
+                    calls.sort_by_key(|call| call["name"].to_string());
+                }
+                match field.as_f64() {
+                    Some(figure) if key == "change" || key == "cost" => *field = json!((100.0 * figure).round() as i64),
+                    _ => round_at_equal_load(field),
+                }
+            }
+        }
+        _ => {}
     }
 }
 
