@@ -114,7 +114,7 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let from_ms = clock.now_millis();
     let started = clock.monotonic_nanos();
     let mut signals = Signals::listen(!args.command.is_empty())?;
-    let mut launched = Launched::prepare(&args.command)?;
+    let mut launched = Launched::prepare(&args.command, &target)?;
     if let Some(launched) = &launched {
         target.source = TargetSource::Tree(launched.pid());
     }
@@ -165,8 +165,10 @@ pub(crate) fn run(connection: &Connection, args: &Record) -> Result<Exit, Failur
     let status = finish(Arc::new(recorder), connection.timeout + args.interval, &mut signals);
     summary.lines().iter().for_each(|line| say(line));
     let range = MillisRange { from_ms, until_ms: clock.now_millis() };
-    let Some(launched) = &mut launched else { return destination.finish(&status, range) };
+    let Some(mut launched) = launched else { return destination.finish(&status, range) };
     let ended = launched.wait();
+    // This removes the files of a JVM, which the exit below would not.
+    drop(launched);
     remove_node_files(Path::new("."), from_ms * 1_000_000);
     // With --open, Ctrl-C ends flamectl later, and decides its exit code.
     if let Some(status) = ended.as_ref().ok().filter(|status| args.open && !status.success()) {

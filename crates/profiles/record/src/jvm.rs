@@ -2,6 +2,7 @@
 
 mod attach;
 mod dump;
+mod launch;
 mod sight;
 mod wall;
 
@@ -25,12 +26,15 @@ use crate::tree::Claim;
 
 pub(crate) use attach::Jvm;
 pub use dump::dumped_threads;
+pub use launch::FirstRecording;
 pub(crate) use wall::ThreadDumps;
 
 /// If the recorder is killed, the recording ends this long after the interval.
 const GRACE: Duration = Duration::from_secs(10);
 /// The default is 64. A JVM whose flight recorder has run before keeps its depth.
 const STACK_DEPTH: u32 = 1024;
+/// A JVM needs about a second to start the recording in its options.
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(5);
 const MAX_THREAD_POOLS: usize = 16;
 pub(crate) const KINDS: [ProfileKind; 4] =
     [ProfileKind::Cpu, ProfileKind::Memory, ProfileKind::Mutex, ProfileKind::Block];
@@ -44,6 +48,8 @@ pub(crate) struct FlightRecorder {
     start_up: Option<Usage>,
     /// The name of the running recording.
     name: Option<String>,
+    /// The name of the recording that the JVM has started itself.
+    first_name: Option<String>,
     /// The first allocation sample of a thread has all its earlier bytes, also those from before the recording.
     has_old_allocations: bool,
 }
@@ -51,15 +57,29 @@ pub(crate) struct FlightRecorder {
 impl FlightRecorder {
     pub(crate) fn start(recording: Arc<Recording>, jvm: Jvm, claim: Claim, is_new: bool) -> Result<Self, Problem> {
         let code = JavaCode::of(&jvm);
-        jvm.command(&format!("JFR.configure stackdepth={STACK_DEPTH}"))?;
-        let name = Some(begin(&jvm, &recording)?);
+        let first_name = launch::name_of_recording(jvm.process).filter(|_| is_new);
+        let name = if first_name.is_some() {
+            // The main thread sets the flight recorder up. That time belongs to no method of the program.
+            let is_sampling = || jvm.has_thread(|name| name.starts_with("JFR") && name.contains("Samp"));
+            wait_for(LAUNCH_TIMEOUT, || {
+                !recording.target.wants(ProfileKind::Cpu) || is_sampling() || !jvm.process.is_alive()
+            });
+            first_name.clone()
+        } else {
+            jvm.command(&format!("JFR.configure stackdepth={STACK_DEPTH}"))?;
+            Some(begin(&jvm, &recording)?)
+        };
         let mut account = Account::open(&recording, claim);
         let start_up = Some(account.cut(false));
-        Ok(FlightRecorder { recording, jvm, account, code, start_up, name, has_old_allocations: !is_new })
+        Ok(FlightRecorder { recording, jvm, account, code, start_up, name, first_name, has_old_allocations: !is_new })
     }
 
     /// Ends a recording and returns its file. A JVM that has exited has written it already, unless it was killed.
     fn end(&self, name: &str) -> Vec<u8> {
+        if self.first_name.as_deref() == Some(name) {
+            let _ = self.jvm.command(&format!("JFR.stop name={name} filename=/tmp/{name}"));
+            return self.jvm.take_own_file_in(name).unwrap_or_default();
+        }
         let _ = self.jvm.command(&format!("JFR.stop name={name}"));
         self.jvm.take_file(&format!("{name}.jfr")).unwrap_or_default()
     }
@@ -75,8 +95,8 @@ fn events(period: &str) -> [(ProfileKind, &str, &str, &str); KINDS.len()] {
     [
         (ProfileKind::Cpu, "jdk.ExecutionSample", "period", period),
         (ProfileKind::Memory, "jdk.ObjectAllocationSample", "throttle", "150/s"),
-        (ProfileKind::Mutex, "jdk.JavaMonitorEnter", "threshold", "10 ms"),
-        (ProfileKind::Block, "jdk.ThreadPark", "threshold", "10 ms"),
+        (ProfileKind::Mutex, "jdk.JavaMonitorEnter", "threshold", "10ms"),
+        (ProfileKind::Block, "jdk.ThreadPark", "threshold", "10ms"),
     ]
 }
 
@@ -84,7 +104,7 @@ fn events(period: &str) -> [(ProfileKind, &str, &str, &str); KINDS.len()] {
 fn begin(jvm: &Jvm, recording: &Recording) -> Result<String, Problem> {
     let name = format!("flamestore-{:016x}", recording.parts.rng.next_u64());
     let mut settings = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?><configuration version=\"2.0\">");
-    let period = format!("{} ms", period_millis(recording));
+    let period = format!("{}ms", period_millis(recording));
     for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| recording.target.wants(*kind)) {
         let setting = |(key, value)| format!("<setting name=\"{key}\">{value}</setting>");
         let all = [("enabled", "true"), ("stackTrace", "true"), (key, value)].map(setting).concat();

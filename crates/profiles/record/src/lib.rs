@@ -32,7 +32,7 @@ mod watch;
 
 pub use backlog::{PushPauses, Recorded, Refusal, Sink};
 pub use config::read_targets;
-pub use jvm::dumped_threads;
+pub use jvm::{FirstRecording, dumped_threads};
 pub use perf::{add_with_map_options, remove_node_files, sampled_nanos};
 pub use problem::{Problem, Reason};
 pub use process::{Stat, script_of};

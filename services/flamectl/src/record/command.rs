@@ -12,7 +12,7 @@ use std::thread;
 use std::time::Duration;
 
 use clap::Args;
-use flamestore_record::{Stat, add_with_map_options};
+use flamestore_record::{FirstRecording, Stat, Target, add_with_map_options};
 use nix::sys::signal::{SigSet, Signal, kill};
 use nix::unistd::Pid;
 use signal_hook::consts::{SIGHUP, SIGINT, SIGKILL, SIGPIPE, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2, SIGWINCH};
@@ -69,16 +69,20 @@ impl Signals {
 
 pub(super) struct Launched {
     child: Child,
+    _first_recording: Option<FirstRecording>,
 }
 
 impl Launched {
     /// Returns a process that waits for [`Launched::run`], or `None` if the command is empty.
-    pub(super) fn prepare(command: &[OsString]) -> Result<Option<Launched>, Failure> {
+    pub(super) fn prepare(command: &[OsString], target: &Target) -> Result<Option<Launched>, Failure> {
         let Some((program, arguments)) = command.split_first() else { return Ok(None) };
         // The processes of a daemon then stay descendants of flamectl.
         adopt_orphans();
         let mut copy = Command::new(OWN_PROGRAM);
-        add_with_map_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, arguments);
+        let first_recording = FirstRecording::of(program, arguments, target);
+        let options = first_recording.iter().flat_map(|recording| &recording.options);
+        let arguments = Vec::from_iter(options.chain(arguments).cloned());
+        add_with_map_options(copy.arg0("flamectl").args(["record-exec", "--"]), program, &arguments);
         // The copy inherits the mask, so it cannot miss the signal.
         let start = SigSet::from_iter([START]);
         let _ = start.thread_block();
@@ -88,7 +92,7 @@ impl Launched {
         while Stat::of(child.id()).is_some_and(|stat| matches!(stat.state, 'R' | 'D')) {
             thread::sleep(Duration::from_millis(1));
         }
-        Ok(Some(Launched { child }))
+        Ok(Some(Launched { child, _first_recording: first_recording }))
     }
 
     pub(super) fn pid(&self) -> u32 {

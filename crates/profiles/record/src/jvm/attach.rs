@@ -24,7 +24,8 @@ pub(crate) struct Jvm {
     pub(super) process: Process,
     /// Its `/tmp`. The handle outlasts the process, so the last recording can be read in a container, too.
     tmp: File,
-    socket: String,
+    /// Its id in its container.
+    inner_pid: u32,
     user: u32,
 }
 
@@ -45,7 +46,7 @@ impl Jvm {
         let jvm = Jvm {
             process,
             tmp: File::open(process.path("root/tmp/.")).map_err(failed)?,
-            socket: format!(".java_pid{inner_pid}"),
+            inner_pid,
             user: fs::metadata(process.path("")).map_err(failed)?.uid(),
         };
         if jvm.connect().is_ok() {
@@ -72,14 +73,16 @@ impl Jvm {
     fn handles_sigquit(&self) -> bool {
         let process = self.process;
         let caught = process::status(process.pid, "SigCgt").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
-        let has_thread =
-            |name| process.threads().into_iter().filter_map(|id| process.thread(id)).any(|stat| stat.name == name);
         // With -Xrs the handler is that of the program, and the JVM opens its socket unasked.
         caught.is_some_and(|mask| mask >> (Signal::SIGQUIT as u32 - 1) & 1 == 1)
             && !process.list("cmdline").iter().any(|option| option == "-Xrs")
-            && has_thread("Signal Dispatch")
-            && has_thread("VM Periodic Tas")
+            && self.has_thread(|name| name == "Signal Dispatch")
+            && self.has_thread(|name| name == "VM Periodic Tas")
             && process.is_alive()
+    }
+
+    pub(super) fn has_thread(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+        self.process.threads().into_iter().filter_map(|id| self.process.thread(id)).any(|stat| is_wanted(&stat.name))
     }
 
     /// Returns our path of a file in `/tmp` of the JVM.
@@ -108,8 +111,16 @@ impl Jvm {
         Ok(bytes)
     }
 
+    /// Reads and removes the recording that the JVM has written into a folder of its `/tmp`.
+    pub(super) fn take_own_file_in(&self, folder: &str) -> io::Result<Vec<u8>> {
+        let start = format!("hotspot-pid-{}-", self.inner_pid);
+        let mut names = fs::read_dir(self.tmp(folder))?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
+        let name = names.find(|name| name.starts_with(&start)).ok_or(io::ErrorKind::NotFound)?;
+        self.take_file(&format!("{folder}/{name}"))
+    }
+
     fn connect(&self) -> io::Result<UnixStream> {
-        let path = self.tmp(&self.socket);
+        let path = self.tmp(&format!(".java_pid{}", self.inner_pid));
         let socket = fs::symlink_metadata(&path)?;
         if !socket.file_type().is_socket() || socket.uid() != self.user {
             return Err(io::Error::other("its socket belongs to another user"));
