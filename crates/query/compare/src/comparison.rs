@@ -163,10 +163,8 @@ impl Comparison {
         self.find_load(causes, noise);
         self.moved_with_start_up = self.find_moves_with_start_up(causes);
         self.floor = if noise.compares_amounts || self.do_small_causes_add_up(causes) { 0.0 } else { MIN_CAUSE };
-        // `stands` must not see the value of another reading.
-        self.is_warming_up = false;
         self.is_warming_up = setting.may_warm_up
-            && causes.found.iter().any(|cause| self.stands(cause, causes) && self.compiles_more(cause));
+            && causes.found.iter().any(|cause| self.is_real(cause, causes) && self.compiles_more(cause));
         self.has_unsampled_growth = causes
             .found
             .iter()
@@ -443,7 +441,11 @@ impl Comparison {
 
     fn stands(&self, cause: &Cause, causes: &Causes) -> bool {
         let is_warm_up = self.is_warming_up && self.compiles_more(cause);
-        if is_warm_up || self.is_too_small(cause) || self.is_unsampled(cause, causes.scale) {
+        !is_warm_up && self.is_real(cause, causes)
+    }
+
+    fn is_real(&self, cause: &Cause, causes: &Causes) -> bool {
+        if self.is_too_small(cause) || self.is_unsampled(cause, causes.scale) {
             return false;
         }
         cause.moved.is_some() || self.is_measured(cause, causes.scale) || self.is_hidden_by_load(cause, causes)

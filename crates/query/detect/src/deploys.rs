@@ -233,7 +233,8 @@ async fn is_taken_over<H: History>(
     deploy: &Deploy,
     suspect: &Suspect,
 ) -> Result<bool, H::Error> {
-    let (old, start_ms) = (&fleet.spans[deploy.old], fleet.spans[deploy.new].from_ms);
+    let old = &fleet.spans[deploy.old];
+    let start_ms = fleet.spans[deploy.new].from_ms;
     if old.until_ms < start_ms + MIN_AGE_MS {
         return Ok(false);
     }

@@ -99,7 +99,8 @@ pub(crate) fn excess_variance(pairs: impl IntoIterator<Item = [Share; 2]>) -> f6
 pub(crate) fn variance_within<'a>(groups: impl IntoIterator<Item = &'a Vec<Share>>) -> f64 {
     let (mut sum, mut freedom) = (0.0, 0.0);
     for group in groups.into_iter().filter(|group| group.len() > 1) {
-        let (mean, count) = (Share::pooled(group.iter().copied()), group.len() as f64);
+        let mean = Share::pooled(group.iter().copied());
+        let count = group.len() as f64;
         if mean.sensitivity() > 0.0 {
             let squares: f64 = group.iter().map(|share| (share.value - mean.value).powi(2)).sum();
             let sampling: f64 = group.iter().map(|share| mean.sensitivity() / share.samples).sum();
