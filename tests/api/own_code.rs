@@ -179,3 +179,25 @@ fn a_comparison_tells_namesakes_apart_in_a_build_with_another_path() {
         assert_eq!(rows.iter().filter(|row| row["name"] == name).count(), 1, "{body}");
     }
 }
+
+#[test]
+fn a_finding_has_the_bare_name_and_the_file_of_the_namesake_that_got_slower() {
+    let server = Server::start(&["-validation.reject-older-than=0"]);
+    let client = server.client();
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600;
+    let [start, middle] = [end - 8 * 3600, end - 2 * 3600];
+    for from in (start..end).step_by(PROFILE_SECONDS as usize) {
+        let samples = if from < middle { 2000 } else { 6000 };
+        let stacks: [(&[Frame], i64); 3] = [
+            (&[HANDLER, ("load", "/app/orders.py")], 9001),
+            (&[HANDLER, ("load", "/app/users.py")], samples),
+            (&[HANDLER, RENDER], 7000),
+        ];
+        push(&client, from, &stacks);
+    }
+    let body = client.get(&format!("/api/v1/regressions?from={}&until={end}", end - 4 * 3600)).unwrap();
+    let report: Value = serde_json::from_str(&body).unwrap();
+    let all = report["regressions"].as_array().unwrap().iter();
+    let found = Vec::from_iter(all.map(|one| json!([one["function"], one["file"], one["cause"]])));
+    assert_eq!(found, [json!(["load", "users.py", "load (users.py) does more work"])], "{body}");
+}

@@ -18,7 +18,7 @@ use std::borrow::Cow;
 
 pub use dotnet::is_allocated_class;
 pub use generated::fold_generated_name;
-pub use identity::{file_name, may_be_label, reveals_qualified_names, split_label, split_line};
+pub use identity::{file_name, label_of, may_be_label, reveals_qualified_names, split_label, split_line};
 pub use known::{PROFILERS, RuntimeWork, is_operator, is_profiler};
 pub use labels::{FunctionInFile, FunctionLabels};
 pub use origin::{CodeKind, CodeOrigin, Frame, is_of_unknown_origin};

@@ -30,10 +30,7 @@ impl Toolbox {
         notes.extend(report.notes());
         let link = self.links.to("explore", scope.link_parameters());
         let next = match report.leak() {
-            Some(leak) => {
-                let own_function = leak.caller.as_ref().unwrap_or(&leak.name);
-                (Tool::Lines, scope.arguments.with("function", names::argument(own_function)))
-            }
+            Some(leak) => (Tool::Lines, scope.arguments.with("function", names::argument(&leak.own_label()))),
             None => (Tool::Series, scope.arguments),
         };
         Ok(Page { notes, tables: vec![table], next, link })

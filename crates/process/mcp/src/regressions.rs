@@ -131,18 +131,18 @@ fn cells(regression: &Regression, arguments: &Arguments) -> Vec<String> {
         names::word(&regression.program_name()),
         names::list(regression.version.as_deref(), 1),
         names::list(regression.size.as_ref().map(|size| &*size.text), 1),
-        arguments.shown(&regression.function) + &arguments.shown(&regression.details()),
+        arguments.shown(&regression.function_label()) + &arguments.shown(&regression.details()),
     ]
 }
 
 /// Returns the arguments of `lines` for the own code of a regression: its function, or the calls of that.
 fn own_lines(regression: &Regression) -> Result<Arguments, Fault> {
     let after = comparison(regression)?.only(&["service", "profile_type", "labels", "from", "until"]);
-    Ok(match &regression.caller {
+    Ok(match regression.caller_label() {
         Some(caller) => {
-            after.with("function", names::argument(caller)).with("stacks_with", without_position(&regression.function))
+            after.with("function", names::argument(&caller)).with("stacks_with", without_position(&regression.function))
         }
-        None => after.with("function", names::argument(&regression.function)),
+        None => after.with("function", names::argument(&regression.function_label())),
     })
 }
 

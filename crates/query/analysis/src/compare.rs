@@ -18,6 +18,7 @@ use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::confined::{Confined, Grown, containing};
+use crate::origins::TreeDetails;
 use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
@@ -72,7 +73,7 @@ impl Session {
         }
         parts.sort_by_key(|(turn, ..)| *turn);
         let with_files = request.left.with_files || request.right.with_files;
-        let query_of = |query: &TreeQuery| TreeQuery { files: with_files && !query.origins, ..query.clone() };
+        let query_of = |query: &TreeQuery| TreeDetails { origins: query.origins, files: with_files }.of(query.clone());
         let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(query_of(&part.query))).collect();
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);

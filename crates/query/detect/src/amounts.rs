@@ -169,6 +169,8 @@ fn finding(fleet: &Fleet, sides: &RiseSides<'_>, place: RisenPlace) -> Finding {
         ended_ms: rise.ended_ms,
         change: place.added / place.baseline.max(1.0),
         measured: place.measured,
+        file: None,
+        call_file: None,
         cost: place.added * sides.affected,
         instances: InstanceCount { affected: sides.affected as u32, total: total as u32 },
         effects: Vec::new(),

@@ -3,7 +3,7 @@
 mod stored;
 
 use flamestore_compare::Sides;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, label_of};
 use flamestore_report::regressions::{
     FindingIdentity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
 };
@@ -17,6 +17,10 @@ use stored::StoredFinding;
 #[serde(from = "StoredFinding", into = "StoredFinding")]
 pub struct Finding {
     pub function: String,
+    /// The detection names functions by their labels. A stored finding has bare names, which version 0.6 can check, and
+    /// the files of `function` and `call` here.
+    pub file: Option<String>,
+    pub call_file: Option<String>,
     /// The nearest own code that calls the function.
     pub caller: Option<String>,
     /// The function of a library that the own code calls, or the own helper in which it waits.
@@ -102,6 +106,14 @@ impl Finding {
     /// Returns the own code that has the change, if there is some.
     pub fn place(&self) -> &str {
         self.caller.as_ref().unwrap_or(&self.function)
+    }
+
+    pub fn function_label(&self) -> String {
+        label_of(&self.function, self.file.as_deref())
+    }
+
+    pub fn call_label(&self) -> Option<String> {
+        self.call.as_ref().map(|call| label_of(call, self.call_file.as_deref()))
     }
 
     /// Returns the work of the runtime that the function is.

@@ -111,6 +111,8 @@ fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &GaugeReadings) {
 fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
     let leaks = leaking(processes, &function);
     let mut row = GrowthRow {
+        file: None,
+        caller_file: None,
         name: function,
         caller: None,
         source: None,

@@ -42,7 +42,8 @@ struct Recent<'a, H> {
     scope: HistoryScope,
 }
 
-/// Returns the state of a finding in the last minutes before a time.
+/// Returns the state of a finding in the last minutes before a time. The history must give its functions their labels, and
+/// no namesake their bare names.
 pub async fn recheck<H: History>(
     history: &H,
     measure: ValueMeaning,
@@ -71,6 +72,15 @@ fn is_version(span: &VersionSpan, version: &Option<String>) -> bool {
     version.as_ref() == Some(&span.version)
 }
 
+/// Processes of version 0.6 merge namesakes under their bare name. That counts too, so that an upgrade ends no finding.
+fn keys_of(known: &Finding) -> Vec<Key> {
+    let mut keys = vec![Key::total(&known.function)];
+    if known.file.is_some() {
+        keys.push(Key::total(&known.function_label()));
+    }
+    keys
+}
+
 /// Returns the part of the rise of a finding that a share has.
 fn progress(known: &Finding, share: Share) -> f64 {
     timeline::progress(known.shares.map(|estimate| estimate.share), share.value)
@@ -95,9 +105,9 @@ impl<'a, H: History> Recent<'a, H> {
         self.running().find(|span| is_version(span, version))
     }
 
-    async fn share_in(&self, span: &VersionSpan, function: &str) -> Result<Share, H::Error> {
+    async fn share_in(&self, span: &VersionSpan, known: &Finding) -> Result<Share, H::Error> {
         let shares = shares_of(self.history, self.measure, span.scope(self.scope.from_ms, self.scope.until_ms)).await?;
-        Ok(shares.share(&[Key::total(function)]))
+        Ok(shares.share(&keys_of(known)))
     }
 
     async fn of_waiting(&self, known: &Finding, waiting: Waiting, newest: &VersionSpan) -> Result<Recheck, H::Error> {
@@ -109,8 +119,8 @@ impl<'a, H: History> Recent<'a, H> {
         let note = |tree: Tree| {
             let tree = by_function(tree);
             amount = match self.measure.method {
-                Method::Locks => locks::places(&tree, total).amount(&known.function),
-                _ => waiting::amount_of(&tree, total, &known.function, known.call.as_deref()),
+                Method::Locks => locks::places(&tree, total).amount(&known.function_label()),
+                _ => waiting::amount_of(&tree, total, &known.function_label(), known.call_label().as_deref()),
             };
         };
         self.history.trees_with_origins(std::slice::from_ref(&scope), note).await?;
@@ -131,7 +141,7 @@ impl<'a, H: History> Recent<'a, H> {
         if is_fast && self.stands_still(known, leak).await? {
             return Ok(Recheck::Ended);
         }
-        if is_version(span, &known.version) || progress(known, self.share_in(span, &known.function).await?) >= 0.5 {
+        if is_version(span, &known.version) || progress(known, self.share_in(span, known).await?) >= 0.5 {
             return Ok(Recheck::Holds);
         }
         // A restart frees the memory and fixes nothing. Only the full analysis can tell.
@@ -139,7 +149,7 @@ impl<'a, H: History> Recent<'a, H> {
     }
 
     async fn of_share(&self, known: &Finding, span: &VersionSpan) -> Result<Recheck, H::Error> {
-        let share = self.share_in(span, &known.function).await?;
+        let share = self.share_in(span, known).await?;
         if share.samples < MIN_SAMPLES {
             return Ok(Recheck::Unknown);
         }
@@ -167,7 +177,7 @@ impl<'a, H: History> Recent<'a, H> {
         let mut levels = Vec::new();
         for (part, shares) in parts.iter().zip(shares_of_all(self.history, self.measure, &parts).await?) {
             let level = process.load(&process.whole, part.from_ms, part.until_ms).per_instance();
-            levels.push(level * shares.share(&[Key::total(&known.function)]).value);
+            levels.push(level * shares.share(&keys_of(known)).value);
         }
         levels.sort_by(f64::total_cmp);
         let expected = leak.growth_per_hour * STILL_MS as f64 / HOUR_MS as f64;

@@ -1,5 +1,6 @@
 //! The response of `/api/v1/growth`, and its wording.
 
+use flamestore_model::frame::label_of;
 use flamestore_model::measure::Measure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -44,6 +45,12 @@ pub struct GrowthRow {
     /// The nearest own code in these stacks, unless the function is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// The same for `caller`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller_file: Option<String>,
     /// The line that has most of a steady growth, if the own function has no name. Only the first five rows have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<SourcePosition>,
@@ -62,11 +69,19 @@ pub struct GrowthRow {
 }
 
 impl GrowthRow {
+    /// Returns the label of the own code that holds the growth, or else that of the function.
+    pub fn own_label(&self) -> String {
+        match &self.caller {
+            Some(caller) => label_of(caller, self.caller_file.as_deref()),
+            None => label_of(&self.name, self.file.as_deref()),
+        }
+    }
+
     /// Says which code holds the growth, such as `bytes.Clone, called by main.remember (only in shop-1)`.
     fn place(&self) -> String {
-        let mut place = self.name.clone();
+        let mut place = label_of(&self.name, self.file.as_deref());
         if let Some(caller) = &self.caller {
-            place += &format!(", called by {caller}");
+            place += &format!(", called by {}", label_of(caller, self.caller_file.as_deref()));
         }
         if let Some(source) = &self.source {
             place += &format!(", at {source}");

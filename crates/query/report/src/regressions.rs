@@ -7,7 +7,7 @@ use std::cmp::Ordering;
 use std::fmt;
 
 use flamestore_model::ProfileType;
-use flamestore_model::frame::RuntimeWork;
+use flamestore_model::frame::{RuntimeWork, label_of};
 use flamestore_model::meaning::table::{BLOCK_TIME, MUTEX_TIME};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -164,6 +164,13 @@ pub struct Regression {
     /// The nearest own code that calls the function, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
+    /// The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
+    /// namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub file: Option<String>,
+    /// The same for `caller`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub caller_file: Option<String>,
     /// The library that has the change, if no own code has it. It is `profiling` for the work of a profiler.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub library: Option<String>,
@@ -366,6 +373,14 @@ impl Regression {
     /// Returns the own code that has the change, if there is some.
     pub fn place(&self) -> &str {
         self.caller.as_ref().unwrap_or(&self.function)
+    }
+
+    pub fn function_label(&self) -> String {
+        label_of(&self.function, self.file.as_deref())
+    }
+
+    pub fn caller_label(&self) -> Option<String> {
+        self.caller.as_ref().map(|caller| label_of(caller, self.caller_file.as_deref()))
     }
 
     /// Returns the workload, unless the service is named after it.

@@ -36,7 +36,7 @@ impl Regression {
 
     /// Connects the function with own code and its library call.
     fn calls(&self) -> Option<String> {
-        match (&self.caller, self.call.as_ref().filter(|call| **call != self.function)) {
+        match (self.caller_label(), self.call.as_ref().filter(|call| **call != self.function)) {
             (Some(caller), Some(call)) => Some(format!("called by {caller} through {call}")),
             (Some(caller), None) => Some(format!("called by {caller}")),
             (None, Some(call)) => Some(format!("which calls {call}")),

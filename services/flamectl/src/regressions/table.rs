@@ -93,6 +93,6 @@ fn row(regression: &Regression, all: &[Regression]) -> [String; 9] {
         times::shown(regression.since_ms),
         plain(&regression.program_name()),
         plain(regression.version.as_deref().unwrap_or("-")),
-        plain(&(regression.function.clone() + &regression.details())),
+        plain(&(regression.function_label() + &regression.details())),
     ]
 }

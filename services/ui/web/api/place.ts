@@ -4,6 +4,17 @@ import type { ComparisonRow } from './answers';
 
 type Place = Pick<ComparisonRow, 'caller' | 'call' | 'source' | 'endpoint' | 'instanceNames'>;
 
+/** The name of a function, with the file that tells it from its namesakes. */
+export const withFile = (name: string, file: string | undefined): string => (file ? `${name} (${file})` : name);
+
+/** The label of the own function of a finding or of a growth. */
+export function ownLabel(
+  name: string,
+  { file, caller, callerFile }: { file?: string; caller?: string; callerFile?: string },
+) {
+  return caller ? withFile(caller, callerFile) : withFile(name, file);
+}
+
 /** The notes below the own function of `cause`. `shown` shortens names. */
 export function describePlace(cause: string, place: Place, shown: (name: string) => string): string[] {
   const { caller, source, endpoint = '', instanceNames = [] } = place;

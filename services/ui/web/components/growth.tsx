@@ -1,8 +1,8 @@
 import type { GrowthReport, GrowthRow } from '../api/answers';
 import { loadGrowth } from '../api/growth';
-import { describePlace } from '../api/place';
+import { describePlace, ownLabel } from '../api/place';
 import type { Selection } from '../api/querier';
-import { ownFunction, type Regression } from '../api/regressions';
+import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { columnUnit, formatSigned, type Unit } from '../query/units';
 import { useLoad } from '../state/load';
@@ -29,14 +29,14 @@ function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Grow
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   const sizeOf = (row: GrowthRow) =>
-    leaks.find((leak) => ownFunction(leak) === (row.caller || row.name))?.size?.text ||
+    leaks.find((leak) => ownLabel(leak.function, leak) === ownLabel(row.name, row))?.size?.text ||
     `${formatSigned(row.perHour, common)}/h`;
   return (
     <ul>
       {steady.map((row) => (
-        <li key={`${row.name} ${row.caller}`}>
+        <li key={`${row.name} ${ownLabel(row.name, row)}`}>
           <span>
-            <FunctionLink name={row.caller || row.name} />
+            <FunctionLink name={ownLabel(row.name, row)} />
             <span class="change-note place">{describePlace(row.name, row, shortName).join(' · ')}</span>
             {row.processes < processes && !row.instanceNames?.length && (
               <span class="change-note">

@@ -1,4 +1,5 @@
-import { ALL_FUNCTIONS, ownFunction } from '../api/regressions';
+import { ownLabel } from '../api/place';
+import { ALL_FUNCTIONS } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { type Finding, regressionAddress } from '../state/regressions';
 import { TOPICS } from './words';
@@ -6,7 +7,7 @@ import { TOPICS } from './words';
 /** A finding on the page of its service: its topic, its size and its function. */
 export function FindingLink({ finding }: { finding: Finding }) {
   const { topic, size, headline } = finding;
-  const name = finding.function === ALL_FUNCTIONS ? '' : shortName(ownFunction(finding));
+  const name = finding.function === ALL_FUNCTIONS ? '' : shortName(ownLabel(finding.function, finding));
   return (
     <>
       <b class="grew">{TOPICS[topic]}:</b>{' '}

@@ -1,5 +1,6 @@
 import type { QueryWindow } from '../api/answers';
-import { ALL_FUNCTIONS, ownFunction, type Regression } from '../api/regressions';
+import { ownLabel, withFile } from '../api/place';
+import { ALL_FUNCTIONS, type Regression } from '../api/regressions';
 import { CommitsLink } from '../components/commits-link';
 import {
   DifferenceTable,
@@ -65,7 +66,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
   const matchers = readQuery(comparison.query).matchers.filter(({ name }) => name !== versionLabel);
   const allVersions = { type: type.id, service, matchers };
   const range = timelineRange(regression, wanted);
-  const cause = functionToOpen(regression.function);
+  const cause = functionToOpen(withFile(regression.function, regression.file));
   const overTime = (name: string | undefined) =>
     href('explore', { ...showing(range), query: writeQuery(allVersions), keep: name, group: versionLabel });
   const sides = {
@@ -77,7 +78,7 @@ function Details({ regression, wanted, onAccepted }: Props) {
     sides: '1',
   };
   const fn = params.get('fn');
-  const own = functionToOpen(ownFunction(regression));
+  const own = functionToOpen(ownLabel(regression.function, regression));
   const overVersions = selectionOf(allVersions, type, range);
   const kinds = useKindsOfDifference(difference.data);
   return (

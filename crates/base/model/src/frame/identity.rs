@@ -25,6 +25,11 @@ pub fn split_label(label: &str) -> Option<(&str, &str)> {
     Frame::at(function, position).needs_file().then_some((function, position))
 }
 
+/// The inverse of [`split_label`]. A function without a file has its name as its label.
+pub fn label_of(function: &str, file: Option<&str>) -> String {
+    file.map_or_else(|| function.to_owned(), |file| format!("{function} ({file})"))
+}
+
 /// Returns whether a name tells a program of Go or of the JVM, in which no function needs its file.
 pub fn reveals_qualified_names(name: &str) -> bool {
     name.contains(".(*")

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use hashbrown::{HashMap, HashSet};
 
-use super::identity::{file_name, is_nameless, split_line};
+use super::identity::{file_name, is_nameless, split_label, split_line};
 use super::origin::{CodeKind, Frame};
 use super::position::function_of;
 
@@ -77,7 +77,7 @@ impl FunctionLabels {
         new.sort_by_key(|it| (it.name, file_name(it.path()), !it.path().contains('/'), it.path(), it.library));
         new.dedup_by_key(|function| (function.name, function.path()));
         for namesakes in new.chunk_by(|a, b| a.name == b.name) {
-            let is_alone = namesakes.len() == 1 && !self.by_name.contains_key(namesakes[0].name);
+            let is_alone = namesakes.len() == 1 && !self.knows(namesakes[0].name);
             for in_files in namesakes.chunk_by(|a, b| file_name(a.path()) == file_name(b.path())) {
                 for function in in_files {
                     let known = self.given_path(function).or_else(|| self.path_of_same(function, &folders));
@@ -108,6 +108,11 @@ impl FunctionLabels {
         let (name, position) = label.strip_suffix(')')?.rsplit_once(" (")?;
         let (path, _) = split_line(position);
         self.by_name.get(name)?.shown.values().any(|shown| shown == path).then_some((name, path))
+    }
+
+    /// Returns whether an earlier tree or a given label has a function of this name.
+    fn knows(&self, name: &str) -> bool {
+        self.by_name.contains_key(name) || self.given.iter().any(|it| split_label(it).is_some_and(|it| it.0 == name))
     }
 
     fn shown(&self, function: &FunctionInFile<'_>) -> Option<&str> {
@@ -227,6 +232,12 @@ mod tests {
     fn a_given_name_stays_whatever_namesakes_a_tree_has() {
         let mut labels = FunctionLabels::keeping(["load (orders.py)", "get"]);
         assert_eq!(labels_in(&mut labels, "load@/srv/orders.py get@/a.py get@/b.py"), "load (orders.py), get, get");
+    }
+
+    #[test]
+    fn a_namesake_of_a_given_label_never_has_the_bare_name() {
+        let mut labels = FunctionLabels::keeping(["load (orders.py)"]);
+        assert_eq!(labels_in(&mut labels, "load@/srv/users.py"), "load (users.py)");
     }
 
     #[test]

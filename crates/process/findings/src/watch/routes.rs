@@ -5,7 +5,7 @@ use std::sync::Arc;
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
 use axum::{Extension, Json};
-use flamestore_model::frame::{function_of, names_of, selecting_name};
+use flamestore_model::frame::{Frame, function_of, selecting_name};
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_objstore::document::{EditLocks, WriteLimit};
 use flamestore_report::current::{AcceptanceReport, CurrentReport, TrackedRegression};
@@ -97,11 +97,9 @@ impl Acceptance {
     fn selects(&self, finding: &Regression) -> bool {
         let wanted = [&self.id, &self.service, &self.profile_type];
         let found = [&finding.id, &finding.service, &finding.profile_type];
+        let frame = Frame::at(&finding.function, finding.file.as_deref().unwrap_or_default());
         finding.state != RegressionState::Resolved
-            && self
-                .function
-                .as_ref()
-                .is_none_or(|name| names_of(&finding.function).contains(&function_of(&selecting_name(name))))
+            && self.function.as_ref().is_none_or(|name| frame.is_selected_by(&function_of(&selecting_name(name))))
             && wanted.into_iter().zip(found).all(|(wanted, found)| wanted.as_ref().is_none_or(|value| value == found))
     }
 

@@ -53,6 +53,10 @@ impl Session {
                         history.source([&scopes.before, &scopes.after], &place, &place, old_part).await?;
                 }
             }
+            for row in &mut report.rows {
+                row.file = history.function_labels.take_file(&mut row.name);
+                row.caller_file = row.caller.as_mut().and_then(|caller| history.function_labels.take_file(caller));
+            }
             if history.misses_leaks {
                 report.not_judged = Some(Mark::NEW_LIVE_OBJECTS.text.to_owned());
             }

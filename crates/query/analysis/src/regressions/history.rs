@@ -10,7 +10,7 @@ use flamestore_detect::{
     ValueMeaning, VersionSeries,
 };
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
-use flamestore_flamegraph::{LibraryTotals, Tree};
+use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
 use flamestore_model::kubernetes::DIGEST_LABEL;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
@@ -80,6 +80,7 @@ pub(super) struct StoredHistory<'a> {
     /// Timelines of the whole service in their range need no query.
     loaded: Option<LoadedPoints>,
     library_totals: LibraryTotals,
+    pub(super) function_labels: TreeLabels,
 }
 
 impl Session {
@@ -163,6 +164,7 @@ impl Session {
             further_part: None,
             oldest_ms: 0,
             library_totals: LibraryTotals::default(),
+            function_labels: TreeLabels::default(),
             loaded: None,
         }
     }
@@ -376,12 +378,18 @@ impl History for StoredHistory<'_> {
         let query = |scope: &HistoryScope| {
             // The screen reads each window of each service once. It looks at a new version several times.
             let uncached = self.loaded.is_some() && scope.version.is_none();
-            Query::Tree(TreeQuery { uncached, ..self.wanted(scope).within(self.readable(scope).map(without_end)) })
+            // It only picks the services to analyse, for which names are enough.
+            let files = self.loaded.is_none();
+            Query::Tree(TreeQuery {
+                uncached,
+                files,
+                ..self.wanted(scope).within(self.readable(scope).map(without_end))
+            })
         };
         let queries: Vec<Query> = scopes.iter().map(query).collect();
         let mut trees = self.session.read_all(&queries);
         for _ in scopes {
-            each(trees.next().await?.tree()?.value);
+            each(trees.next_labelled(&self.function_labels).await?);
         }
         Ok(())
     }
@@ -396,7 +404,8 @@ impl History for StoredHistory<'_> {
         let queries: Vec<Query> = scopes.iter().map(query).collect();
         let mut trees = self.session.read_all(&queries);
         for _ in scopes {
-            each(trees.next_with_origins(&self.subject.service, self.library_totals.clone()).await?);
+            let totals = self.library_totals.clone();
+            each(trees.next_labelled_with_origins(&self.subject.service, totals, &self.function_labels).await?);
         }
         Ok(())
     }

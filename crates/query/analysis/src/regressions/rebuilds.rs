@@ -53,7 +53,7 @@ impl StoredHistory<'_> {
                 if found.kind() == RegressionKind::Deploy {
                     detection.regressions.retain(|other| found.is_notice() || !is_step_of(other, found));
                     match history.describe(found, &of_images.regressions).await {
-                        Ok(regression) => described.push((found.clone(), regression)),
+                        Ok(regression) => described.push(regression),
                         Err(fault) if found.is_notice() => detection.notices_error = Some(fault),
                         Err(fault) => return Err(fault),
                     }
@@ -65,11 +65,11 @@ impl StoredHistory<'_> {
             detection.load_change = of_images.load_change.or(detection.load_change);
         }
         for found in &detection.regressions {
-            described.push((found.clone(), self.describe(found, &detection.regressions).await?));
+            described.push(self.describe(found, &detection.regressions).await?);
         }
         for found in &detection.notices {
             match self.describe(found, &[]).await {
-                Ok(notice) => described.push((found.clone(), notice)),
+                Ok(notice) => described.push(notice),
                 Err(fault) => detection.notices_error = Some(fault),
             }
         }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use flamestore_contract::Query;
 use flamestore_detect::{BASELINE_MS, Finding, PreCheck, Recheck, recheck};
+use flamestore_flamegraph::TreeLabels;
 use flamestore_flamegraph::quantity::near_range;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Kind, Matcher, Selector, SeriesPoints, TreeQuery};
@@ -195,7 +196,7 @@ impl Session {
             if candidates.iter().all(|later| later.regression.id != regression.id) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,
-                    None => recheck(source, source.measure(), &detected, until_ms).await?,
+                    None => source.recheck(&detected, until_ms).await?,
                 };
                 candidates.push(Candidate { regression, detected, recheck });
             }
@@ -205,6 +206,15 @@ impl Session {
 
     pub(crate) async fn recheck(&self, request: RecheckRequest) -> Result<Recheck, Fault> {
         let history = self.recent_history(&request.subject, request.version_label.as_deref(), request.until_ms).await?;
-        recheck(&history, history.measure(), &request.detected, request.until_ms).await
+        history.recheck(&request.detected, request.until_ms).await
+    }
+}
+
+impl StoredHistory<'_> {
+    async fn recheck(&self, known: &Finding, until_ms: i64) -> Result<Recheck, Fault> {
+        let labels = Vec::from_iter([known.function_label()].into_iter().chain(known.call_label()));
+        let mut history = self.clone();
+        history.function_labels = TreeLabels::keeping(labels.iter().map(String::as_str));
+        recheck(&history, history.measure(), known, until_ms).await
     }
 }

@@ -13,6 +13,10 @@ use crate::history::HistoryScope;
 pub(super) struct StoredFinding {
     kind: StoredKind,
     function: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    file: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    call_file: Option<String>,
     version: Option<String>,
     previous_version: Option<String>,
     since_ms: i64,
@@ -51,6 +55,8 @@ impl From<Finding> for StoredFinding {
             growth_per_hour: finding.leak().map(|leak| leak.growth_per_hour),
             waiting: finding.waiting(),
             function: finding.function,
+            file: finding.file,
+            call_file: finding.call_file,
             version: finding.version,
             previous_version: finding.previous_version,
             since_ms: finding.since_ms,
@@ -82,6 +88,8 @@ impl From<StoredFinding> for Finding {
         };
         Finding {
             function: stored.function,
+            file: stored.file,
+            call_file: stored.call_file,
             caller: None,
             call: stored.call,
             version: stored.version,
