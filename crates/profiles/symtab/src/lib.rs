@@ -3,7 +3,7 @@
 //! The memory of a conversion does not depend on the size of the file. Each source of names (`go`, `dwarf`, `symbols`, `stubs`)
 //! reads the file through a page cache and gives address ranges to the `collector`, which keeps them in scratch files. The `sweep`
 //! reads them in the order of their addresses and decides between those that overlap.
-//! `docs/reference/symbol-table-format.md` describes the result.
+//! `docs/internals/symbol-table-format.md` describes the result.
 
 mod budget;
 mod collector;

@@ -1,4 +1,4 @@
-//! The stored table: chunks, then their index. `docs/reference/symbol-table-format.md` describes the format.
+//! The stored table: chunks, then their index. `docs/internals/symbol-table-format.md` describes the format.
 
 mod chunk;
 mod index;

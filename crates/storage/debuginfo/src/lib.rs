@@ -2,7 +2,7 @@
 //!
 //! Each tenant has a catalog that lists its tables and its uploads in progress. A table is written first and counts when
 //! the catalog lists it, so a crash can only leave an unlisted table, which [`Debuginfo::sweep`] deletes. All state is in
-//! the bucket: the calls of one upload may reach different processes. `docs/reference/debug-info-format.md` describes the
+//! the bucket: the calls of one upload may reach different processes. `docs/internals/debug-info-format.md` describes the
 //! objects. This crate knows no network protocol and no profiles.
 
 mod catalog;

@@ -1,4 +1,4 @@
-//! The objects in the bucket with which an ingester can be replaced. `docs/reference/recovery-format.md` describes them.
+//! The objects in the bucket with which an ingester can be replaced. `docs/internals/recovery-format.md` describes them.
 //! This crate does not know the content of log records, or which processes are running.
 
 mod bucket_id;

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 const MAX_WINDOWS: i64 = 10;
 const NANOS_PER_MILLI: i64 = 1_000_000;
 
-/// The stored progress of a tenant. docs/reference/findings-format.md describes the format.
+/// The stored progress of a tenant. docs/internals/findings-format.md describes the format.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct RuleProgress {
     /// The end of the last finished window, by rule id.

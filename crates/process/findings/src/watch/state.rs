@@ -1,5 +1,5 @@
 //! The stored findings of a tenant, and the rules by which they open, resolve and expire.
-//! `docs/reference/findings-format.md` describes the format.
+//! `docs/internals/findings-format.md` describes the format.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
