@@ -2093,7 +2093,7 @@ components:
         before: { type: number }
         call: { type: string, description: "The function of a library that the own function of a cause calls." }
         callees: { type: array, items: { $ref: "#/components/schemas/Call" }, description: "The five callees with the largest changes." }
-        caller: { type: string, description: "The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself." }
+        caller: { type: string, description: "The [own function](findings.md#the-cause) that calls a cause, unless that is own code itself." }
         callers: { type: array, items: { $ref: "#/components/schemas/Call" }, description: "The five callers with the largest changes." }
         change: { type: number, description: "The change of the function with its callees, without `common`, relative to the whole baseline. A value of 0.2 makes an instance 20 % more expensive at equal load. For a cause, it is the part that this cause explains. `--fail-if` uses it." }
         difference: { type: number }
@@ -2113,7 +2113,7 @@ components:
     ComparisonWarning:
       type: string
       enum: [left-incomplete, right-incomplete, unequal-sides, truncated, warming-up, unsampled, two-readings, unknown]
-      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed. `unknown`: A warning of a later version."
+      description: "`left-incomplete`: The coverage of the left side is below 90 %. `right-incomplete`: The coverage of the right side is below 90 %. `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead. `truncated`: Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers. `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause. `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up. `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed. `unknown`: A warning of a later version."
     Conclusion:
       type: string
       enum: [unchanged, grew-alike, shrank-alike, changed, no-data]
@@ -2235,7 +2235,7 @@ components:
       description: "Values are those of one instance, in the unit of the profile."
       required: [profileType, unit, processes, seconds, assumedRestarts, instances, unreadInstances, perHour, matched, rows]
       properties:
-        assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](analyses.md#growth): a fall of the level. A cache that is emptied looks the same." }
+        assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](findings.md#growth): a fall of the level. A cache that is emptied looks the same." }
         instances: { type: integer, format: int64, description: "The number of instances that were ranked by their totals." }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         notJudged: { type: string, description: "The reason why the profiler cannot see a leak, if it cannot." }
@@ -2318,7 +2318,7 @@ components:
         uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
     OtherReading:
       type: object
-      description: "An explanation of [two runs](comparison.md#runs)."
+      description: "An explanation of [two runs](findings.md#runs)."
       required: [common, rows]
       properties:
         common: { type: number, description: "The relative change of the work that it takes as unchanged." }
@@ -2453,7 +2453,7 @@ components:
         estimated: { type: boolean, description: "The side includes an [estimate](quantities.md#estimates)." }
         instances: { type: number }
         marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
-        runSeconds: { type: number, description: "The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts." }
+        runSeconds: { type: number, description: "The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount. `common`, `verdict`, and the `kind` and `change` of rows are then about amounts." }
         sum: { type: integer, format: int64, description: "The plain sum of the samples." }
         value: { type: number, description: "The rate or level of all instances together." }
     SourceAnswer:

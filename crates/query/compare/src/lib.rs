@@ -1,6 +1,6 @@
 //! Compares two sets of profiles and names the functions that explain the difference.
 //!
-//! This crate uses no tokio, network, disk or clock, and no function is recursive. `docs/reference/comparison.md`
+//! This crate uses no tokio, network, disk or clock, and no function is recursive. `docs/reference/findings.md`
 //! has the accuracy and the limits of the method. Its steps are:
 //!
 //! 1. [`Comparer`] joins the stacks of both sides into one tree, and records how functions vary within a side.

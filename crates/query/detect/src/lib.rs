@@ -1,6 +1,6 @@
 //! Finds regressions in the history of a service: the function, the version and the time.
 //!
-//! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/regressions.md`
+//! This crate uses no runtime, network, disk or clock. It reads through [`History`]. `docs/reference/findings.md`
 //! has the accuracy and the limits of the method. Its parts are:
 //!
 //! - [`detect`] runs the search that the [`Method`] of a profile type names. Each search returns [`Finding`]s.

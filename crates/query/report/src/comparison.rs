@@ -62,7 +62,7 @@ pub struct Report {
     pub swapped: bool,
 }
 
-/// An explanation of [two runs](comparison.md#runs).
+/// An explanation of [two runs](findings.md#runs).
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct OtherReading {
     /// The relative change of the work that it takes as unchanged.
@@ -146,7 +146,7 @@ pub struct SideSummary {
     pub cost: f64,
     pub instances: f64,
     pub coverage: f64,
-    /// The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount.
+    /// The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount.
     /// `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub run_seconds: Option<f64>,
@@ -180,7 +180,7 @@ pub enum Warning {
     RightIncomplete,
     /// The profiled times differ by more than 5 %, so sums mislead.
     UnequalSides,
-    /// Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
+    /// Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers.
     Truncated,
     /// The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
     WarmingUp,
@@ -229,7 +229,7 @@ pub struct Row {
     /// The old name of a renamed cause, the other name or place of a moved function, or the cause that a function
     /// follows.
     pub related: Option<String>,
-    /// The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself.
+    /// The [own function](findings.md#the-cause) that calls a cause, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
     /// The function of a library that the own function of a cause calls.

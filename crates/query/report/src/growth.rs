@@ -16,7 +16,7 @@ pub struct GrowthReport {
     pub processes: usize,
     /// The time of these processes together.
     pub seconds: f64,
-    /// The number of processes that start with [an assumed restart](analyses.md#growth): a fall of
+    /// The number of processes that start with [an assumed restart](findings.md#growth): a fall of
     /// the level. A cache that is emptied looks the same.
     pub assumed_restarts: usize,
     /// The number of instances that were ranked by their totals.

@@ -232,7 +232,7 @@ export interface ComparisonRow {
   call?: string;
   /** The five callees with the largest changes. */
   callees: Call[];
-  /** The [own function](comparison.md#the-cause) that calls a cause, unless that is own code itself. */
+  /** The [own function](findings.md#the-cause) that calls a cause, unless that is own code itself. */
   caller?: string;
   /** The five callers with the largest changes. */
   callers: Call[];
@@ -282,7 +282,7 @@ export interface ComparisonRow {
  * `left-incomplete`: The coverage of the left side is below 90 %.
  * `right-incomplete`: The coverage of the right side is below 90 %.
  * `unequal-sides`: The profiled times differ by more than 5 %, so sums mislead.
- * `truncated`: Some frames [did not fit into memory](comparison.md#limits) and count as their callers.
+ * `truncated`: Some frames [did not fit into memory](findings.md#limits-of-comparisons) and count as their callers.
  * `warming-up`: The right side is shorter than 30 minutes and has more JIT compilation, which is then no cause.
  * `unsampled`: A growth is no cause, because it is time [without a stack](recording.md#frames-in-brackets), or may have come from the start-up.
  * `two-readings`: The runs also fit `otherReading`, so it is undecided which functions have changed.
@@ -475,7 +475,7 @@ export interface FindingSize {
 /** Values are those of one instance, in the unit of the profile. */
 export interface GrowthReport {
   /**
-   * The number of processes that start with [an assumed restart](analyses.md#growth): a fall of
+   * The number of processes that start with [an assumed restart](findings.md#growth): a fall of
    * the level. A cache that is emptied looks the same.
    */
   assumedRestarts: number;
@@ -602,7 +602,7 @@ export interface MissingNames {
   uploadsEnabled: boolean;
 }
 
-/** An explanation of [two runs](comparison.md#runs). */
+/** An explanation of [two runs](findings.md#runs). */
 export interface OtherReading {
   /** The relative change of the work that it takes as unchanged. */
   common: number;
@@ -809,7 +809,7 @@ export interface SideSummary {
   instances: number;
   marks?: Mark[];
   /**
-   * The length of the run, if the sides are [runs that end](comparison.md#runs). A cost times this is its amount.
+   * The length of the run, if the sides are [runs that end](findings.md#runs). A cost times this is its amount.
    * `common`, `verdict`, and the `kind` and `change` of rows are then about amounts.
    */
   runSeconds?: number;

@@ -1,4 +1,4 @@
-//! Measures the detection on random histories of two days. `docs/reference/regressions.md` has the results.
+//! Measures the detection on random histories of two days. `tests/bench/README.md` has the results.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
