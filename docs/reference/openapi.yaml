@@ -169,7 +169,7 @@ paths:
       tags: [query]
       summary: List well-known waste of CPU time, for one service or for all
       description: |
-        For a large fleet, the ends of the range are [estimated as for costs](compaction.md#estimates-for-large-fleets). Of a long range, the server reads the stacks of only
+        For a large fleet, the ends of the range are [estimated as for costs](storage.md#estimates-for-large-fleets). Of a long range, the server reads the stacks of only
         some slices, which [`advice.rs`](../../crates/query/analysis/src/advice.rs) chooses.
       parameters:
         - { name: query, in: query, schema: { type: string }, example: "{}", description: "By default, all services." }
@@ -281,7 +281,7 @@ paths:
         - { name: library, in: query, schema: { type: string }, description: "Counts only the frames of this library." }
         - { name: file, in: query, schema: { type: string }, description: "With `function`, the file that tells it from its namesakes." }
         - { name: compare, in: query, schema: { type: string }, example: 7d, description: "Also reads the range that is this much earlier." }
-        - { name: round, in: query, schema: { type: boolean, default: false }, description: "Allows [an estimate for the ends of the range](compaction.md#estimates-for-large-fleets)." }
+        - { name: round, in: query, schema: { type: boolean, default: false }, description: "Allows [an estimate for the ends of the range](storage.md#estimates-for-large-fleets)." }
         - { name: sort, in: query, schema: { type: string, enum: [self, total], default: self } }
         - { name: limit, in: query, schema: { type: integer, minimum: 1, maximum: 10000, default: 100 } }
       responses:
@@ -633,7 +633,7 @@ paths:
       tags: [blocks]
       summary: Delete profiles
       description: |
-        Other parameters get 400. [deletion.md](deletion.md) states what a deletion covers.
+        Other parameters get 400. [deletion.md](storage.md#deletion) states what a deletion covers.
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: obsolete, description: "A service, or a selector with at least one matcher." }
         - { name: from, in: query, required: true, schema: { type: string }, example: now-1h, description: "Start, inclusive." }
