@@ -633,7 +633,7 @@ paths:
       tags: [blocks]
       summary: Delete profiles
       description: |
-        Other parameters get 400. [deletion.md](storage.md#deletion) states what a deletion covers.
+        Other parameters get 400. [storage.md](storage.md#deletion) states what a deletion covers.
       parameters:
         - { name: query, in: query, required: true, schema: { type: string }, example: obsolete, description: "A service, or a selector with at least one matcher." }
         - { name: from, in: query, required: true, schema: { type: string }, example: now-1h, description: "Start, inclusive." }

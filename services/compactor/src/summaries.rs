@@ -1,6 +1,4 @@
 //! Writes the summaries of a tenant: each hour soon after its end, and each day from its hours.
-//!
-//! Existing blocks are summarised from the newest day backwards, in at most half of each `compactor.compaction_interval`.
 
 mod due;
 mod hour;
