@@ -2287,7 +2287,7 @@ components:
         versionLabel: { type: string, description: "The label whose values are in `version` of the builds." }
     Mark:
       type: object
-      description: "A reason [why a figure is inexact](quantities.md#marks)."
+      description: "A reason [why a figure is inexact](quantities.md#caveats)."
       required: [id, title, namesType, text]
       properties:
         id: { type: string }

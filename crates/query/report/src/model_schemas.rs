@@ -6,7 +6,7 @@ use schemars::{JsonSchema, Schema, SchemaGenerator, json_schema};
 use serde::de::value::StrDeserializer;
 use serde::de::{self, DeserializeOwned};
 
-/// A reason [why a figure is inexact](quantities.md#marks).
+/// A reason [why a figure is inexact](quantities.md#caveats).
 #[derive(JsonSchema)]
 #[serde(rename_all = "camelCase")]
 #[allow(dead_code, reason = "only its schema is used")]

@@ -556,7 +556,7 @@ export interface LineReport {
   versionLabel?: string;
 }
 
-/** A reason [why a figure is inexact](quantities.md#marks). */
+/** A reason [why a figure is inexact](quantities.md#caveats). */
 export interface Mark {
   id: string;
   /** The title is a better name for the figure than that of its profile type. */
