@@ -4,9 +4,11 @@ mod commands;
 mod figures;
 mod links;
 mod messages;
+mod names;
 mod openapi;
 mod snippets;
 mod tutorial;
+mod warnings;
 
 use std::path::{Path, PathBuf};
 
