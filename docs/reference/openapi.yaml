@@ -2252,6 +2252,8 @@ components:
       required: [name, perHour, processes, level, isSteady]
       properties:
         caller: { type: string, description: "The nearest own code in these stacks, unless the function is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
+        file: { type: string, description: "The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name)." }
         instanceNames: { type: array, items: { type: string }, description: "The instances, if a steady growth is confined to a few. Only the first five rows have them." }
         isSteady: { type: boolean, description: "The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process." }
         level: { type: number, description: "The level at the end of the latest process." }
@@ -2299,11 +2301,20 @@ components:
       description: "Each figure is a part of the former cost of an instance. The four parts add up to `change`."
       required: [change, function, runtime, otherFunctions, rest]
       properties:
-        change: { type: number, description: "The change of the rate of an instance. For a deploy or a step, it is measured in the parts of `baseline` and `comparison` next to the change. It is that of all instances if another number of them has the same load, and that of the amount for short runs." }
+        change: { type: number, description: "The change of the rate of an instance, or of the amount of a short run." }
         function: { type: number, description: "The growth of the function beyond the load." }
+        isOfAllInstances: { type: boolean, description: "Another number of instances has the same load, so the figures are those of all instances together." }
         otherFunctions: { type: number, description: "The same for the other causes that began with it." }
+        ranges: { type: array, items: { $ref: "#/components/schemas/MeasuredRange" }, maxItems: 2, minItems: 2, description: "The parts of `baseline` and `comparison` whose totals give `change`. They are next to the change, where the traffic differs least. Missing if the whole sides give it." }
         rest: { type: number, description: "The load, and changes that no cause explains. Profiles cannot tell these apart." }
         runtime: { type: number, description: "The growth of the runtime's work beyond the load, such as garbage collection and scheduling." }
+    MeasuredRange:
+      type: object
+      required: [fromMs, untilMs, instances]
+      properties:
+        fromMs: { type: integer, format: int64 }
+        instances: { type: number, description: "The mean number of instances." }
+        untilMs: { type: integer, format: int64 }
     MissingNames:
       type: object
       required: [unit, total, unnamedSelf, unnamedTotal, uploadsEnabled, functionsOnly, binaries, omittedBinaries]
@@ -2348,6 +2359,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         container: { type: string, description: "The container, if the service has several. Each is examined alone." }
@@ -2356,6 +2368,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
@@ -2542,6 +2555,7 @@ components:
         before: { $ref: "#/components/schemas/ShareEstimate", description: "The share in the baseline. It includes the work that the function has replaced." }
         call: { type: string, description: "The function of a library that the own code calls, if it has most of the change." }
         caller: { type: string, description: "The nearest own code that calls the function, unless that is own code itself." }
+        callerFile: { type: string, description: "The same for `caller`." }
         cause: { type: string, description: "The own code and its work, such as `main.save spends the extra time in xml.Encode`." }
         comparison: { $ref: "#/components/schemas/QueryWindow" }
         confirmedAtMs: { type: integer, format: int64, description: "The last time at which profiles showed the regression." }
@@ -2551,6 +2565,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }

@@ -201,3 +201,27 @@ fn a_finding_has_the_bare_name_and_the_file_of_the_namesake_that_got_slower() {
     let found = Vec::from_iter(all.map(|one| json!([one["function"], one["file"], one["cause"]])));
     assert_eq!(found, [json!(["load", "users.py", "load (users.py) does more work"])], "{body}");
 }
+
+#[test]
+fn two_slower_namesakes_have_two_findings_with_their_own_ids() {
+    let server = Server::start(&["-validation.reject-older-than=0"]);
+    let client = server.client();
+    let end = SystemClock::default().now_millis() / 3_600_000 * 3600;
+    let [start, middle] = [end - 8 * 3600, end - 2 * 3600];
+    for from in (start..end).step_by(PROFILE_SECONDS as usize) {
+        let factor = if from < middle { 1 } else { 3 };
+        let stacks: [(&[Frame], i64); 4] = [
+            (&[HANDLER, CART, ("load", "/app/orders.py")], 1001 * factor),
+            (&[HANDLER, CHECKOUT, ("load", "/app/users.py")], 2000 * factor),
+            (&[HANDLER, SEARCH], 9000),
+            (&[HANDLER, RENDER], 9000),
+        ];
+        push(&client, from, &stacks);
+    }
+    let body = client.get(&format!("/api/v1/regressions?from={}&until={end}", end - 4 * 3600)).unwrap();
+    let report: Value = serde_json::from_str(&body).unwrap();
+    let all = report["regressions"].as_array().unwrap();
+    let found = Vec::from_iter(all.iter().map(|one| json!([one["function"], one["file"]])));
+    assert_eq!(found, [json!(["load (users.py)", null]), json!(["load", "orders.py"])], "{body}");
+    assert_ne!(all[0]["id"], all[1]["id"]);
+}

@@ -24,7 +24,7 @@ const (
 	exitUndecided     = 9
 	exitTooLittleData = 10
 
-	// maxSizeError is the part by which the cost that follows from the size of a finding may differ from the total.
+	// maxSizeError is the part by which the size of a finding may differ from what the totals give.
 	maxSizeError = 0.1
 )
 
@@ -137,7 +137,7 @@ func (t trial) judgeFindings() judgement {
 		return judgement{grade: gradeNotJudged}
 	}
 	result := t.judgeListed(rows)
-	if result.grade == gradeRight && t.isIncident() && t.hasEqualTraffic() {
+	if result.grade == gradeRight && t.isIncident() && t.Creep == nil {
 		result = t.judgeSize(rows[0], result.answer)
 	}
 	if result.grade != gradeRight && t.printsFindings {
@@ -165,24 +165,49 @@ func (t trial) judgeListed(rows []verdictRow) judgement {
 	}
 }
 
-// hasEqualTraffic reports whether a pod has the same traffic in the phases around the event.
-func (t trial) hasEqualTraffic() bool {
-	return t.Creep == nil && len(t.Pods[0].Recordings) == len(t.Pods[len(t.Pods)-1].Recordings)
-}
-
-// judgeSize compares the measured change of a finding with that between the phases around the event.
+// judgeSize compares the measured change of a finding with the totals of the ranges that it names. These must also have about the
+// totals of the phases around the event, in which the traffic is equal.
 func (t trial) judgeSize(finding verdictRow, name string) judgement {
-	measured, hasSize := finding["measured"].(map[string]any)
-	if !hasSize {
+	var sized struct {
+		Measured *struct {
+			Change           float64
+			Ranges           []findingWindow
+			IsOfAllInstances bool
+		}
+		Baseline, Comparison findingWindow
+	}
+	check(json.Unmarshal(must(json.Marshal(finding)), &sized))
+	measured := sized.Measured
+	if measured == nil {
 		return judgement{gradeRight, name}
 	}
-	got := 100 * measured["change"].(float64)
-	want, _ := t.changeOfTotal()
-	answer := fmt.Sprintf("%s, %+.0f %% of %+.0f %%", name, got, want)
-	if math.Abs((100+got)/(100+want)-1) > maxSizeError {
+	changeBetween := func(left, right map[string]any) float64 {
+		report := t.compare(left, right)
+		if measured.IsOfAllInstances {
+			return report.TotalChange
+		}
+		return report.Change
+	}
+	var sides []map[string]any
+	for i, window := range []findingWindow{sized.Baseline, sized.Comparison} {
+		selector := window.Query[strings.Index(window.Query, "{"):]
+		if measured.Ranges != nil {
+			window = measured.Ranges[i]
+		}
+		sides = append(sides, t.sideOf(selector, window.FromMs, window.UntilMs))
+	}
+	ofRanges := changeBetween(sides[0], sides[1])
+	ofPhases := changeBetween(t.side(t.eventSlot()-1), t.side(t.eventSlot()))
+	answer := fmt.Sprintf("%s, %+.0f %% of %+.0f %% (phases %+.0f %%)", name, 100*measured.Change, 100*ofRanges, 100*ofPhases)
+	if math.Abs(measured.Change/ofRanges-1) > maxSizeError || math.Abs((1+measured.Change)/(1+ofPhases)-1) > maxSizeError {
 		return judgement{gradeMiss, answer}
 	}
 	return judgement{gradeRight, answer}
+}
+
+type findingWindow struct {
+	Query           string
+	FromMs, UntilMs int64
 }
 
 func (t trial) judgeGrowth() judgement {
@@ -201,16 +226,28 @@ func (t trial) compared(slot int) timeSpan {
 
 func (t trial) side(slot int) map[string]any {
 	span := t.compared(slot)
-	return map[string]any{"profileTypeID": t.Type, "labelSelector": t.selector(), "start": span.from.UnixMilli(), "end": span.until.UnixMilli()}
+	return t.sideOf(t.selector(), span.from.UnixMilli(), span.until.UnixMilli())
+}
+
+func (t trial) sideOf(selector string, fromMs, untilMs int64) map[string]any {
+	return map[string]any{"profileTypeID": t.Type, "labelSelector": selector, "start": fromMs, "end": untilMs}
+}
+
+type comparisonReport struct {
+	Rows                []verdictRow
+	Change, TotalChange float64
+}
+
+func (t trial) compare(left, right map[string]any) (report comparisonReport) {
+	request := must(json.Marshal(map[string]any{"left": left, "right": right}))
+	answer := must(t.server.send("query-frontend", "/api/v1/compare", typeJSON, request))
+	check(json.Unmarshal(must(answer.body()), &report))
+	return report
 }
 
 func (t trial) judgeComparison() judgement {
-	request := must(json.Marshal(map[string]any{"left": t.side(t.eventSlot() - 1), "right": t.side(t.eventSlot())}))
-	answer := must(t.server.send("query-frontend", "/api/v1/compare", typeJSON, request))
-	var report struct{ Rows []verdictRow }
-	check(json.Unmarshal(must(answer.body()), &report))
 	var causes []verdictRow
-	for _, row := range report.Rows {
+	for _, row := range t.compare(t.side(t.eventSlot()-1), t.side(t.eventSlot())).Rows {
 		if row["kind"] == "slower" || row["kind"] == "faster" && t.isIncident() {
 			causes = append(causes, row)
 		}

@@ -110,6 +110,23 @@ fn the_flight_recorder_gives_the_functions_of_java() {
 }
 
 #[test]
+#[ignore = "needs a JDK and the real time"]
+fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
+    let dir = tempdir().unwrap();
+    if !tools::have("javac", "javac", &["-version"]) {
+        return;
+    }
+    build(Command::new("javac").arg("-d").arg(dir.path()).arg(source("Brief.java")));
+    let ran = record(&dir, &["-o", "out", "--", "java", "Brief"]).output().unwrap();
+    assert!(ran.status.success(), "{ran:?}");
+    let (_, functions) = written(&dir);
+    assert!(functions.contains("Brief.first"), "{functions}");
+    let printed = String::from_utf8(ran.stdout).unwrap();
+    let [folder] = Vec::from_iter(printed.lines())[..] else { panic!("{printed}") };
+    assert!(folder.starts_with("/tmp/flamestore-") && !fs::exists(folder).unwrap(), "{printed}");
+}
+
+#[test]
 #[ignore = "measures perf; needs a C++ compiler"]
 fn cpp_has_its_split_and_its_time() {
     let dir = tempdir().unwrap();
@@ -247,7 +264,7 @@ fn java() -> Option<TempDir> {
 #[ignore = "measures the flight recorder; needs a JDK"]
 fn java_has_its_split_its_time_and_its_allocations() {
     let Some(dir) = java() else { return };
-    // The flight recorder misses the first seconds, which must be less than a fifth also on a slow machine.
+    // The start of the JVM must be less than a fifth also on a slow machine.
     let server = check(&dir, &["java".as_ref(), "Split".as_ref()], "24", "Split.java");
     let allocations = "memory:alloc_sample_bytes:bytes:space:bytes";
     let flame = server.client().merged(allocations, "{}", now_seconds() - 600, now_seconds() + 60);

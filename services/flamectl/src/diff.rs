@@ -236,12 +236,10 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if verdicts.iter().any(Verdict::holds) {
         return Ok(Exit::Tripped);
     }
-    if let Some(open) = verdicts.iter().find(|verdict| verdict.outcome == Outcome::Undecided) {
-        let why = format!(
-            "'{}' cannot be judged, because two readings of the runs disagree on it. If both runs did the same work, use 'total>N%'",
-            open.condition
-        );
-        return Err(Failure::new(Exit::Partial, why));
+    for Verdict { condition, outcome, .. } in verdicts.iter() {
+        if let Outcome::Undecided(reason) = outcome {
+            return Err(Failure::new(Exit::Partial, format!("'{condition}' cannot be judged, because {reason}")));
+        }
     }
     // Servers up to 0.3 tell it only in the report.
     let is_truncated = client.completeness().lacks(&Missing::Stacks)

@@ -204,6 +204,7 @@ fn report(
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
         unit_seconds: measure.unit_seconds(),
         unit_bytes: measure.unit_bytes(),
+        has_throttled_samples: profile_type.sample_type == "alloc_sample_bytes",
         is_waiting: is_waiting(profile_type),
         may_warm_up: lengths[1] < MAX_WARM_UP_MS as f64,
         runs,

@@ -261,3 +261,42 @@ async fn totals_include_the_end_of_a_window_and_limit_its_groups() {
     assert_eq!(store.run(request(&ends_ms)).await.0, [window("1", 20), window("2", 11)]);
     assert_eq!(store.run(request(&ends_ms[1..])).await.0, [None]);
 }
+
+/// Each function is `load`, with its file and its cores.
+fn profile_of_namesakes(time_ms: i64, functions: &[(&str, i64)], rng: &SeededRng) -> PushedProfile {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("cpu", "nanoseconds");
+    writer.time_nanos(time_ms * 1_000_000);
+    writer.duration_nanos(INTERVAL_MS * 1_000_000);
+    let main = writer.frame("main");
+    writer.sample(&[main], &[INTERVAL_MS * 1_000_000 + 10_000_000], &[]);
+    for (file, cores) in functions {
+        let [name, file] = ["load", file].map(|text| writer.string(text));
+        let function = writer.function(name, name, file, 1);
+        let load = writer.location(0, 0, &[(function, 2)], false);
+        writer.sample(&[load, main], &[cores * INTERVAL_MS * 1_000_000], &[]);
+    }
+    PushedProfile { raw: writer.finish().into(), ..profile(time_ms, 0, &[], rng) }
+}
+
+#[tokio::test]
+async fn a_finding_of_a_namesake_ends_with_its_own_share_and_not_while_names_are_merged() {
+    // The frame without a file is how a process of version 0.6 gives all namesakes.
+    let cases: [(&[(&str, i64)], Recheck); 4] = [
+        (&[("/app/users.py", 5), ("/app/orders.py", 4)], Recheck::Holds),
+        (&[("/app/users.py", 1), ("/app/orders.py", 8)], Recheck::Ended),
+        (&[("/app/orders.py", 9)], Recheck::Ended),
+        (&[("", 9)], Recheck::Holds),
+    ];
+    for (functions, expected) in cases {
+        let rng = Arc::new(SeededRng::new(1));
+        let store = Store::empty(rng.clone()).await;
+        let times = (END_MS - HOUR_MS..END_MS).step_by(INTERVAL_MS as usize);
+        store.push(times.map(|time_ms| profile_of_namesakes(time_ms, functions, &rng)).collect()).await;
+        let mut detected = Finding { function: "load".into(), file: Some("users.py".into()), ..Finding::default() };
+        detected.shares.before.share = 0.1;
+        detected.shares.after.share = 0.5;
+        let request = RecheckRequest { subject: shop(), detected, version_label: None, until_ms: END_MS };
+        assert_eq!(store.run(request).await.0, expected, "{functions:?}");
+    }
+}

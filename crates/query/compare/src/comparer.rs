@@ -13,7 +13,7 @@ use crate::keys::{Keys, Layout};
 use crate::locator::{CauseSite, Changed, Locator};
 use crate::noise::{HeapSampling, Noise, Split, Splits};
 use crate::role::Role;
-use crate::sample_weight::{Values, heap_sample, sample_weight};
+use crate::sample_weight::{Values, heap_sample, sample_weight, throttled_sample};
 use crate::setting::Setting;
 use crate::sides::{Side, Sides};
 use crate::spread::Spread;
@@ -126,7 +126,10 @@ impl Comparer {
         let heap_unit = setting.unit_bytes.filter(|_| is_level || !has_variation);
         let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
         let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
-        let weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
+        let mut weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
+        if setting.has_throttled_samples {
+            weight = weight.max(throttled_sample(sums[keys.total(ROOT)], setting.profiled.into()));
+        }
         let heap = heap_sample.filter(|_| is_level).map(|sample| HeapSampling::new(sample, &setting));
         let noise = Noise::new(&stacks, &sums, weight, heap, splits, self.quantity, setting.is_waiting);
         let mut comparison = Comparison::new(stacks, names, keys, sums, &noise, &setting);

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use crate::sides::Sides;
+
 /// With fewer different values in few stacks, a common divisor may be a coincidence.
 const MIN_DISTINCT: usize = 8;
 /// With this many stacks, a sampled profile has some with a single sample.
@@ -13,6 +15,9 @@ const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
 const MIN_HEAP_SAMPLE_BYTES: f64 = (32 << 10) as f64;
 /// The default distance in Go, Python and Node.js. Stored profiles do not have it.
 pub const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
+/// The JDK takes up to 300 allocation samples a second, and each has the bytes since the one before. Their values differ so much
+/// that they are as precise as 6 to 40 equal ones.
+const THROTTLED_SAMPLES_PER_SECOND: f64 = 10.0;
 
 /// A summary of the self values of one tree.
 #[derive(Debug)]
@@ -63,6 +68,12 @@ pub(crate) fn sample_weight(trees: &[Values], unit_seconds: Option<f64>, has_var
     let total: f64 = trees.iter().map(|tree| tree.total).sum();
     let sum: f64 = trees.iter().map(|tree| tree.total * tree.sample_weight(unit_seconds, has_variation)).sum();
     if total > 0.0 { sum / total } else { 1.0 }
+}
+
+/// Returns the value of equal samples that would make a difference of shares as noisy as the JDK's allocation samples do.
+pub(crate) fn throttled_sample(totals: Sides<f64>, seconds: Sides<f64>) -> f64 {
+    let variance = seconds.map(|seconds| 1.0 / (THROTTLED_SAMPLES_PER_SECOND * seconds.max(1.0))).sum();
+    variance / totals.map(|total| 1.0 / total).sum()
 }
 
 /// Returns the value of one sample of a heap, unless its values are too small to be sampled. The smallest stack has one

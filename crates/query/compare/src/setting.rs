@@ -14,6 +14,8 @@ pub struct Setting {
     pub unit_seconds: Option<f64>,
     /// The size of the unit in bytes, if the values are memory.
     pub unit_bytes: Option<f64>,
+    /// Whether the values are the allocation samples of the JDK's flight recorder, of which a few have most of the bytes.
+    pub has_throttled_samples: bool,
     /// Whether the values are waiting time. One lock can have all of it, so shares do not show its change.
     pub is_waiting: bool,
     /// Whether the right side is so short that more compilation is taken for the warm-up of its runtime.

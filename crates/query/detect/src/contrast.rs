@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use flamestore_compare::{Explanation, Located, MAX_CALLER_SHARE, STEADIER, Sides, runtime_work};
 use flamestore_flamegraph::Tree;
-use flamestore_report::regressions::{InstanceCount, MeasuredChange};
+use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
 
 use crate::cause_site::{Site, compiling};
 use crate::effects::{runtime_change, runtime_share};
@@ -26,7 +26,7 @@ use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::Share;
 use crate::suspect::Suspect;
-use crate::window::{Window, nearest_loads};
+use crate::window::{Window, nearest_parts};
 use hypothesis::Hypothesis;
 use proposal::Proposal;
 
@@ -186,7 +186,13 @@ impl Contrast {
 
     /// Divides the change of the cost of an instance that has a suspect.
     fn measured_change(&self, fleet: &Fleet, suspect: &Suspect) -> MeasuredChange {
-        let cost_ratio = self.measured_ratio(fleet);
+        let parts = nearest_parts(fleet, self.windows.as_ref());
+        let of_instance = parts.as_ref().map(|part| part.load.per_instance()).ratio();
+        let of_all = parts.as_ref().map(|part| part.load.mean()).ratio();
+        // An autoscaler spreads the same load over more instances, each of which then costs as much as before.
+        let load_change = |ratio: f64| (self.load_ratio * ratio / self.cost_ratio()).ln().abs();
+        let is_of_all_instances = STEADIER * load_change(of_all) < load_change(of_instance);
+        let cost_ratio = if is_of_all_instances { of_all } else { of_instance };
         let load_ratio = self.load_ratio * cost_ratio / self.cost_ratio();
         let of_mean_instance = suspect.part * cost_ratio;
         let function = of_mean_instance / suspect.affected;
@@ -197,17 +203,16 @@ impl Contrast {
         if suspect.site.work.is_some() {
             runtime = (runtime - of_mean_instance).max(0.0);
         }
-        MeasuredChange::new(cost_ratio - 1.0 - of_mean_instance + function, function, runtime, other_functions)
-    }
-
-    /// Returns the ratio of the cost of an instance. If the same load is spread over another number of instances, as by an
-    /// autoscaler, it returns that of all instances together.
-    fn measured_ratio(&self, fleet: &Fleet) -> f64 {
-        let loads = nearest_loads(fleet, self.windows.as_ref());
-        let of_instance = loads.map(|load| load.per_instance()).ratio();
-        let of_all = loads.map(|load| load.mean()).ratio();
-        let load_change = |ratio: f64| (self.load_ratio * ratio / self.cost_ratio()).ln().abs();
-        if STEADIER * load_change(of_all) < load_change(of_instance) { of_all } else { of_instance }
+        let range = |Window { scope, load }: Window| MeasuredRange {
+            from_ms: scope.from_ms,
+            until_ms: scope.until_ms,
+            instances: load.instances(),
+        };
+        MeasuredChange {
+            ranges: Some([range(parts.before), range(parts.after)]),
+            is_of_all_instances,
+            ..MeasuredChange::new(cost_ratio - 1.0 - of_mean_instance + function, function, runtime, other_functions)
+        }
     }
 
     pub(crate) fn certain_suspects(&self) -> impl Iterator<Item = &Suspect> {

@@ -3,7 +3,7 @@
 use flamestore_compare::Sides;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 
-use crate::fleet::{Fleet, Load, VersionSpan};
+use crate::fleet::{Fleet, Load, VersionSpan, floor_to};
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 
@@ -24,20 +24,29 @@ pub(crate) struct Window {
     pub(crate) load: Load,
 }
 
-/// Returns the loads in a part of each side next to the change, because the traffic differs least there.
-pub(crate) fn nearest_loads(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Load> {
-    let load = |window: &Window, from_ms: i64, until_ms: i64| {
-        let part = window.scope.during(from_ms.max(window.scope.from_ms), until_ms.min(window.scope.until_ms));
-        let spans = fleet.spans.iter().filter(|span| Some(&span.version) == part.version.as_ref());
-        let mut loads = spans.map(|span| fleet.load(span, part.from_ms, part.until_ms));
-        loads.find(|load| load.per_instance() > 0.0).unwrap_or(window.load)
-    };
+/// Returns a part of each side next to the change, because the traffic differs least there.
+pub(crate) fn nearest_parts(fleet: &Fleet, sides: Sides<&Window>) -> Sides<Window> {
     let Sides { before, after } = sides;
-    let length = (before.scope.length().max(SIDE_MS) / 4).max(MIN_MEASURED_STEPS * fleet.step_ms);
-    let from_ms = after.scope.from_ms + (after.scope.length() / 4).min(START_UP_MS);
-    // The first side is read at the same time, as far as it still runs.
-    let last_ms = (from_ms + length).min(before.scope.until_ms);
-    Sides { before: load(before, last_ms - length, last_ms), after: load(after, from_ms, from_ms + length) }
+    let step_ms = fleet.step_ms;
+    let whole_steps = |time_ms: i64| floor_to(time_ms + step_ms - 1, step_ms);
+    let length = whole_steps((before.scope.length().max(SIDE_MS) / 4).max(MIN_MEASURED_STEPS * step_ms));
+    let from_ms = whole_steps(after.scope.from_ms + (after.scope.length() / 4).min(START_UP_MS));
+    // The first side is read at the same time if it still runs. In its last step, its instances are drained or changed.
+    let last_ms = (from_ms + length).min(floor_to(before.scope.until_ms, step_ms) - step_ms);
+    Sides { before: before.part(fleet, last_ms - length, last_ms), after: after.part(fleet, from_ms, from_ms + length) }
+}
+
+impl Window {
+    /// Returns the whole window if the part has no data.
+    fn part(&self, fleet: &Fleet, from_ms: i64, until_ms: i64) -> Window {
+        let scope = self.scope.during(from_ms.max(self.scope.from_ms), until_ms.min(self.scope.until_ms));
+        let spans = fleet.spans.iter().filter(|span| Some(&span.version) == scope.version.as_ref());
+        let mut loads = spans.map(|span| fleet.load(span, scope.from_ms, scope.until_ms));
+        match loads.find(|load| load.per_instance() > 0.0) {
+            Some(load) => Window { scope, load },
+            None => self.clone(),
+        }
+    }
 }
 
 /// Chooses the sides of contrasts.

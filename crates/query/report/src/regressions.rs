@@ -291,9 +291,7 @@ pub struct Size {
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(rename_all = "camelCase")]
 pub struct MeasuredChange {
-    /// The change of the rate of an instance. For a deploy or a step, it is measured in the parts of `baseline` and
-    /// `comparison` next to the change. It is that of all instances if another number of them has the same load, and that of the amount for
-    /// short runs.
+    /// The change of the rate of an instance, or of the amount of a short run.
     pub change: f64,
     /// The growth of the function beyond the load.
     pub function: f64,
@@ -303,10 +301,26 @@ pub struct MeasuredChange {
     pub other_functions: f64,
     /// The load, and changes that no cause explains. Profiles cannot tell these apart.
     pub rest: f64,
+    /// The parts of `baseline` and `comparison` whose totals give `change`. They are next to the change, where the traffic differs
+    /// least. Missing if the whole sides give it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub ranges: Option<[MeasuredRange; 2]>,
+    /// Another number of instances has the same load, so the figures are those of all instances together.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_of_all_instances: bool,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct MeasuredRange {
+    pub from_ms: i64,
+    pub until_ms: i64,
+    /// The mean number of instances.
+    pub instances: f64,
 }
 
 impl MeasuredChange {
-    /// Returns the parts that the same shares give with another change of the total.
+    /// Returns the parts that the same shares give with another change between the whole sides.
     pub fn with_change(self, change: f64) -> Self {
         let factor = (1.0 + change) / (1.0 + self.change);
         MeasuredChange::new(change, factor * self.function, factor * self.runtime, factor * self.other_functions)
@@ -319,6 +333,8 @@ impl MeasuredChange {
             runtime,
             other_functions,
             rest: change - function - runtime - other_functions,
+            ranges: None,
+            is_of_all_instances: false,
         }
     }
 }

@@ -78,7 +78,7 @@ fn condition(verdict: &Verdict, names: &ProfileNames<'_>) -> Value {
     let found = verdict.found.iter().map(|name| names.without_label(name));
     let found = Vec::from_iter(found.filter(|name| seen.insert(*name)));
     let mut object = json!({"condition": condition, "holds": verdict.holds(), "for": found, "known": is_known});
-    if verdict.outcome == Outcome::Undecided {
+    if matches!(verdict.outcome, Outcome::Undecided(_)) {
         object["undecided"] = true.into();
     }
     object

@@ -37,7 +37,7 @@ pub(super) fn write(
     for verdict in verdicts {
         let word = match verdict.outcome {
             Outcome::Holds => "**Failed**",
-            Outcome::Undecided => "**Undecided**",
+            Outcome::Undecided(_) => "**Undecided**",
             Outcome::Passes if verdict.is_known => "Passed",
             Outcome::Passes => "**Warning**",
         };

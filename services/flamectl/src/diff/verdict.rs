@@ -17,13 +17,21 @@ const MAX_NAMED: usize = 5;
 
 /// Two percentages that differ by less are equal.
 const ROUNDING: f64 = 1e-6;
+/// A large function must add about this multiple of the noise of the total to be a cause.
+const VISIBLE_NOISES: f64 = 2.0;
+/// Runs whose totals have this much noise have about eight samples.
+const MAX_NOISE: f64 = 1.0;
+
+const READINGS_DISAGREE: &str =
+    "two readings of the runs disagree on it. If both runs did the same work, use 'total>N%'";
+const TOO_FEW_SAMPLES: &str = "the runs have too few samples. Make them longer";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Holds,
     Passes,
-    /// It holds in only one of two readings.
-    Undecided,
+    /// It has the reason and the remedy.
+    Undecided(&'static str),
 }
 
 impl Outcome {
@@ -59,7 +67,7 @@ pub(crate) fn write(out: &mut dyn Write, verdicts: &[Verdict], paint: Paint) -> 
     for verdict in verdicts {
         let word = match verdict.outcome {
             Outcome::Holds => paint.bad("FAIL"),
-            Outcome::Undecided => paint.bad("undecided"),
+            Outcome::Undecided(_) => paint.bad("undecided"),
             Outcome::Passes if verdict.is_known => paint.good("ok  "),
             Outcome::Passes => paint.bad("warn"),
         };
@@ -117,14 +125,29 @@ fn pair_of(change: &Change, column: Column) -> Pair {
 /// Two readings must agree on a condition.
 fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
     let first = judge_reading(condition, finding, report, &report.rows, report.common);
-    let Some(OtherReading { rows, common }) = &report.other_reading else { return first };
+    let Some(OtherReading { rows, common }) = &report.other_reading else {
+        return if finding == Finding::Cost { first } else { with_noise(first, condition, report) };
+    };
     let second = judge_reading(condition, finding, report, rows, *common);
     if first.outcome == second.outcome {
         return Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
     }
     let holding = if first.outcome == Outcome::Holds { first } else { second };
     let says = format!("true in only one of the two readings: {}", holding.says);
-    Verdict { outcome: Outcome::Undecided, found: Vec::new(), says, ..holding }
+    Verdict { outcome: Outcome::Undecided(READINGS_DISAGREE), found: Vec::new(), says, ..holding }
+}
+
+/// Short runs pass with much more than the limit of a condition, so the result says how much.
+fn with_noise(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
+    let visible_percent = 100.0 * VISIBLE_NOISES * report.noise;
+    if verdict.holds() || !report.is_of_runs() || visible_percent <= condition.number {
+        return verdict;
+    }
+    if report.noise >= MAX_NOISE {
+        let says = "too few samples to show a change".to_owned();
+        return Verdict { outcome: Outcome::Undecided(TOO_FEW_SAMPLES), says, ..verdict };
+    }
+    Verdict { says: format!("{}; runs this short can hide about {visible_percent:.0}%", verdict.says), ..verdict }
 }
 
 fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows: &[Row], common: f64) -> Verdict {
@@ -243,6 +266,18 @@ mod tests {
         assert_eq!(holds(0.2, true), [true, true, false]);
         assert_eq!(holds(0.2, false), [false, true, false]);
         assert_eq!(holds(0.08, true), [false; 3]);
+    }
+
+    #[test]
+    fn short_runs_say_what_they_can_hide_and_tiny_ones_are_undecided() {
+        let of_runs = |noise: f64| {
+            let mut report = Report { change: Some(0.0), noise, common: 0.0, rows: Vec::new(), ..report() };
+            report.left.run_seconds = Some(1.0);
+            judge_in("regression>5%", &report).unwrap()
+        };
+        assert_eq!(of_runs(0.02).says, "no function is slower");
+        assert_eq!(of_runs(0.25).says, "no function is slower; runs this short can hide about 50%");
+        assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(TOO_FEW_SAMPLES)]);
     }
 
     #[test]

@@ -503,6 +503,10 @@ export interface GrowthReport {
 export interface GrowthRow {
   /** The nearest own code in these stacks, unless the function is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
+  /** The end of the path that tells `name` from its [namesakes](frames.md#functions-of-one-name). */
+  file?: string;
   /** The instances, if a steady growth is confined to a few. Only the first five rows have them. */
   instanceNames?: string[];
   /** The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process. */
@@ -567,20 +571,30 @@ export interface Mark {
 
 /** Each figure is a part of the former cost of an instance. The four parts add up to `change`. */
 export interface MeasuredChange {
-  /**
-   * The change of the rate of an instance. For a deploy or a step, it is measured in the parts of `baseline` and
-   * `comparison` next to the change. It is that of all instances if another number of them has the same load, and that of the amount for
-   * short runs.
-   */
+  /** The change of the rate of an instance, or of the amount of a short run. */
   change: number;
   /** The growth of the function beyond the load. */
   function: number;
+  /** Another number of instances has the same load, so the figures are those of all instances together. */
+  isOfAllInstances?: boolean;
   /** The same for the other causes that began with it. */
   otherFunctions: number;
+  /**
+   * The parts of `baseline` and `comparison` whose totals give `change`. They are next to the change, where the traffic differs
+   * least. Missing if the whole sides give it.
+   */
+  ranges?: MeasuredRange[];
   /** The load, and changes that no cause explains. Profiles cannot tell these apart. */
   rest: number;
   /** The growth of the runtime's work beyond the load, such as garbage collection and scheduling. */
   runtime: number;
+}
+
+export interface MeasuredRange {
+  fromMs: number;
+  /** The mean number of instances. */
+  instances: number;
+  untilMs: number;
 }
 
 export interface MissingNames {
@@ -636,6 +650,8 @@ export interface Regression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -653,6 +669,11 @@ export interface Regression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
+  /**
+   * The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
+   * namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
+   */
+  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for
@@ -927,6 +948,8 @@ export interface TrackedRegression {
   call?: string;
   /** The nearest own code that calls the function, unless that is own code itself. */
   caller?: string;
+  /** The same for `caller`. */
+  callerFile?: string;
   /** The own code and its work, such as `main.save spends the extra time in xml.Encode`. */
   cause?: string;
   comparison: QueryWindow;
@@ -946,6 +969,11 @@ export interface TrackedRegression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
+  /**
+   * The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
+   * namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
+   */
+  file?: string;
   function: string;
   /**
    * A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for

@@ -69,8 +69,8 @@ pub(super) const JVM_COMMON: &str = "akka cats ch.qos com.amazonaws com.fasterxm
     io.grpc io.helidon io.javalin io.ktor io.lettuce io.micrometer io.micronaut io.netty io.opentelemetry io.prometheus \
     io.pyroscope io.quarkus io.reactivex io.smallrye io.temporal io.undertow io.vertx jakarta kotlinx net.bytebuddy \
     okhttp3 okio one.profiler org.apache org.aspectj org.bouncycastle org.eclipse org.glassfish org.hibernate org.http4s \
-    org.jboss org.jsoup org.junit org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf org.wildfly \
-    org.xnio org.yaml picocli reactor redis.clients software.amazon zio";
+    org.jboss org.jsoup org.junit org.openjdk org.postgresql org.quartz org.slf4j org.springframework org.thymeleaf \
+    org.wildfly org.xnio org.yaml picocli reactor redis.clients software.amazon zio";
 
 /// The users of GitHub who publish common libraries. Others publish applications under `com.github` too.
 pub(super) const JVM_GITHUB_USERS: &str = "benmanes dockerjava fge jknack jnr luben mustachejava";

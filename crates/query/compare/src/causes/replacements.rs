@@ -34,11 +34,9 @@ impl Search<'_> {
     pub(super) fn subtract_replaced(&mut self, attributions: &[usize], rest: Sums) -> Vec<(usize, u32)> {
         let scale = rest.values().ratio();
         let owned: Vec<Owned<'_>> = attributions.iter().map(|i| self.owned(*i, scale)).collect();
-        let places = Vec::from_iter(owned.iter().map(|one| self.place_of(one, &owned, scale)));
-        let part_of = |(one, place): (&Owned<'_>, &u32)| self.replaced_part(one, *place, &owned, rest);
-        let parts = Vec::from_iter(owned.iter().zip(&places).map(part_of));
+        let parts = Vec::from_iter(owned.iter().map(|one| self.largest_replaced_part(one, &owned, rest)));
         let mut moved = Vec::new();
-        for ((i, place), part) in attributions.iter().zip(places).zip(parts).filter(|(_, part)| *part >= MIN_PART) {
+        for (i, (place, part)) in attributions.iter().zip(parts).filter(|(_, (_, part))| *part >= MIN_PART) {
             let attribution = &mut self.attributions[*i];
             let Sides { before, after } = attribution.best.values();
             let replaced = part * attribution.change(scale);
@@ -64,11 +62,11 @@ impl Search<'_> {
         Owned { attribution, lasting_owner }
     }
 
-    /// Opposite changes below one own function have that as their place, however large it is. The root is no place.
-    fn place_of(&self, one: &Owned<'_>, all: &[Owned<'_>], scale: f64) -> u32 {
-        let is_opposite = |other: &Owned<'_>| one.attribution.change(scale) * other.attribution.change(scale) < 0.0;
-        let has_opposite = all.iter().any(|other| other.lasting_owner == one.lasting_owner && is_opposite(other));
-        one.lasting_owner.filter(|_| has_opposite).unwrap_or(one.attribution.place)
+    /// Returns the place that makes up for most of an attribution, and that part. Its own function is a place too, however large it is.
+    fn largest_replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], rest: Sums) -> (u32, f64) {
+        let part_in = |place: u32| (place, self.replaced_part(one, place, all, rest));
+        let nearest = part_in(one.attribution.place);
+        one.lasting_owner.map(part_in).filter(|(_, part)| *part >= nearest.1).unwrap_or(nearest)
     }
 
     /// Returns the part of the change of an attribution that the other stacks of its place make up for.

@@ -12,6 +12,7 @@ pub(crate) const SETTING: Setting = Setting {
     same_instances: false,
     unit_seconds: Some(1e-9),
     unit_bytes: None,
+    has_throttled_samples: false,
     is_waiting: false,
     may_warm_up: false,
     runs: Runs::No,

@@ -271,3 +271,13 @@ fn a_server_of_the_standard_library_keeps_the_growth_of_all_handlers_for_the_loc
     comparer.forget_own_code();
     assert_eq!(findings(&comparer.finish(SETTING)), ["net/http.(*conn).serve Slower +33.3%"]);
 }
+
+#[test]
+fn a_library_call_that_replaces_many_small_ones_of_a_large_own_function_is_no_cause() {
+    let side = |new: u32, small: u32| {
+        let calls = Vec::from_iter((0..30).map(|call| format!("my.fill;call{call} {small}"))).join(", ");
+        format!("my.fill;compile {new}, {calls}, my.encode 450")
+    };
+    assert_eq!(compare(SETTING, &side(10, 20), &side(310, 10)).verdict(), Conclusion::Unchanged);
+    assert_eq!(compare(SETTING, &side(10, 20), &side(310, 20)).verdict(), Conclusion::Changed);
+}

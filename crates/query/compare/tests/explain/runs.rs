@@ -162,3 +162,18 @@ fn random_benchmarks_are_not_backwards_and_fixed_work_is_decided() {
     }
     assert!(undecided <= 20, "{undecided} of 200");
 }
+
+#[test]
+fn one_heavy_allocation_sample_of_the_jdk_is_no_cause() {
+    let compare = |has_throttled_samples: bool, right: &str| {
+        let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
+        comparer.add_slice(Side::Left, &tree("fill;append 200, fill;compile 3500, encode 6300"), 6.0);
+        comparer.add_slice(Side::Right, &tree(right), 6.0);
+        let setting = Setting { profiled: [6.0; 2], runs: Runs::WithoutDuration, has_throttled_samples, ..SETTING };
+        readings_of(&comparer.finish(setting))
+    };
+    let equal = "fill;append 600, fill;compile 3350, encode 6050";
+    assert_eq!(compare(false, equal)[0], "append +4%");
+    assert_eq!(compare(true, equal), [""]);
+    assert_eq!(compare(true, "fill;append 20200, fill;compile 3500, encode 6300"), ["append +200%"]);
+}

@@ -3,7 +3,7 @@
 use chrono::DateTime;
 use flamestore_model::ProfileType;
 use flamestore_model::meaning::table::{ALLOCATED_BYTES, GOROUTINES, WALL_TIME};
-use flamestore_model::measure::{Measure, number};
+use flamestore_model::measure::{Measure, instances, number};
 
 use super::{
     ALL_FUNCTIONS, BYTES, CORES, MeasuredChange, Regression, RegressionKind, RuntimeEffect, Size, Topic, Waiting,
@@ -12,6 +12,8 @@ use crate::costs::amount;
 
 /// A larger factor says only that the baseline was near zero.
 const MAX_FACTOR: f64 = 100.0;
+/// Numbers of instances differ if their ratio is at least this.
+const MIN_INSTANCE_RATIO: f64 = 1.1;
 
 const INFERRED: &str = "Own code was inferred from the packages. If this is a library, list yours in limits.own_code.";
 
@@ -97,10 +99,28 @@ impl Regression {
             return format!("{} more {resource}", self.amount(self.cost / f64::from(self.instances.affected.max(1))));
         };
         let mut text = format!("{} {} {resource}", percent(change.abs()), if change < 0.0 { "less" } else { "more" });
+        text += &self.basis();
         if !(0.5..=2.0).contains(&((function + runtime) / change)) {
             text += &format!(" ({} from this cause)", signed_percent(function));
         }
         text
+    }
+
+    /// If the number of instances has changed, an instance and all of them have different changes. A canary says its number anyway.
+    fn basis(&self) -> String {
+        let Some(MeasuredChange { ranges: Some(ranges), is_of_all_instances, .. }) = self.measured else {
+            return String::new();
+        };
+        let [before, after] = ranges.map(|range| range.instances.round().max(1.0));
+        if before.max(after) < MIN_INSTANCE_RATIO * before.min(after) {
+            String::new()
+        } else if is_of_all_instances {
+            format!(" in all ({before} → {})", instances(after))
+        } else if self.instances.affected == self.instances.total {
+            format!(" per instance ({before} → {})", instances(after))
+        } else {
+            String::new()
+        }
     }
 
     /// The rest is the difference of the rounded figures, so that they add up as they are written.
@@ -283,7 +303,7 @@ mod tests {
     use flamestore_model::frame::RuntimeWork;
 
     use super::*;
-    use crate::regressions::{ConfiningLabel, InstanceCount, SourcePosition};
+    use crate::regressions::{ConfiningLabel, InstanceCount, MeasuredRange, SourcePosition};
 
     fn slower() -> Regression {
         Regression {
@@ -304,6 +324,18 @@ mod tests {
     fn in_words(mut regression: Regression, waste: Option<&str>) -> Regression {
         regression.put_into_words(0.093, waste);
         regression
+    }
+
+    #[test]
+    fn with_another_number_of_instances_a_size_says_whose_it_is() {
+        let size = |after: f64, is_of_all_instances: bool| {
+            let ranges = Some([2.0, after].map(|instances| MeasuredRange { from_ms: 0, until_ms: 1, instances }));
+            let measured = slower().measured.map(|it| MeasuredChange { ranges, is_of_all_instances, ..it });
+            in_words(Regression { measured, ..slower() }, None).size.unwrap().text
+        };
+        assert_eq!(size(2.1, false), "9.3 % more CPU");
+        assert_eq!(size(4.0, false), "9.3 % more CPU per instance (2 → 4 instances)");
+        assert_eq!(size(4.0, true), "9.3 % more CPU in all (2 → 4 instances)");
     }
 
     #[test]
