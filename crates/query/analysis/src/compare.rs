@@ -23,6 +23,7 @@ use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
+use benchmarks::Benchmark;
 use parts::Parts;
 
 /// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
@@ -79,8 +80,8 @@ impl Session {
         let mut trees = self.read_all(&queries);
         let labels = TreeLabels::keeping(request.search.labels());
         let mut sums = [0.0; 2];
-        let may_be_runs = runs(&sides) != Runs::No;
-        let mut benchmark_advice = None;
+        let runs = runs(&sides);
+        let mut benchmark: Option<Benchmark> = None;
         let border = sides[0].slice_before(&sides[1]);
         for (turn, side, part) in parts {
             let service = &sides[side as usize].labels.service;
@@ -90,8 +91,8 @@ impl Session {
                 (false, true) => trees.next_labelled(&labels).await?,
                 (false, false) => trees.next().await?.tree()?.value,
             };
-            if may_be_runs && benchmark_advice.is_none() {
-                benchmark_advice = benchmarks::advice(&tree);
+            if runs != Runs::No {
+                benchmark = benchmark.into_iter().chain(Benchmark::of(&tree)).reduce(Benchmark::and);
             }
             let cost = part.cost;
             let is_slice = part.is_slice;
@@ -112,7 +113,7 @@ impl Session {
             (comparer, sums) = blocking(add).await?;
         }
         drop(trees);
-        let explain = move || (report(comparer, sums, benchmark_advice, &sides, &request), sides, request);
+        let explain = move || (report(comparer, sums, runs, benchmark, &sides, &request), sides, request);
         let (mut report, sides, request) = blocking(explain).await?;
         self.note_truncation(report.warnings.contains(&Warning::Truncated));
         self.confine_first_cause(&mut report, &sides, &request).await?;
@@ -178,7 +179,8 @@ fn profiled(sum: f64, cost: f64) -> f64 {
 fn report(
     comparer: Comparer,
     sums: [f64; 2],
-    benchmark_advice: Option<&str>,
+    runs: Runs,
+    benchmark: Option<Benchmark>,
     sides: &[Parts; 2],
     request: &CompareRequest,
 ) -> Report {
@@ -191,10 +193,10 @@ fn report(
     let concurrent = shared > 0.0 && shared >= MIN_CONCURRENT * lengths[0].min(lengths[1]);
     let is_same = request.left.wanted.selector == request.right.wanted.selector && sides[0].may_continue_in(&sides[1]);
     let quantity = QuantityKind::of(profile_type);
-    let runs = match runs(sides) {
+    let runs = match benchmark {
         _ if concurrent || quantity == QuantityKind::Level => Runs::No,
-        _ if benchmark_advice.is_some() => Runs::Benchmark,
-        runs => runs,
+        Some(benchmark) => Runs::Benchmark(benchmark.limit),
+        None => runs,
     };
     let comparison = comparer.finish(Setting {
         profiled,
@@ -256,7 +258,7 @@ fn report(
         rows,
         breakdown: comparison.breakdown(request.limit),
         other_reading: comparison.other_reading,
-        benchmark_advice: benchmark_advice.filter(|_| comparison.is_of_runs).map(str::to_owned),
+        benchmark_advice: benchmark.and_then(Benchmark::advice).filter(|_| comparison.is_of_runs).map(str::to_owned),
         swapped: false,
     }
 }

@@ -192,7 +192,7 @@ impl Comparison {
     fn are_runs(&mut self, runs: Runs, stacks: &Stacks, noise: &Noise) -> bool {
         match runs {
             Runs::No => return false,
-            Runs::WithoutDuration | Runs::Benchmark => return true,
+            Runs::WithoutDuration | Runs::Benchmark(_) => return true,
             Runs::Perhaps | Runs::Likely => {}
         }
         let lengths = self.profiled.ratio();

@@ -35,5 +35,13 @@ pub enum Runs {
     /// They have no duration from which a rate could follow.
     WithoutDuration,
     /// They have the frames of a benchmark tool.
-    Benchmark,
+    Benchmark(Limit),
+}
+
+/// The limit that ends the run of a benchmark.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Limit {
+    Time,
+    Iterations,
+    Unknown,
 }

@@ -1,38 +1,100 @@
 //! Recognises the benchmark tools that run for a fixed time by default. Slower code then does fewer iterations, and can look unchanged.
 
+use flamestore_compare::Limit;
 use flamestore_flamegraph::Tree;
+use flamestore_model::frame::without_position;
 
 struct Tool {
     /// The name of one of its frames contains this.
     marker: &'static str,
+    /// The ends of the names of frames that reveal what ends its run.
+    limits: &'static [(&'static str, Limit)],
+    advice: &'static str,
+}
+
+/// The tool that has run a program.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Benchmark {
+    pub(super) limit: Limit,
     advice: &'static str,
 }
 
 const TOOLS: [Tool; 4] = [
     Tool {
         marker: "testing.(*B).",
+        limits: &[],
         advice: "By default, go test -bench runs for a fixed time, which can hide slower code. Give both runs the same \
                  number of iterations, as with -benchtime=1000x.",
     },
     Tool {
         marker: "_jmhStub",
+        limits: &[
+            ("_ss_jmhStub", Limit::Iterations),
+            ("_thrpt_jmhStub", Limit::Time),
+            ("_avgt_jmhStub", Limit::Time),
+            ("_sample_jmhStub", Limit::Time),
+        ],
         advice: "By default, JMH runs for a fixed time, which can hide slower code. Give both runs the same number of \
                  iterations, as with -f 1 -bm ss -wi 1 -wbs 1000 -i 1 -bs 1000.",
     },
     Tool {
         marker: "BenchmarkFixture.",
+        limits: &[("BenchmarkFixture._raw_pedantic", Limit::Iterations), ("BenchmarkFixture._raw", Limit::Time)],
         advice: "By default, pytest-benchmark runs for a fixed time, which can hide slower code. Give both runs the same \
                  number of iterations, as with benchmark.pedantic(f, rounds=1000).",
     },
     Tool {
         marker: "criterion::",
+        limits: &[],
         advice: "Criterion runs for a fixed time, which can hide slower code. Profile a test or a program that does a \
                  fixed number of iterations instead.",
     },
 ];
 
-/// Returns how to fix the iterations, if a tree has the frames of such a tool.
-pub(super) fn advice(tree: &Tree) -> Option<&'static str> {
-    let is_in_tree = |tool: &&Tool| (1..=tree.len() as u32).any(|node| tree.name_of(node).contains(tool.marker));
-    TOOLS.iter().find(is_in_tree).map(|tool| tool.advice)
+impl Benchmark {
+    /// Returns `None` unless a tree has the frames of a known tool.
+    pub(super) fn of(tree: &Tree) -> Option<Benchmark> {
+        let names = || (1..=tree.len() as u32).map(|node| tree.name_of(node));
+        let tool = TOOLS.iter().find(|tool| names().any(|name| name.contains(tool.marker)))?;
+        let is_in_tree = |end: &str| names().any(|name| without_position(name).ends_with(end));
+        let limits = tool.limits.iter().filter(|(end, _)| is_in_tree(end)).map(|(_, limit)| *limit);
+        Some(Benchmark { limit: limits.reduce(shared).unwrap_or(Limit::Unknown), advice: tool.advice })
+    }
+
+    pub(super) fn and(self, other: Benchmark) -> Benchmark {
+        Benchmark { limit: shared(self.limit, other.limit), ..self }
+    }
+
+    /// Returns how to fix the iterations, unless they are fixed.
+    pub(super) fn advice(self) -> Option<&'static str> {
+        (self.limit != Limit::Iterations).then_some(self.advice)
+    }
+}
+
+fn shared(a: Limit, b: Limit) -> Limit {
+    if a == b { a } else { Limit::Unknown }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::TreeMerger;
+
+    use super::*;
+
+    #[test]
+    fn the_frames_of_jmh_and_of_pytest_tell_what_ends_a_run() {
+        for (stack, expected) in [
+            ("main;work", None),
+            ("testing.(*B).runN", Some(Limit::Unknown)),
+            ("a/B_jmhTest.run_ss_jmhStub", Some(Limit::Iterations)),
+            ("a/B_jmhTest.run_thrpt_jmhStub", Some(Limit::Time)),
+            ("BenchmarkFixture._raw (fixture.py:7)", Some(Limit::Time)),
+            ("BenchmarkFixture._raw_pedantic (fixture.py:9)", Some(Limit::Iterations)),
+            ("BenchmarkFixture._raw;BenchmarkFixture._raw_pedantic", Some(Limit::Unknown)),
+        ] {
+            let mut merger = TreeMerger::default();
+            stack.split(';').fold(0, |node, name| merger.add_child(node, name, 1));
+            assert_eq!(Benchmark::of(&merger.finish()).map(|it| it.limit), expected, "{stack}");
+        }
+    }
 }

@@ -10,7 +10,7 @@ use super::replacements::MIN_EVIDENCE;
 use super::{Candidate, Causes, GROSS_COST, MIN_PART, STEADIER, STEADY_COST, Search, TIE};
 use crate::locator::MOST_OF_CHANGE;
 use crate::noise::{LARGE_CHANGE, MIN_TESTED_SAMPLES, Sums, deviance};
-use crate::setting::Runs;
+use crate::setting::{Limit, Runs};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, excess};
 
@@ -20,6 +20,8 @@ const MAX_ALTERNATIVES: usize = 3;
 const SAME_POINTS: f64 = 0.5;
 /// Two runs of equal code and equal work on one machine differ by less than this factor.
 const MAX_MACHINE_FACTOR: f64 = 1.5;
+/// A tool of fixed time also has a least number of iterations. Runs that differ by more than this factor have reached it.
+const MAX_FACTOR_OF_FIXED_TIME: f64 = 2.5;
 
 struct RunReading<'a> {
     search: Search<'a>,
@@ -107,7 +109,7 @@ impl<'a> Search<'a> {
             has_kept_amount && (self.is_large_enough_for_load(rest.values()) || evidence >= self.noise.threshold);
         let evidence = if has_kept_rest { evidence } else { 0.0 };
         // A recording can have any length, but a benchmark usually has the same time or the same work.
-        let is_possible = (has_kept_rest || runs == Runs::Benchmark)
+        let is_possible = (has_kept_rest || matches!(runs, Runs::Benchmark(Limit::Iterations | Limit::Unknown)))
             && self.totals[ROOT as usize].values().ratio().ln().abs() > MAX_MACHINE_FACTOR.ln();
         (evidence >= TIE || is_possible).then_some(RunReading {
             search,
@@ -123,7 +125,7 @@ impl<'a> Search<'a> {
         let rest = self.whole();
         let load = rest.values().ratio();
         // A benchmark can spend nearly all of its fixed time in one function. Unlike its set-up, the small rest follows the iterations.
-        let may_follow_iterations = runs == Runs::Benchmark
+        let may_follow_iterations = matches!(runs, Runs::Benchmark(Limit::Time | Limit::Unknown))
             && !rest.values().has_empty_side()
             && rest.size() >= MIN_TESTED_SAMPLES * self.noise.weight
             && load.ln().abs() > program.values().ratio().ln().abs();
@@ -145,7 +147,11 @@ impl<'a> Search<'a> {
             }
         }
         // A fixed time shows as a total that has hardly changed, or as losses beside the gains.
-        let of_fixed_time = if runs == Runs::Benchmark { GROSS_COST } else { 0.0 };
+        let of_fixed_time = match runs {
+            Runs::Benchmark(Limit::Time) => MAX_FACTOR_OF_FIXED_TIME.ln(),
+            Runs::Benchmark(Limit::Unknown) => GROSS_COST,
+            _ => 0.0,
+        };
         let has_fixed_work = f64::max(gains, losses) >= MOST_OF_CHANGE * (gains + losses)
             && program.values().ratio().ln().abs() > (STEADIER * load.ln().abs()).max(of_fixed_time);
         Some(RunReading { search: self, load, causes, evidence, has_fixed_work })

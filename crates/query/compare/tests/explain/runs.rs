@@ -1,6 +1,6 @@
 //! Two runs, whose amounts of work may differ. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Runs, Setting, Side};
+use flamestore_compare::{Comparer, Comparison, Limit, Runs, Setting, Side};
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::OwnCode;
 use flamestore_report::{Row, RowKind};
@@ -85,7 +85,11 @@ fn fixed_work_with_many_causes_is_not_ruled_out() {
 
 #[test]
 fn a_function_with_nearly_all_of_a_fixed_time_has_a_reading_too() {
-    let compared = compare_as(Runs::Benchmark, "main.parse 9600, main.price 400", "main.parse 9863, main.price 137");
+    let compared = compare_as(
+        Runs::Benchmark(Limit::Unknown),
+        "main.parse 9600, main.price 400",
+        "main.parse 9863, main.price 137",
+    );
     assert_eq!(readings_of(&compared), ["main.price -3%", "main.parse +192%"]);
 }
 
@@ -127,8 +131,19 @@ fn few_samples_of_fixed_work_are_judged_by_their_amounts() {
 #[test]
 fn a_benchmark_that_needs_twice_as_much_in_everything_is_undecided_and_a_recording_is_longer() {
     let [short, long] = ["main.parse 600, main.price 600", "main.parse 1200, main.price 1200"];
-    assert_eq!(readings_of(&compare_as(Runs::Benchmark, short, long)), ["", "main.BenchmarkOrder +100%"]);
+    assert_eq!(
+        readings_of(&compare_as(Runs::Benchmark(Limit::Unknown), short, long)),
+        ["", "main.BenchmarkOrder +100%"]
+    );
     assert_eq!(readings(short, long), [""]);
+}
+
+#[test]
+fn a_function_that_has_kept_its_amount_decides_only_if_the_time_may_not_be_fixed() {
+    let count =
+        |limit, right| readings_of(&compare_as(Runs::Benchmark(limit), "main.parse 450, main.price 250", right)).len();
+    assert_eq!([Limit::Time, Limit::Unknown].map(|limit| count(limit, "main.parse 450, main.price 60")), [2, 1]);
+    assert_eq!([Limit::Unknown, Limit::Iterations].map(|limit| count(limit, "main.parse 450, main.price 125")), [2, 1]);
 }
 
 /// The speed of the machine, or the fixed time, varies by up to 10 %. A run has 200 to 3,000 samples.
@@ -151,7 +166,7 @@ fn random_benchmarks_are_not_backwards_and_fixed_work_is_decided() {
         });
         // Whether each reading has a slower function, and whether it has a faster one.
         let directions = |left: &str, right: &str| {
-            let all = readings_of(&compare_as(Runs::Benchmark, left, right));
+            let all = readings_of(&compare_as(Runs::Benchmark(Limit::Unknown), left, right));
             Vec::from_iter(all.iter().map(|causes| (causes.contains('+'), causes.contains('-'))))
         };
         let regression = directions(&fast, &slow);
