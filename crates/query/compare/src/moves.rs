@@ -3,6 +3,8 @@
 //! A renamed function gets its old name back. Other frames that only one side has are inlined into their callers, if the
 //! other side has their work there. A new function that adds work stays, and can be a cause.
 
+mod middleware;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -62,6 +64,9 @@ pub(crate) fn undo(
             break;
         }
         undoing.rename(&pairs);
+        landings = undoing.landings();
+    }
+    if undoing.bypass_middleware() {
         landings = undoing.landings();
     }
     undoing.inline_functions(&landings);

@@ -107,20 +107,38 @@ impl Stacks {
 
     /// Returns the tree with another function for each node. `None` inlines a node into its caller.
     pub(crate) fn rewritten(&self, function_of: impl Fn(usize) -> Option<u32>) -> Stacks {
+        self.rebuilt(|node| function_of(node).map_or(NewNode::Joined(self.parent[node]), NewNode::Of))
+    }
+
+    /// Returns the tree in which some nodes have become one with an ancestor, which gets their children.
+    pub(crate) fn joined_with_ancestors(&self, ancestor_of: impl Fn(usize) -> Option<u32>) -> Stacks {
+        self.rebuilt(|node| ancestor_of(node).map_or(NewNode::Of(self.function[node]), NewNode::Joined))
+    }
+
+    fn rebuilt(&self, new_node: impl Fn(usize) -> NewNode) -> Stacks {
         let mut new = Stacks::default();
         new.self_values[0] = self.self_values[0];
         let mut new_nodes = vec![ROOT; self.len()];
         for node in 1..self.len() {
-            let parent = new_nodes[self.parent[node] as usize];
-            new_nodes[node] = function_of(node).map_or(parent, |function| new.child(parent, function));
-            if new_nodes[node] != parent {
-                new.vote_for_own_code(new_nodes[node], self.own_code_votes[node]);
-                new.note_role(new_nodes[node], || self.roles[node]);
+            match new_node(node) {
+                NewNode::Joined(ancestor) => new_nodes[node] = new_nodes[ancestor as usize],
+                NewNode::Of(function) => {
+                    new_nodes[node] = new.child(new_nodes[self.parent[node] as usize], function);
+                    new.vote_for_own_code(new_nodes[node], self.own_code_votes[node]);
+                    new.note_role(new_nodes[node], || self.roles[node]);
+                }
             }
             new.self_values[new_nodes[node] as usize] += self.self_values[node];
         }
         new
     }
+}
+
+enum NewNode {
+    /// It has this function.
+    Of(u32),
+    /// It is part of this ancestor.
+    Joined(u32),
 }
 
 /// Returns how much the right value exceeds the left one, if the right side is `scale` times as large as the left. The

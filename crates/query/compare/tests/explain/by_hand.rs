@@ -490,3 +490,29 @@ fn a_gross_growth_is_no_scatter() {
     let comparison = compare(&(stacks(false) + ", main;fetch 500"), &(stacks(true) + ", main;fetch 10000"));
     assert_eq!(row(&comparison, "fetch").kind, RowKind::Slower);
 }
+
+#[test]
+fn a_new_middleware_has_its_own_work_and_not_that_of_the_requests() {
+    let requests = |chain: &str, part: u32| {
+        format!("{chain};cache;next;forward {}, {chain};file {}, {chain};cache {}", 15 * part, 6 * part, 2 * part)
+    };
+    let background = "read 800, collect 700";
+    let old = format!("{}, {background}", requests("serve;next;errors;next", 100));
+    let new = format!(
+        "{}, serve;next;errors;next;log;write 230, serve;next;errors;next;log;format 150, {background}",
+        requests("serve;next;errors;next;log;next", 100)
+    );
+    assert_eq!(findings(&compare(&old, &new)), ["log Slower +10.0%"]);
+    assert_eq!(findings(&compare(&new, &old)), ["log Faster -9.1%"]);
+    // The baseline reaches a little beyond the change.
+    let late =
+        format!("{}, {}", old.replace(" 1500", " 1470"), "serve;next;errors;next;log;next;cache;next;forward 30");
+    assert_eq!(findings(&compare(&late, &new)), ["log Slower +10.0%"]);
+}
+
+#[test]
+fn a_new_function_that_calls_its_caller_for_more_work_has_that_work() {
+    let old = "render;loop;escape 1000, render;text 1000, query 2000";
+    let new = format!("{old}, render;include;render;loop;escape 400, render;include;render;text 400");
+    assert_eq!(findings(&compare(old, &new)), ["include Slower +20.0%"]);
+}
