@@ -19,6 +19,16 @@ struct Owned<'a> {
     lasting_owner: Option<u32>,
 }
 
+/// The stacks of a place, as one of its attributions sees them.
+#[derive(Clone, Copy)]
+struct Changes {
+    place: u32,
+    /// The change of all attributions of the same direction there.
+    alike: f64,
+    /// The stacks that may make up for it.
+    others: Sums,
+}
+
 impl Owned<'_> {
     /// Returns whether two attributions are in separate own functions. Neither is new or gone, so none has replaced the other.
     fn is_beside(&self, other: &Owned<'_>) -> bool {
@@ -62,19 +72,36 @@ impl Search<'_> {
         Owned { attribution, lasting_owner }
     }
 
-    /// Returns the place that makes up for most of an attribution, and that part. Its own function is a place too, however large it is.
+    /// Returns the place that makes up for most of an attribution, and that part.
     fn largest_replaced_part(&self, one: &Owned<'_>, all: &[Owned<'_>], rest: Sums) -> (u32, f64) {
-        let part_in = |place: u32| (place, self.replaced_part(one, place, all, rest));
-        let nearest = part_in(one.attribution.place);
-        one.lasting_owner.map(part_in).filter(|(_, part)| *part >= nearest.1).unwrap_or(nearest)
+        let place = one.attribution.place;
+        let nearest = (place, self.replaced_part(one.attribution, self.changes_below(one, place, all, rest), rest));
+        let in_owner = |owner| (owner, self.replaced_part(one.attribution, self.changes_in(owner, one, rest), rest));
+        one.lasting_owner.map(in_owner).filter(|(_, part)| *part >= nearest.1).unwrap_or(nearest)
     }
 
-    /// Returns the part of the change of an attribution that the other stacks of its place make up for.
-    fn replaced_part(&self, one: &Owned<'_>, place: u32, all: &[Owned<'_>], rest: Sums) -> f64 {
+    /// Divides the stacks for which an own function is responsible, however large it is. Its own callees do not count.
+    fn changes_in(&self, owner: u32, one: &Owned<'_>, rest: Sums) -> Changes {
+        let scale = rest.values().ratio();
+        let is_alike =
+            |other: u16| self.attributions[usize::from(other)].change(scale) * one.attribution.change(scale) > 0.0;
+        let mut changes = Changes { place: owner, alike: 0.0, others: Sums::ZERO };
+        for node in (1..self.stacks.len()).filter(|node| self.locator.owner(*node) == Some(owner)) {
+            let values = self.stacks.self_values[node];
+            if self.explained_by[node].is_some_and(is_alike) {
+                changes.alike += excess(values, scale);
+            } else {
+                changes.others += Sums::of(values);
+            }
+        }
+        changes
+    }
+
+    /// Divides all stacks of a caller of an attribution.
+    fn changes_below(&self, one: &Owned<'_>, place: u32, all: &[Owned<'_>], rest: Sums) -> Changes {
         let scale = rest.values().ratio();
         let attribution = one.attribution;
         let sign = attribution.change(scale).signum();
-        // The stacks of the place without the attributions of this direction, and the change of these attributions there.
         let mut others = self.totals[place as usize];
         let mut together = 0.0;
         for alike in all.iter().map(|other| other.attribution).filter(|other| other.change(scale) * sign > 0.0) {
@@ -82,8 +109,7 @@ impl Search<'_> {
             others = others.without(alike.best.set.times(part));
             together += part * alike.change(scale);
         }
-        // A small change is more likely another choice of a compiler, so its share alone decides.
-        let is_small = attribution.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before;
+        let is_small = self.is_small(attribution, scale);
         // Work that has also changed far outside the place was not replaced there.
         let max_part = MAX_REMAINING * attribution.part_within(place).unwrap_or(0.0);
         for opposite in all.iter().filter(|other| other.attribution.change(scale) * sign < 0.0) {
@@ -93,14 +119,26 @@ impl Search<'_> {
                 others = others.without(opposite.attribution.best.set.times(part));
             }
         }
+        Changes { place, alike: together, others }
+    }
+
+    /// A small change is more likely another choice of a compiler, so its share alone decides.
+    fn is_small(&self, attribution: &Attribution, scale: f64) -> bool {
+        attribution.change(scale).abs() < LARGE_CHANGE * self.totals[ROOT as usize].before
+    }
+
+    /// Returns the part of the change of an attribution that the other stacks of a place make up for.
+    fn replaced_part(&self, attribution: &Attribution, Changes { place, alike, others }: Changes, rest: Sums) -> f64 {
+        let scale = rest.values().ratio();
+        let sign = attribution.change(scale).signum();
         let scaled = Sides { before: others.before * scale, after: others.after };
         // Work that has kept its cost is still done, whatever the rest does.
         let has_other_cost = excess(others.values(), self.expected_scale) * sign < 0.0;
         let is_replaced = place != ROOT
-            && (is_small || has_other_cost)
+            && (self.is_small(attribution, scale) || has_other_cost)
             && scaled.before.min(scaled.after) <= MAX_REMAINING * scaled.before.max(scaled.after)
             && deviance(others, rest) >= MIN_EVIDENCE * self.noise.weight
             && !self.locator.are_all_requests(place, &self.locator.within(Sides::both(place)));
-        if is_replaced && together != 0.0 { (-excess(others.values(), scale) / together).min(1.0) } else { 0.0 }
+        if is_replaced && alike != 0.0 { (-excess(others.values(), scale) / alike).min(1.0) } else { 0.0 }
     }
 }

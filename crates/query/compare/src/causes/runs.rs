@@ -88,9 +88,8 @@ impl<'a> Search<'a> {
         search.tolerance = (1.0 - TIE / self.noise.threshold).max(0.5);
         search.remove_one_cause();
         search.tolerance = 1.0;
-        search.remove_causes();
-        search.reference = None;
         search.remove_all_causes();
+        search.reference = None;
         search
     }
 

@@ -192,3 +192,11 @@ fn one_heavy_allocation_sample_of_the_jdk_is_no_cause() {
     assert_eq!(compare(true, equal), [""]);
     assert_eq!(compare(true, "fill;append 20200, fill;compile 3500, encode 6300"), ["append +200%"]);
 }
+
+#[test]
+fn a_slower_function_that_is_partly_inlined_has_a_reading_beside_a_tiny_set_up() {
+    let fast = "main.handle 23, main.handle;main.collect 930, main.handle;main.parse 1490, main.setUp 14";
+    let slow = "main.handle 700, main.handle;main.collect 1160, main.handle;main.parse 456, main.setUp 18";
+    let found = readings(fast, slow);
+    assert!(found.iter().any(|causes| causes.contains('+') && !causes.contains('-')), "{found:?}");
+}
