@@ -144,6 +144,12 @@ impl Finding {
         }
     }
 
+    /// Returns whether most of the rise of its share is old work that only passes through it, as through a new middleware.
+    pub fn passes_work_on(&self) -> bool {
+        let rise = self.shares.after.share - self.shares.before.share;
+        matches!(self.evidence, Evidence::Share { .. }) && self.change / (1.0 + self.change) < rise / 2.0
+    }
+
     /// Returns the part of its later amount that the function would have without the change.
     pub fn old_part(&self) -> f64 {
         let Sides { before, after } = self.shares.map(|estimate| estimate.share);

@@ -106,8 +106,10 @@ impl StoredHistory<'_> {
             remedy = unless_refused("remedy", self.remedy(found).await)?;
         }
         if found.work().is_none() && has_function {
-            let scopes = [&found.scopes.before, &found.scopes.after];
-            regression.source = self.source(scopes, &found.function, found.place(), found.old_part()).await?;
+            if !found.passes_work_on() {
+                let scopes = [&found.scopes.before, &found.scopes.after];
+                regression.source = self.source(scopes, &found.function, found.place(), found.old_part()).await?;
+            }
             Owner { library: regression.library, is_inferred: regression.is_own_code_inferred } =
                 unless_refused("library", self.owner(found).await)?;
         }

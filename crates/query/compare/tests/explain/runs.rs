@@ -194,9 +194,12 @@ fn one_heavy_allocation_sample_of_the_jdk_is_no_cause() {
 }
 
 #[test]
-fn a_slower_function_that_is_partly_inlined_has_a_reading_beside_a_tiny_set_up() {
-    let fast = "main.handle 23, main.handle;main.collect 930, main.handle;main.parse 1490, main.setUp 14";
-    let slow = "main.handle 700, main.handle;main.collect 1160, main.handle;main.parse 456, main.setUp 18";
-    let found = readings(fast, slow);
-    assert!(found.iter().any(|causes| causes.contains('+') && !causes.contains('-')), "{found:?}");
+fn a_tiny_set_up_does_not_take_the_place_of_the_unchanged_stacks() {
+    let set_up = Vec::from_iter(('A'..='T').map(|letter| format!("main.setUp{letter} 7"))).join(", ");
+    let found = readings(
+        &format!("main.parse 6000, main.price 6000, {set_up}"),
+        &format!("main.parse 10000, main.price 2000, {set_up}"),
+    );
+    let [faster, slower] = &found[..] else { panic!("{found:?}") };
+    assert!(faster.starts_with("main.price -") && slower.starts_with("main.parse +"), "{found:?}");
 }
