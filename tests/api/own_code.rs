@@ -222,6 +222,6 @@ fn two_slower_namesakes_have_two_findings_with_their_own_ids() {
     let report: Value = serde_json::from_str(&body).unwrap();
     let all = report["regressions"].as_array().unwrap();
     let found = Vec::from_iter(all.iter().map(|one| json!([one["function"], one["file"]])));
-    assert_eq!(found, [json!(["load (users.py)", null]), json!(["load", "orders.py"])], "{body}");
+    assert_eq!(found, [json!(["load", "users.py"]), json!(["load", "orders.py"])], "{body}");
     assert_ne!(all[0]["id"], all[1]["id"]);
 }

@@ -17,6 +17,7 @@ pub(crate) fn link(external_url: &str, regression: &Regression, extra: &[(&str, 
         .append_pair("type", &regression.profile_type)
         .append_pair("function", &regression.function)
         .append_pair("since", &regression.since_ms.to_string())
+        .extend_pairs(regression.file.iter().map(|file| ("file", file)))
         .extend_pairs(regression.version.iter().map(|version| ("version", version)))
         .extend_pairs(regression.workload.iter().map(|workload| ("workload", workload)))
         .extend_pairs(regression.is_notice.then_some(("notice", "1")))

@@ -34,7 +34,7 @@ const GRACE: Duration = Duration::from_secs(10);
 /// The default is 64. A JVM whose flight recorder has run before keeps its depth.
 const STACK_DEPTH: u32 = 1024;
 /// A JVM needs about a second to start the recording in its options.
-const LAUNCH_TIMEOUT: Duration = Duration::from_secs(5);
+const LAUNCH_TIMEOUT: Duration = Duration::from_secs(10);
 const MAX_THREAD_POOLS: usize = 16;
 pub(crate) const KINDS: [ProfileKind; 4] =
     [ProfileKind::Cpu, ProfileKind::Memory, ProfileKind::Mutex, ProfileKind::Block];
@@ -55,23 +55,59 @@ pub(crate) struct FlightRecorder {
 }
 
 impl FlightRecorder {
-    pub(crate) fn start(recording: Arc<Recording>, jvm: Jvm, claim: Claim, is_new: bool) -> Result<Self, Problem> {
+    /// See [`Jvm::attach`] for `was_ignored`.
+    pub(crate) fn start(
+        recording: Arc<Recording>,
+        jvm: Jvm,
+        claim: Claim,
+        is_new: bool,
+        was_ignored: &mut bool,
+    ) -> Result<Self, Problem> {
+        if let Some(name) = launch::name_of_recording(jvm.process).filter(|_| is_new) {
+            return FlightRecorder::adopt(recording, jvm, claim, name, was_ignored);
+        }
+        jvm.attach(was_ignored)?;
         let code = JavaCode::of(&jvm);
-        let first_name = launch::name_of_recording(jvm.process).filter(|_| is_new);
-        let name = if first_name.is_some() {
-            // The main thread sets the flight recorder up. That time belongs to no method of the program.
-            let is_sampling = || jvm.has_thread(|name| name.starts_with("JFR") && name.contains("Samp"));
-            wait_for(LAUNCH_TIMEOUT, || {
-                !recording.target.wants(ProfileKind::Cpu) || is_sampling() || !jvm.process.is_alive()
-            });
-            first_name.clone()
-        } else {
-            jvm.command(&format!("JFR.configure stackdepth={STACK_DEPTH}"))?;
-            Some(begin(&jvm, &recording)?)
-        };
+        jvm.command(&format!("JFR.configure stackdepth={STACK_DEPTH}"))?;
+        let name = Some(begin(&jvm, &recording)?);
         let mut account = Account::open(&recording, claim);
         let start_up = Some(account.cut(false));
-        Ok(FlightRecorder { recording, jvm, account, code, start_up, name, first_name, has_old_allocations: !is_new })
+        Ok(FlightRecorder {
+            recording,
+            jvm,
+            account,
+            code,
+            start_up,
+            name,
+            first_name: None,
+            has_old_allocations: !is_new,
+        })
+    }
+
+    /// Takes over the recording that a JVM starts itself.
+    fn adopt(
+        recording: Arc<Recording>,
+        jvm: Jvm,
+        claim: Claim,
+        name: String,
+        was_ignored: &mut bool,
+    ) -> Result<Self, Problem> {
+        // The main thread sets the flight recorder up. That time belongs to no method of the program.
+        let is_sampling = || jvm.has_thread(|name| name.starts_with("JFR") && name.contains("Samp"));
+        let is_ready = || jvm.handles_sigquit() && (is_sampling() || !recording.target.wants(ProfileKind::Cpu));
+        wait_for(LAUNCH_TIMEOUT, || is_ready() || !jvm.process.is_alive());
+        let mut account = Account::open(&recording, claim);
+        let start_up = Some(account.cut(false));
+        // A JVM that has ended has written its recording.
+        if let Err(problem) = jvm.attach(was_ignored)
+            && jvm.process.is_alive()
+        {
+            return Err(problem);
+        }
+        let code = JavaCode::of(&jvm);
+        let name = Some(name);
+        let first_name = name.clone();
+        Ok(FlightRecorder { recording, jvm, account, code, start_up, name, first_name, has_old_allocations: false })
     }
 
     /// Ends a recording and returns its file. A JVM that has exited has written it already, unless it was killed.

@@ -137,11 +137,19 @@ impl Session {
             Runtime::Jvm => {
                 let claim = claim();
                 if jvm::KINDS.into_iter().any(wants) {
-                    let jvm = Jvm::attach(*process, was_ignored)?;
-                    profilers.push(Box::new(FlightRecorder::start(recording.clone(), jvm, claim, *is_new)?));
+                    let jvm = Jvm::open(*process)?;
+                    profilers.push(Box::new(FlightRecorder::start(
+                        recording.clone(),
+                        jvm,
+                        claim,
+                        *is_new,
+                        was_ignored,
+                    )?));
                 }
                 if wants(ProfileKind::Wall) {
-                    profilers.push(Box::new(ThreadDumps::start(recording, Jvm::attach(*process, was_ignored)?)?));
+                    let jvm = Jvm::open(*process)?;
+                    jvm.attach(was_ignored)?;
+                    profilers.push(Box::new(ThreadDumps::start(recording, jvm)?));
                 }
             }
         }

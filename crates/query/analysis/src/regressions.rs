@@ -123,8 +123,12 @@ impl Session {
         described.found.retain(|(_, one)| is_selected(&one.version_label, &one.version));
         let limits = limits_of(&history, &described);
         let Described { found, sufficiency, notices_error, .. } = described;
-        let (notices, regressions): (Vec<Regression>, Vec<Regression>) =
-            found.into_iter().map(|(_, regression)| regression).partition(|one| one.is_notice);
+        let mut all: Vec<Regression> = Vec::new();
+        for (_, mut regression) in found {
+            regression.avoid_id_of_namesake(&all);
+            all.push(regression);
+        }
+        let (notices, regressions): (Vec<Regression>, Vec<Regression>) = all.into_iter().partition(|one| one.is_notice);
         let deploys =
             if lists_deploys { history.deploys(rebuilds.as_ref(), from_ms, until_ms).await? } else { Vec::new() };
 

@@ -17,8 +17,8 @@ use stored::StoredFinding;
 #[serde(from = "StoredFinding", into = "StoredFinding")]
 pub struct Finding {
     pub function: String,
-    /// The detection names functions by their labels. A stored finding has bare names, which version 0.6 can check, and
-    /// the files of `function` and `call` here.
+    /// The detection names functions by their labels. A stored finding has bare names, and the files of `function` and `call`
+    /// here. Version 0.6 then checks it against all namesakes together, which cannot end it too early.
     pub file: Option<String>,
     pub call_file: Option<String>,
     /// The nearest own code that calls the function.
@@ -134,6 +134,7 @@ impl Finding {
         FindingIdentity {
             profile_type: "",
             function: &self.function,
+            file: self.file.as_deref(),
             place: self.place(),
             work: self.work(),
             version: self.version.as_deref(),

@@ -1,5 +1,6 @@
 //! The response of `/api/v1/regressions`.
 
+mod namesakes;
 mod relation;
 mod words;
 
@@ -164,8 +165,7 @@ pub struct Regression {
     /// The nearest own code that calls the function, unless that is own code itself.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub caller: Option<String>,
-    /// The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
-    /// namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
+    /// The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub file: Option<String>,
     /// The same for `caller`.

@@ -38,6 +38,7 @@ export function regressionAddress(one: Finding): string {
     service: one.service,
     type: one.type.id,
     function: one.function,
+    file: one.file,
     since: String(one.sinceMs),
     version: one.version,
     workload: one.workload,
@@ -49,7 +50,7 @@ export function regressionAddress(one: Finding): string {
 }
 
 /** The regression that an address names. `since` is 0 if it names no time. */
-export interface Wanted extends Pick<Regression, 'service' | 'function' | 'version' | 'workload'> {
+export interface Wanted extends Pick<Regression, 'service' | 'function' | 'file' | 'version' | 'workload'> {
   since: number;
   type: string;
   /** Selects the profiles to analyse. */
@@ -70,6 +71,7 @@ export function readWanted(): Wanted {
     service,
     type,
     function: text('function'),
+    file: text('file'),
     version: text('version'),
     workload: text('workload'),
     since,
@@ -84,12 +86,18 @@ export function readWanted(): Wanted {
   };
 }
 
+/** An answer can have more or less of the path of a function, or none. */
+function isSameFile(a = '', b = ''): boolean {
+  return !a || !b || `/${a}`.endsWith(`/${b}`) || `/${b}`.endsWith(`/${a}`);
+}
+
 function pick(all: readonly Regression[], wanted: Wanted): Regression | undefined {
   const fitting = all.filter(
     (one) =>
       one.service === wanted.service &&
       one.type.id === wanted.type &&
       one.function === wanted.function &&
+      isSameFile(one.file, wanted.file) &&
       (!wanted.version || one.version === wanted.version) &&
       (!wanted.workload || !one.workload || one.workload === wanted.workload) &&
       (!wanted.since || Math.abs(one.sinceMs - wanted.since) <= SAME_START),

@@ -21,9 +21,16 @@ pub(super) const LABEL_NAMES: [&str; 6] =
 
 /// Returns the values of [`LABEL_NAMES`], for series and alerts.
 pub(super) fn label_values(tenant: &TenantId, finding: &Regression) -> [String; 6] {
-    let Regression { service, profile_type, function, version, group, .. } = finding;
-    [tenant.as_str(), service, profile_type, function, version.as_deref().unwrap_or_default(), group]
-        .map(|value| value.chars().take(MAX_VALUE_CHARS).collect())
+    let Regression { service, profile_type, version, group, .. } = finding;
+    [
+        tenant.as_str(),
+        service,
+        profile_type,
+        &finding.function_in_alerts(),
+        version.as_deref().unwrap_or_default(),
+        group,
+    ]
+    .map(|value| value.chars().take(MAX_VALUE_CHARS).collect())
 }
 
 /// The series that exist. Only outdated ones are removed, so that no scrape misses an open finding.

@@ -252,7 +252,10 @@ impl Findings {
         self.tracked.iter_mut().for_each(|known| known.discard_future(now_ms));
         for observation in observations {
             match observation {
-                Observation::Analysis(all) => all.iter().for_each(|candidate| self.note(candidate, all, now_ms)),
+                Observation::Analysis(all) => {
+                    let all = self.with_own_ids(all);
+                    all.iter().for_each(|candidate| self.note(candidate, &all, now_ms));
+                }
                 Observation::Rechecked { id, result } => match (self.find(id), result) {
                     (Some(known), Recheck::Holds) => known.confirmed_at_ms = progress(known.confirmed_at_ms, now_ms),
                     (Some(known), Recheck::Ended) => known.resolve(now_ms, now_ms),
@@ -288,6 +291,17 @@ impl Findings {
 
     fn find(&mut self, id: &str) -> Option<&mut Tracked> {
         self.tracked.iter_mut().find(|known| known.regression.id == id)
+    }
+
+    /// The namesake that was stored first keeps the id that they would share.
+    fn with_own_ids(&self, analysis: &[Candidate]) -> Vec<Candidate> {
+        let mut all: Vec<Candidate> = Vec::new();
+        for mut candidate in analysis.iter().cloned() {
+            let stored = self.tracked.iter().map(|known| &known.regression);
+            candidate.regression.avoid_id_of_namesake(stored.chain(all.iter().map(|other| &other.regression)));
+            all.push(candidate);
+        }
+        all
     }
 
     fn note(&mut self, candidate: &Candidate, analysis: &[Candidate], now_ms: i64) {

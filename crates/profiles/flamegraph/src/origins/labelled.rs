@@ -35,7 +35,7 @@ impl Tree {
             return self.with_plain_names();
         }
         let labels = labels.0.lock();
-        self.renamed(|text| label_of(text, &labels)).unwrap_or(self)
+        self.renamed(|text| only_label(text, &labels)).unwrap_or(self)
     }
 
     /// Replaces each name with its label. The origins must still be in the names, and stay there.
@@ -64,7 +64,7 @@ fn function_in(text: &str) -> Option<FunctionInFile<'_>> {
     Some(FunctionInFile { name, file, library, kind })
 }
 
-fn label_of<'a>(text: &'a str, labels: &FunctionLabels) -> Cow<'a, str> {
+fn only_label<'a>(text: &'a str, labels: &FunctionLabels) -> Cow<'a, str> {
     function_in(text).map_or(text.into(), |function| labels.label(&function))
 }
 

@@ -39,18 +39,22 @@ impl Drop for Created {
 }
 
 impl Jvm {
-    /// A JVM that does not open its socket prints its threads instead, so `was_ignored` keeps it from being asked again.
-    pub(crate) fn attach(process: Process, was_ignored: &mut bool) -> Result<Jvm, Problem> {
+    pub(crate) fn open(process: Process) -> Result<Jvm, Problem> {
         let failed = |error| Problem::io("open /tmp of the JVM", &error);
-        let inner_pid = process::inner_pid(process.pid);
-        let jvm = Jvm {
+        Ok(Jvm {
             process,
             tmp: File::open(process.path("root/tmp/.")).map_err(failed)?,
-            inner_pid,
+            inner_pid: process::inner_pid(process.pid),
             user: fs::metadata(process.path("")).map_err(failed)?.uid(),
-        };
-        if jvm.connect().is_ok() {
-            return Ok(jvm);
+        })
+    }
+
+    /// Makes it accept commands. A JVM that does not open its socket prints its threads instead, so `was_ignored` keeps it from
+    /// being asked again.
+    pub(crate) fn attach(&self, was_ignored: &mut bool) -> Result<(), Problem> {
+        let Jvm { process, inner_pid, .. } = *self;
+        if self.connect().is_ok() {
+            return Ok(());
         }
         let options = [process.list("cmdline"), process.list("environ")].concat();
         if *was_ignored || options.iter().any(|option| option.contains("-XX:+DisableAttachMechanism")) {
@@ -60,17 +64,17 @@ impl Jvm {
             ));
         }
         // With this file, SIGQUIT makes HotSpot open its socket. It would end any other process, and a JVM that is still starting.
-        let _request = jvm.create(&format!(".attach_pid{inner_pid}"), "")?;
-        if !jvm.handles_sigquit() {
+        let _request = self.create(&format!(".attach_pid{inner_pid}"), "")?;
+        if !self.handles_sigquit() {
             return Err(Problem::new(Reason::Profiler, "the process is no HotSpot JVM, or has not started it yet"));
         }
         let asked = kill(Pid::from_raw(process.pid.cast_signed()), Signal::SIGQUIT);
         asked.map_err(|errno| Problem::io("signal the JVM", &errno.into()))?;
-        *was_ignored = !wait_for(SOCKET_TIMEOUT, || jvm.connect().is_ok() || !process.is_alive());
-        Ok(jvm)
+        *was_ignored = !wait_for(SOCKET_TIMEOUT, || self.connect().is_ok() || !process.is_alive());
+        Ok(())
     }
 
-    fn handles_sigquit(&self) -> bool {
+    pub(super) fn handles_sigquit(&self) -> bool {
         let process = self.process;
         let caught = process::status(process.pid, "SigCgt").and_then(|mask| u64::from_str_radix(&mask, 16).ok());
         // With -Xrs the handler is that of the program, and the JVM opens its socket unasked.

@@ -16,8 +16,26 @@ use crate::target::Target;
 const MIN_VERSION: u32 = 17;
 const START: &str = "-XX:StartFlightRecording=name=";
 const NAME_PREFIX: &str = "flamestore-";
-/// With these options of the user, ours could fail the JVM, or its recording could not be fetched.
-const CONFLICTS: [&str; 3] = ["FlightRecord", "DisableAttachMechanism", "--limit-modules"];
+/// The starts of the options that leave room for the flight recorder. Beside others, it can fail the JVM or write to its output.
+const HARMLESS: [&str; 12] = [
+    "-D",
+    "-Xms",
+    "-Xss",
+    "-ea",
+    "-da",
+    "-server",
+    "-XX:+Use",
+    "--add-opens=",
+    "--add-exports=",
+    "--enable-",
+    "--class-path=",
+    "--module-path=",
+];
+/// Such options whose value is the next argument.
+const HARMLESS_WITH_VALUE: [&str; 7] =
+    ["-cp", "-classpath", "--class-path", "-p", "--module-path", "--add-opens", "--add-exports"];
+/// The flight recorder needs about a quarter of this.
+const MIN_HEAP_MIB: u64 = 32;
 
 /// The first recording of a JVM that is about to start. Its folder is removed when it is dropped.
 pub struct FirstRecording {
@@ -33,7 +51,7 @@ impl FirstRecording {
         for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| target.wants(*kind)) {
             settings += &format!(",+{event}#enabled=true,+{event}#stackTrace=true,+{event}#{key}={value}");
         }
-        if settings.is_empty() || has_conflict(arguments) || !has_flight_recorder(&release_of(program)?) {
+        if settings.is_empty() || !has_only_harmless_options(arguments) || !has_flight_recorder(&release_of(program)?) {
             return None;
         }
         // A JVM may pass its options on to others, as in JMH. In a folder, each writes a file of its own.
@@ -57,13 +75,34 @@ pub(super) fn name_of_recording(process: Process) -> Option<String> {
     is_ours.then(|| name.to_owned())
 }
 
-/// A file of arguments is not read, so it counts as a conflict.
-fn has_conflict(arguments: &[OsString]) -> bool {
+fn has_only_harmless_options(arguments: &[OsString]) -> bool {
     let variables = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"].into_iter().filter_map(env::var_os);
-    variables.chain(arguments.iter().cloned()).any(|options| {
-        let options = options.to_string_lossy();
-        options.starts_with('@') || CONFLICTS.iter().any(|conflict| options.contains(conflict))
-    })
+    let mut variables = variables.map(|options| options.to_string_lossy().into_owned());
+    if !variables.all(|options| options.split_whitespace().all(is_harmless)) {
+        return false;
+    }
+    let mut arguments = arguments.iter().map(|argument| argument.to_string_lossy());
+    while let Some(argument) = arguments.next() {
+        let starts_program = ["-jar", "-m", "--module"].contains(&&*argument) || !argument.starts_with(['-', '@']);
+        if starts_program {
+            return true;
+        } else if HARMLESS_WITH_VALUE.contains(&&*argument) {
+            arguments.next();
+        } else if !is_harmless(&argument) {
+            return false;
+        }
+    }
+    false
+}
+
+fn is_harmless(option: &str) -> bool {
+    if let Some(size) = option.strip_prefix("-Xmx") {
+        let mebibytes = size.strip_suffix(['m', 'M']).and_then(|number| number.parse::<u64>().ok());
+        return size.ends_with(['g', 'G']) || mebibytes.is_some_and(|size| size >= MIN_HEAP_MIB);
+    }
+    // The flight recorder needs the folder for temporary files, and no security manager.
+    let is_needed = ["-Djava.io.tmpdir", "-Djava.security.manager"].iter().any(|start| option.starts_with(start));
+    HARMLESS.iter().any(|start| option.starts_with(start)) && !is_needed
 }
 
 /// Reads the file `release` of the JDK whose launcher a program is.
@@ -107,9 +146,19 @@ mod tests {
     }
 
     #[test]
-    fn options_of_the_user_for_the_flight_recorder_come_first() {
-        for (option, expected) in [("-XX:StartFlightRecording", true), ("@options", true), ("-Xmx1g", false)] {
-            assert_eq!(has_conflict(&[option.into()]), expected, "{option}");
+    fn an_unknown_option_of_the_jvm_leaves_the_command_as_it_is() {
+        for (arguments, expected) in [
+            ("Main -Xlog:disable @file", true),
+            ("-Xmx1g -Da=b -cp lib -XX:+UseZGC -jar app.jar --verbose", true),
+            ("-Xmx4m Main", false),
+            ("-XX:StartFlightRecording Main", false),
+            ("-Djava.io.tmpdir=/none Main", false),
+            ("-Xlog:disable Main", false),
+            ("@options Main", false),
+            ("-version", false),
+        ] {
+            let words = Vec::from_iter(arguments.split(' ').map(OsString::from));
+            assert_eq!(has_only_harmless_options(&words), expected, "{arguments}");
         }
     }
 }

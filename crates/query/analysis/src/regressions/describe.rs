@@ -20,9 +20,7 @@ impl StoredHistory<'_> {
     pub(super) async fn describe(&self, found: &Finding, all: &[Finding]) -> Result<(Finding, Regression), Fault> {
         let mut regression = self.describe_with_labels(found, all).await?;
         let take_file = |label: &mut String| self.function_labels.take_file(label);
-        if !self.follows_namesake(&regression.function, all) {
-            regression.file = take_file(&mut regression.function);
-        }
+        regression.file = take_file(&mut regression.function);
         regression.caller_file = regression.caller.as_mut().and_then(take_file);
         if let Some(call) = &mut regression.call {
             take_file(call);
@@ -32,17 +30,6 @@ impl StoredHistory<'_> {
         stored.file = take_file(&mut stored.function);
         stored.call_file = stored.call.as_mut().and_then(take_file);
         Ok((stored, regression))
-    }
-
-    /// An id and the labels of an alert have the bare name, so only one of several namesakes can have it. Their order is that
-    /// of their labels, because their costs change between analyses.
-    fn follows_namesake(&self, label: &str, all: &[Finding]) -> bool {
-        let bare_name = |label: &str| {
-            let mut name = label.to_owned();
-            self.function_labels.take_file(&mut name);
-            name
-        };
-        all.iter().any(|other| *other.function < *label && bare_name(&other.function) == bare_name(label))
     }
 
     async fn describe_with_labels(&self, found: &Finding, all: &[Finding]) -> Result<Regression, Fault> {

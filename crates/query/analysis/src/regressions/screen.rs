@@ -193,7 +193,8 @@ impl Session {
         for (detected, regression) in found {
             let source =
                 rebuilds.as_ref().filter(|it| it.version_label == regression.version_label).unwrap_or(&history);
-            if candidates.iter().all(|later| later.regression.id != regression.id) {
+            let repeats = |later: &Regression| later.id == regression.id && !later.has_other_file_than(&regression);
+            if !candidates.iter().any(|later| repeats(&later.regression)) {
                 let recheck = match detected.ended_ms {
                     Some(_) => Recheck::Ended,
                     None => source.recheck(&detected, until_ms).await?,

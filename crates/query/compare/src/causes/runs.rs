@@ -108,8 +108,12 @@ impl<'a> Search<'a> {
             has_kept_amount && (self.is_large_enough_for_load(rest.values()) || evidence >= self.noise.threshold);
         let evidence = if has_kept_rest { evidence } else { 0.0 };
         // A recording can have any length, but a benchmark usually has the same time or the same work.
-        let is_possible = (has_kept_rest || matches!(runs, Runs::Benchmark(Limit::Iterations | Limit::Unknown)))
-            && self.totals[ROOT as usize].values().ratio().ln().abs() > MAX_MACHINE_FACTOR.ln();
+        let change = self.totals[ROOT as usize].values().ratio().ln().abs();
+        let may_have_fixed_work = match runs {
+            Runs::Benchmark(Limit::Time) => change > MAX_FACTOR_OF_FIXED_TIME.ln(),
+            _ => matches!(runs, Runs::Benchmark(_)),
+        };
+        let is_possible = (has_kept_rest || may_have_fixed_work) && change > MAX_MACHINE_FACTOR.ln();
         (evidence >= TIE || is_possible).then_some(RunReading {
             search,
             load: 1.0,

@@ -136,6 +136,9 @@ fn a_benchmark_that_needs_twice_as_much_in_everything_is_undecided_and_a_recordi
         ["", "main.BenchmarkOrder +100%"]
     );
     assert_eq!(readings(short, long), [""]);
+    // A tool of fixed time needs far longer only if it has reached its least number of rounds.
+    let of_fixed_time = |right| readings_of(&compare_as(Runs::Benchmark(Limit::Time), short, right)).len();
+    assert_eq!([long, "main.parse 3000, main.price 3000"].map(of_fixed_time), [1, 2]);
 }
 
 #[test]

@@ -2,6 +2,7 @@
 
 use flamestore_model::frame::{RuntimeWork, function_of};
 
+use super::namesakes::are_other_files;
 use super::{Regression, RegressionKind, RegressionState};
 
 /// The estimated start of one regression can differ by this much between analyses.
@@ -12,6 +13,7 @@ pub const SAME_START_MS: u64 = 30 * 60_000;
 pub struct FindingIdentity<'a> {
     pub profile_type: &'a str,
     pub function: &'a str,
+    pub file: Option<&'a str>,
     /// The own code that has the change, or else the function.
     pub place: &'a str,
     pub work: Option<RuntimeWork>,
@@ -39,9 +41,10 @@ impl FindingIdentity<'_> {
         let starts_together = self.since_ms.abs_diff(other.since_ms) <= SAME_START_MS;
         let has_same_version = self.version == other.version;
         let is_same_event = self.profile_type == other.profile_type && has_same_version && starts_together;
-        let has_same_place = self.place == other.place || self.has_function_of(other);
+        let is_namesake = self.function == other.function && are_other_files(self.file, other.file);
+        let has_same_place = !is_namesake && (self.place == other.place || self.has_function_of(other));
         let has_same_course = self.is_leak == other.is_leak && self.is_gradual == other.is_gradual;
-        if is_same_event && has_same_course && self.has_function_of(other) {
+        if is_same_event && has_same_course && !is_namesake && self.has_function_of(other) {
             Relation::Same
         } else if has_same_place && has_same_course && (starts_together || (has_same_version && self.version.is_some()))
         {
@@ -102,6 +105,7 @@ impl Regression {
         FindingIdentity {
             profile_type: &self.profile_type,
             function: &self.function,
+            file: self.file.as_deref(),
             place: self.place(),
             work: self.runtime_work,
             version: self.version.as_deref(),

@@ -274,3 +274,22 @@ fn an_acceptance_does_not_cover_another_open_finding() {
     apply_acceptance(&stored, &mut all);
     assert_eq!(all.map(|one| one.state), [RegressionState::Accepted, RegressionState::Open]);
 }
+
+#[test]
+fn a_later_namesake_gets_its_own_finding_and_alert_and_the_first_one_keeps_its_id() {
+    let load = |file: &str, since_minute: i64| {
+        let mut candidate = candidate("load", None);
+        candidate.regression.file = Some(file.into());
+        candidate.regression.since_ms = since_minute * MINUTE;
+        candidate
+    };
+    let mut findings = Findings::default();
+    analyse(&mut findings, vec![load("users.py", 60)], 110);
+    analyse(&mut findings, vec![load("orders.py", 300), load("shop/users.py", 60)], 350);
+    // The first one is too old for this analysis.
+    analyse(&mut findings, vec![load("orders.py", 300)], 1900);
+    findings.tracked.sort_by_key(|one| one.opened_at_ms);
+    let alerts = findings.tracked.iter().map(|one| (one.regression.function_in_alerts(), one.opened_at_ms / MINUTE));
+    assert_eq!(Vec::from_iter(alerts), [("load".to_owned(), 110), ("load (orders.py)".to_owned(), 350)]);
+    assert_eq!(findings.tracked[0].regression.id, "load@");
+}
