@@ -117,13 +117,16 @@ fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
         return;
     }
     build(Command::new("javac").arg("-d").arg(dir.path()).arg(source("Brief.java")));
-    let ran = record(&dir, &["-o", "out", "--", "java", "Brief"]).output().unwrap();
-    assert!(ran.status.success(), "{ran:?}");
-    let (_, functions) = written(&dir);
-    assert!(functions.contains("Brief.first"), "{functions}");
-    let printed = String::from_utf8(ran.stdout).unwrap();
-    let [folder] = Vec::from_iter(printed.lines())[..] else { panic!("{printed}") };
-    assert!(folder.starts_with("/tmp/flamestore-") && !fs::exists(folder).unwrap(), "{printed}");
+    // The first recording ends with the JVM, and then with its interval.
+    for sleep_millis in ["0", "4000"] {
+        let ran = record(&dir, &["-o", "out", "--interval=2s", "--", "java", "Brief", sleep_millis]).output().unwrap();
+        assert!(ran.status.success(), "{ran:?}");
+        let (_, functions) = written(&dir);
+        assert!(functions.contains("Brief.first"), "{functions}");
+        let printed = String::from_utf8(ran.stdout).unwrap();
+        let [folder] = Vec::from_iter(printed.lines())[..] else { panic!("{printed}") };
+        assert!(folder.starts_with("/tmp/flamestore-") && !fs::exists(folder).unwrap(), "{printed}");
+    }
 }
 
 #[test]

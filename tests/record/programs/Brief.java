@@ -1,7 +1,7 @@
 import java.lang.management.ManagementFactory;
 import java.lang.management.ThreadMXBean;
 
-/** Works for 0.3 s of CPU time in its first method, and prints the folder of the recording in its options. */
+/** Works for 0.3 s of CPU time in its first method, sleeps for some milliseconds, and prints the folder of the recording in its options. */
 public class Brief {
     static long sink;
 
@@ -11,8 +11,9 @@ public class Brief {
         }
     }
 
-    public static void main(String[] arguments) {
+    public static void main(String[] arguments) throws InterruptedException {
         first(ManagementFactory.getThreadMXBean());
+        Thread.sleep(Long.parseLong(arguments[0]));
         for (String option : ManagementFactory.getRuntimeMXBean().getInputArguments()) {
             if (option.contains("filename=")) System.out.println(option.split("filename=")[1].split(",")[0]);
         }

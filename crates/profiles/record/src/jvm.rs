@@ -113,8 +113,10 @@ impl FlightRecorder {
     /// Ends a recording and returns its file. A JVM that has exited has written it already, unless it was killed.
     fn end(&self, name: &str) -> Vec<u8> {
         if self.first_name.as_deref() == Some(name) {
-            let _ = self.jvm.command(&format!("JFR.stop name={name} filename=/tmp/{name}"));
-            return self.jvm.take_own_file_in(name).unwrap_or_default();
+            // The JVM chooses a name with the same start if it exits.
+            let start = format!("hotspot-pid-{}-", self.jvm.inner_pid);
+            let _ = self.jvm.command(&format!("JFR.stop name={name} filename=/tmp/{name}/{start}stopped.jfr"));
+            return self.jvm.take_file_in(name, &start).unwrap_or_default();
         }
         let _ = self.jvm.command(&format!("JFR.stop name={name}"));
         self.jvm.take_file(&format!("{name}.jfr")).unwrap_or_default()
@@ -197,7 +199,7 @@ impl Profiler for FlightRecorder {
             self.account.add_start_up(&start_up, &mut cpu);
         }
         self.account.divide(&usage, seen, &self.code, &mut cpu);
-        problems.extend(self.account.take_advice(&cpu));
+        problems.extend(self.account.take_advice(&cpu).filter(|_| self.recording.target.wants(ProfileKind::Cpu)));
         profiles.push((ProfileKind::Cpu, cpu));
         if std::mem::take(&mut self.has_old_allocations) {
             profiles.retain(|(kind, _)| *kind != ProfileKind::Memory);

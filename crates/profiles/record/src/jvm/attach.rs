@@ -25,7 +25,7 @@ pub(crate) struct Jvm {
     /// Its `/tmp`. The handle outlasts the process, so the last recording can be read in a container, too.
     tmp: File,
     /// Its id in its container.
-    inner_pid: u32,
+    pub(super) inner_pid: u32,
     user: u32,
 }
 
@@ -115,11 +115,10 @@ impl Jvm {
         Ok(bytes)
     }
 
-    /// Reads and removes the recording that the JVM has written into a folder of its `/tmp`.
-    pub(super) fn take_own_file_in(&self, folder: &str) -> io::Result<Vec<u8>> {
-        let start = format!("hotspot-pid-{}-", self.inner_pid);
+    /// Like [`Jvm::take_file`], for a file in a folder of whose name only the start is known.
+    pub(super) fn take_file_in(&self, folder: &str, start: &str) -> io::Result<Vec<u8>> {
         let mut names = fs::read_dir(self.tmp(folder))?.filter_map(|entry| entry.ok()?.file_name().into_string().ok());
-        let name = names.find(|name| name.starts_with(&start)).ok_or(io::ErrorKind::NotFound)?;
+        let name = names.find(|name| name.starts_with(start)).ok_or(io::ErrorKind::NotFound)?;
         self.take_file(&format!("{folder}/{name}"))
     }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use crate::account::Sight;
 use crate::jvm::Jvm;
 use crate::perf::{Leaf, map_entry};
-use crate::process::{inner_pid, open_regular};
+use crate::process::open_regular;
 use crate::stacks::{Location, frames};
 
 /// The frames of the JVM's own threads, and the starts of their names.
@@ -41,7 +41,7 @@ impl JavaCode {
         if version.is_some_and(|version| version >= FIRST_THAT_SEES_STUBS) {
             return JavaCode { stubs: Vec::new(), collects_in_vm_thread };
         }
-        let path = jvm.tmp(&format!("perf-{}.map", inner_pid(jvm.process.pid)));
+        let path = jvm.tmp(&format!("perf-{}.map", jvm.inner_pid));
         let is_own = !path.exists();
         if is_own {
             let _ = jvm.command("Compiler.perfmap");

@@ -9,12 +9,12 @@ use super::Undoing;
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
-/// Maximum number of calls from a middleware back to its dispatcher.
-const MAX_CALLS: usize = 3;
+/// Maximum number of calls from a middleware back to its dispatcher. Express has five.
+const MAX_CALLS: usize = 8;
 /// A side can have this part of a new middleware, if its range reaches a little beyond the change.
 const MAX_OTHER_SIDE: f64 = 0.1;
 /// At most this part of the work that a middleware passes on is new. One that adds more, as by retries, is the cause of that.
-const MAX_ADDED: f64 = 0.2;
+const MAX_ADDED: f64 = 1.0 / 3.0;
 
 impl Undoing {
     /// Returns whether the stacks have changed.

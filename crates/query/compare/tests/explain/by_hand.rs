@@ -504,6 +504,8 @@ fn a_new_middleware_has_its_own_work_and_not_that_of_the_requests() {
     );
     assert_eq!(findings(&compare(&old, &new)), ["log Slower +10.0%"]);
     assert_eq!(findings(&compare(&new, &old)), ["log Faster -9.1%"]);
+    let through_router = |stacks: &str| stacks.replace("next;", "next;params;bind;trim;handle;");
+    assert_eq!(findings(&compare(&through_router(&old), &through_router(&new))), ["log Slower +10.0%"]);
     // The baseline reaches a little beyond the change.
     let late =
         format!("{}, {}", old.replace(" 1500", " 1470"), "serve;next;errors;next;log;next;cache;next;forward 30");
