@@ -2368,7 +2368,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
-        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }
@@ -2565,7 +2565,7 @@ components:
         effects: { type: array, items: { $ref: "#/components/schemas/RuntimeEffect" }, description: "Work of the runtime, such as garbage collection, that grew together with the function. `cost` does not include it." }
         endedMs: { type: integer, format: int64 }
         endpoint: { type: string, description: "The span name to which the change is confined." }
-        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ." }
+        file: { type: string, description: "The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name)." }
         function: { type: string }
         group: { type: string, description: "A hash of `service`, `workload`, `container` and `version`. It is the same for all causes of one deploy, and for the changes of a service without one." }
         growthPerHour: { type: number, description: "The growth of memory in one instance, in `costUnit`." }

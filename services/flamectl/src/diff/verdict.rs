@@ -21,7 +21,11 @@ const ROUNDING: f64 = 1e-6;
 const VISIBLE_NOISES: f64 = 2.0;
 /// Runs whose totals have this much noise have about eight samples.
 const MAX_NOISE: f64 = 1.0;
+/// Beside a saving of this many times its size, a growth can be a part of that saving: work that has moved.
+const OUTWEIGHS: f64 = 3.0;
 
+const SAVES_FAR_MORE: &str =
+    "the run saves far more than it adds, so work may only have moved. To fail on that too, use 'slower>N%'";
 const READINGS_DISAGREE: &str =
     "two readings of the runs disagree on it. If both runs did the same work, use 'total>N%'";
 const TOO_FEW_SAMPLES: &str = "the runs have too few samples. Make them longer";
@@ -132,7 +136,10 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
     if first.outcome == second.outcome {
         return Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
     }
-    let holding = if first.outcome == Outcome::Holds { first } else { second };
+    let holding = if first.holds() || second.outcome == Outcome::Passes { first } else { second };
+    if !holding.holds() {
+        return holding;
+    }
     let says = format!("true in only one of the two readings: {}", holding.says);
     Verdict { outcome: Outcome::Undecided(READINGS_DISAGREE), found: Vec::new(), says, ..holding }
 }
@@ -176,6 +183,16 @@ fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows:
         (false, false) => listed(&named),
     };
     let holds = condition.is.holds(if is_of_cost { cost } else { slower }, condition.number);
+    let saved: f64 = rows.iter().filter(|row| row.kind == RowKind::Faster).map(|row| -100.0 * row.change).sum();
+    if holds && finding == Finding::Regression && report.is_of_runs() && saved >= OUTWEIGHS * slower {
+        return Verdict {
+            condition: condition.to_string(),
+            outcome: Outcome::Undecided(SAVES_FAR_MORE),
+            found: Vec::new(),
+            is_known: true,
+            says: format!("{says}, but other functions save {saved:.0}%"),
+        };
+    }
     let whole = is_of_cost.then_some("total");
     let found = whole.into_iter().chain(explained::slower(rows).map(|(row, _)| &*row.name)).filter(|_| holds);
     Verdict {
@@ -278,6 +295,19 @@ mod tests {
         assert_eq!(of_runs(0.02).says, "no function is slower");
         assert_eq!(of_runs(0.25).says, "no function is slower; runs this short can hide about 50%");
         assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(TOO_FEW_SAMPLES)]);
+    }
+
+    #[test]
+    fn a_run_that_saves_far_more_than_it_adds_is_undecided() {
+        // A function adds 20 %.
+        let outcomes = |saved: f64| {
+            let mut report = report();
+            report.left.run_seconds = Some(1.0);
+            report.rows.push(Row { kind: RowKind::Faster, change: -saved, ..report.rows[0].clone() });
+            ["regression>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().outcome)
+        };
+        assert_eq!(outcomes(0.3), [Outcome::Holds; 2]);
+        assert_eq!(outcomes(0.7), [Outcome::Undecided(SAVES_FAR_MORE), Outcome::Holds]);
     }
 
     #[test]

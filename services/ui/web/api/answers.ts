@@ -669,10 +669,7 @@ export interface Regression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
-  /**
-   * The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
-   * namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
-   */
+  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
   file?: string;
   function: string;
   /**
@@ -969,10 +966,7 @@ export interface TrackedRegression {
   endedMs?: number;
   /** The span name to which the change is confined. */
   endpoint?: string;
-  /**
-   * The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). If several
-   * namesakes have a finding, all but one have their label in `function` instead, so that their alerts differ.
-   */
+  /** The end of the path that tells `function` from its [namesakes](frames.md#functions-of-one-name). */
   file?: string;
   function: string;
   /**

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::Undoing;
+use super::{MIN_MATCHED, Undoing};
 use crate::sides::Sides;
 use crate::stacks::{ROOT, excess};
 
@@ -13,8 +13,6 @@ use crate::stacks::{ROOT, excess};
 const MAX_CALLS: usize = 8;
 /// A side can have this part of a new middleware, if its range reaches a little beyond the change.
 const MAX_OTHER_SIDE: f64 = 0.1;
-/// At most this part of the work that a middleware passes on is new. One that adds more, as by retries, is the cause of that.
-const MAX_ADDED: f64 = 1.0 / 3.0;
 
 impl Undoing {
     /// Returns whether the stacks have changed.
@@ -65,6 +63,6 @@ impl Undoing {
         let change_of = |function: u32| excess(self.totals[function as usize], self.scale);
         let passed = excess(passed, self.scale);
         let own_work = change_of(middleware) - passed;
-        (change_of(dispatcher) - own_work) / passed < MAX_ADDED
+        (change_of(dispatcher) - own_work) / passed < MIN_MATCHED
     }
 }

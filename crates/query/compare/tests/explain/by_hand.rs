@@ -517,9 +517,4 @@ fn a_new_function_that_calls_its_caller_for_more_work_has_that_work() {
     let old = "render;loop;escape 1000, render;text 1000, query 2000";
     let new = format!("{old}, render;include;render;loop;escape 400, render;include;render;text 400");
     assert_eq!(findings(&compare(old, &new)), ["include Slower +20.0%"]);
-    let retried = compare(
-        "serve;next;get;a 1500, serve;next;get;b 900, collect 2400",
-        "serve;next;retry;next;get;a 2400, serve;next;retry;next;get;b 1440, collect 2400",
-    );
-    assert_eq!(findings(&retried)[0], "retry Slower +30.0%");
 }
