@@ -37,5 +37,5 @@ pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
 pub use runtime::runtime_work;
 pub use sample_weight::{HEAP_SAMPLE_BYTES, sample_value};
-pub use setting::{Limit, Runs, Setting};
+pub use setting::{RunLimit, Runs, Setting};
 pub use sides::{Side, Sides};

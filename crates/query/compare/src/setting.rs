@@ -35,12 +35,12 @@ pub enum Runs {
     /// They have no duration from which a rate could follow.
     WithoutDuration,
     /// They have the frames of a benchmark tool.
-    Benchmark(Limit),
+    Benchmark(RunLimit),
 }
 
 /// The limit that ends the run of a benchmark.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Limit {
+pub enum RunLimit {
     Time,
     Iterations,
     Unknown,

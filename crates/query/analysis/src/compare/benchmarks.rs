@@ -1,6 +1,6 @@
 //! Recognises the benchmark tools that run for a fixed time by default. Slower code then does fewer iterations, and can look unchanged.
 
-use flamestore_compare::Limit;
+use flamestore_compare::RunLimit;
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::without_position;
 
@@ -8,14 +8,14 @@ struct Tool {
     /// The name of one of its frames contains this.
     marker: &'static str,
     /// The ends of the names of frames that reveal what ends its run.
-    limits: &'static [(&'static str, Limit)],
+    limits: &'static [(&'static str, RunLimit)],
     advice: &'static str,
 }
 
 /// The tool that has run a program.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Benchmark {
-    pub(super) limit: Limit,
+    pub(super) limit: RunLimit,
     advice: &'static str,
 }
 
@@ -29,17 +29,17 @@ const TOOLS: [Tool; 4] = [
     Tool {
         marker: "_jmhStub",
         limits: &[
-            ("_ss_jmhStub", Limit::Iterations),
-            ("_thrpt_jmhStub", Limit::Time),
-            ("_avgt_jmhStub", Limit::Time),
-            ("_sample_jmhStub", Limit::Time),
+            ("_ss_jmhStub", RunLimit::Iterations),
+            ("_thrpt_jmhStub", RunLimit::Time),
+            ("_avgt_jmhStub", RunLimit::Time),
+            ("_sample_jmhStub", RunLimit::Time),
         ],
         advice: "By default, JMH runs for a fixed time, which can hide slower code. Give both runs the same number of \
                  iterations, as with -f 1 -bm ss -wi 1 -wbs 1000 -i 1 -bs 1000.",
     },
     Tool {
         marker: "BenchmarkFixture.",
-        limits: &[("BenchmarkFixture._raw_pedantic", Limit::Iterations), ("BenchmarkFixture._raw", Limit::Time)],
+        limits: &[("BenchmarkFixture._raw_pedantic", RunLimit::Iterations), ("BenchmarkFixture._raw", RunLimit::Time)],
         advice: "By default, pytest-benchmark runs for a fixed time, which can hide slower code. Give both runs the same \
                  number of iterations, as with benchmark.pedantic(f, rounds=1000).",
     },
@@ -58,7 +58,7 @@ impl Benchmark {
         let tool = TOOLS.iter().find(|tool| names().any(|name| name.contains(tool.marker)))?;
         let is_in_tree = |end: &str| names().any(|name| without_position(name).ends_with(end));
         let limits = tool.limits.iter().filter(|(end, _)| is_in_tree(end)).map(|(_, limit)| *limit);
-        Some(Benchmark { limit: limits.reduce(shared).unwrap_or(Limit::Unknown), advice: tool.advice })
+        Some(Benchmark { limit: limits.reduce(shared).unwrap_or(RunLimit::Unknown), advice: tool.advice })
     }
 
     pub(super) fn and(self, other: Benchmark) -> Benchmark {
@@ -67,12 +67,12 @@ impl Benchmark {
 
     /// Returns how to fix the iterations, unless they are fixed.
     pub(super) fn advice(self) -> Option<&'static str> {
-        (self.limit != Limit::Iterations).then_some(self.advice)
+        (self.limit != RunLimit::Iterations).then_some(self.advice)
     }
 }
 
-fn shared(a: Limit, b: Limit) -> Limit {
-    if a == b { a } else { Limit::Unknown }
+fn shared(a: RunLimit, b: RunLimit) -> RunLimit {
+    if a == b { a } else { RunLimit::Unknown }
 }
 
 #[cfg(test)]
@@ -85,12 +85,12 @@ mod tests {
     fn the_frames_of_jmh_and_of_pytest_tell_what_ends_a_run() {
         for (stack, expected) in [
             ("main;work", None),
-            ("testing.(*B).runN", Some(Limit::Unknown)),
-            ("a/B_jmhTest.run_ss_jmhStub", Some(Limit::Iterations)),
-            ("a/B_jmhTest.run_thrpt_jmhStub", Some(Limit::Time)),
-            ("BenchmarkFixture._raw (fixture.py:7)", Some(Limit::Time)),
-            ("BenchmarkFixture._raw_pedantic (fixture.py:9)", Some(Limit::Iterations)),
-            ("BenchmarkFixture._raw;BenchmarkFixture._raw_pedantic", Some(Limit::Unknown)),
+            ("testing.(*B).runN", Some(RunLimit::Unknown)),
+            ("a/B_jmhTest.run_ss_jmhStub", Some(RunLimit::Iterations)),
+            ("a/B_jmhTest.run_thrpt_jmhStub", Some(RunLimit::Time)),
+            ("BenchmarkFixture._raw (fixture.py:7)", Some(RunLimit::Time)),
+            ("BenchmarkFixture._raw_pedantic (fixture.py:9)", Some(RunLimit::Iterations)),
+            ("BenchmarkFixture._raw;BenchmarkFixture._raw_pedantic", Some(RunLimit::Unknown)),
         ] {
             let mut merger = TreeMerger::default();
             stack.split(';').fold(0, |node, name| merger.add_child(node, name, 1));

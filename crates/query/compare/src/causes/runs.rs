@@ -10,7 +10,7 @@ use super::replacements::MIN_EVIDENCE;
 use super::{Candidate, Causes, GROSS_COST, MIN_PART, STEADIER, STEADY_COST, Search, TIE};
 use crate::locator::MOST_OF_CHANGE;
 use crate::noise::{LARGE_CHANGE, MIN_TESTED_SAMPLES, Sums, deviance};
-use crate::setting::{Limit, Runs};
+use crate::setting::{RunLimit, Runs};
 use crate::sides::{Side, Sides};
 use crate::stacks::{ROOT, excess};
 
@@ -110,7 +110,7 @@ impl<'a> Search<'a> {
         // A recording can have any length, but a benchmark usually has the same time or the same work.
         let change = self.totals[ROOT as usize].values().ratio().ln().abs();
         let may_have_fixed_work = match runs {
-            Runs::Benchmark(Limit::Time) => change > MAX_FACTOR_OF_FIXED_TIME.ln(),
+            Runs::Benchmark(RunLimit::Time) => change > MAX_FACTOR_OF_FIXED_TIME.ln(),
             _ => matches!(runs, Runs::Benchmark(_)),
         };
         let is_possible = (has_kept_rest || may_have_fixed_work) && change > MAX_MACHINE_FACTOR.ln();
@@ -128,7 +128,7 @@ impl<'a> Search<'a> {
         let rest = self.whole();
         let load = rest.values().ratio();
         // A benchmark can spend nearly all of its fixed time in one function. Unlike its set-up, the small rest follows the iterations.
-        let may_follow_iterations = matches!(runs, Runs::Benchmark(Limit::Time | Limit::Unknown))
+        let may_follow_iterations = matches!(runs, Runs::Benchmark(RunLimit::Time | RunLimit::Unknown))
             && !rest.values().has_empty_side()
             && rest.size() >= MIN_TESTED_SAMPLES * self.noise.weight
             && load.ln().abs() > program.values().ratio().ln().abs();
@@ -151,8 +151,8 @@ impl<'a> Search<'a> {
         }
         // A fixed time shows as a total that has hardly changed, or as losses beside the gains.
         let of_fixed_time = match runs {
-            Runs::Benchmark(Limit::Time) => MAX_FACTOR_OF_FIXED_TIME.ln(),
-            Runs::Benchmark(Limit::Unknown) => GROSS_COST,
+            Runs::Benchmark(RunLimit::Time) => MAX_FACTOR_OF_FIXED_TIME.ln(),
+            Runs::Benchmark(RunLimit::Unknown) => GROSS_COST,
             _ => 0.0,
         };
         let has_fixed_work = f64::max(gains, losses) >= MOST_OF_CHANGE * (gains + losses)

@@ -1,6 +1,6 @@
 //! Two runs, whose amounts of work may differ. Values are samples of 10 ms.
 
-use flamestore_compare::{Comparer, Comparison, Limit, Runs, Setting, Side};
+use flamestore_compare::{Comparer, Comparison, RunLimit, Runs, Setting, Side};
 use flamestore_model::QuantityKind;
 use flamestore_model::frame::OwnCode;
 use flamestore_report::{Row, RowKind};
@@ -86,7 +86,7 @@ fn fixed_work_with_many_causes_is_not_ruled_out() {
 #[test]
 fn a_function_with_nearly_all_of_a_fixed_time_has_a_reading_too() {
     let compared = compare_as(
-        Runs::Benchmark(Limit::Unknown),
+        Runs::Benchmark(RunLimit::Unknown),
         "main.parse 9600, main.price 400",
         "main.parse 9863, main.price 137",
     );
@@ -132,12 +132,12 @@ fn few_samples_of_fixed_work_are_judged_by_their_amounts() {
 fn a_benchmark_that_needs_twice_as_much_in_everything_is_undecided_and_a_recording_is_longer() {
     let [short, long] = ["main.parse 600, main.price 600", "main.parse 1200, main.price 1200"];
     assert_eq!(
-        readings_of(&compare_as(Runs::Benchmark(Limit::Unknown), short, long)),
+        readings_of(&compare_as(Runs::Benchmark(RunLimit::Unknown), short, long)),
         ["", "main.BenchmarkOrder +100%"]
     );
     assert_eq!(readings(short, long), [""]);
     // A tool of fixed time needs far longer only if it has reached its least number of rounds.
-    let of_fixed_time = |right| readings_of(&compare_as(Runs::Benchmark(Limit::Time), short, right)).len();
+    let of_fixed_time = |right| readings_of(&compare_as(Runs::Benchmark(RunLimit::Time), short, right)).len();
     assert_eq!([long, "main.parse 3000, main.price 3000"].map(of_fixed_time), [1, 2]);
 }
 
@@ -145,8 +145,11 @@ fn a_benchmark_that_needs_twice_as_much_in_everything_is_undecided_and_a_recordi
 fn a_function_that_has_kept_its_amount_decides_only_if_the_time_may_not_be_fixed() {
     let count =
         |limit, right| readings_of(&compare_as(Runs::Benchmark(limit), "main.parse 450, main.price 250", right)).len();
-    assert_eq!([Limit::Time, Limit::Unknown].map(|limit| count(limit, "main.parse 450, main.price 60")), [2, 1]);
-    assert_eq!([Limit::Unknown, Limit::Iterations].map(|limit| count(limit, "main.parse 450, main.price 125")), [2, 1]);
+    assert_eq!([RunLimit::Time, RunLimit::Unknown].map(|limit| count(limit, "main.parse 450, main.price 60")), [2, 1]);
+    assert_eq!(
+        [RunLimit::Unknown, RunLimit::Iterations].map(|limit| count(limit, "main.parse 450, main.price 125")),
+        [2, 1]
+    );
 }
 
 /// The speed of the machine, or the fixed time, varies by up to 10 %. A run has 200 to 3,000 samples.
@@ -169,7 +172,7 @@ fn random_benchmarks_are_not_backwards_and_fixed_work_is_decided() {
         });
         // Whether each reading has a slower function, and whether it has a faster one.
         let directions = |left: &str, right: &str| {
-            let all = readings_of(&compare_as(Runs::Benchmark(Limit::Unknown), left, right));
+            let all = readings_of(&compare_as(Runs::Benchmark(RunLimit::Unknown), left, right));
             Vec::from_iter(all.iter().map(|causes| (causes.contains('+'), causes.contains('-'))))
         };
         let regression = directions(&fast, &slow);
