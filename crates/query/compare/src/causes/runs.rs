@@ -8,6 +8,7 @@ use flamestore_model::frame::synthetic::{NOT_SAMPLED, START_UP};
 
 use super::replacements::MIN_EVIDENCE;
 use super::{Candidate, Causes, GROSS_COST, MIN_PART, STEADIER, STEADY_COST, Search, TIE};
+use crate::keys::Key;
 use crate::locator::MOST_OF_CHANGE;
 use crate::noise::{LARGE_CHANGE, MIN_TESTED_SAMPLES, Sums, deviance};
 use crate::setting::{RunLimit, Runs};
@@ -71,8 +72,15 @@ impl<'a> Search<'a> {
 
         let mut readings = Vec::from_iter(first.into_reading(self.whole(), runs));
         for unchanged in changed.into_iter().take(MAX_ALTERNATIVES) {
-            if let Some(reading) = self.taking_as_unchanged(unchanged).into_reading(self.whole(), runs)
-                && reading.causes > 0.0
+            let reading_by = |first_round: fn(&mut Search<'a>)| {
+                let reading = self.taking_as_unchanged(unchanged, first_round).into_reading(self.whole(), runs);
+                reading.filter(|reading| reading.causes > 0.0)
+            };
+            // The innermost function is the better name. But it can leave other stacks of its caller as a second cause.
+            let innermost = reading_by(Search::remove_one_cause);
+            let max_causes = innermost.as_ref().map_or(f64::MAX, |reading| reading.causes - SAME_POINTS);
+            let widest = reading_by(Search::remove_widest_cause).filter(|reading| reading.causes <= max_causes);
+            if let Some(reading) = widest.or(innermost)
                 && !readings.iter().any(|known| known.has_load_of(&reading))
             {
                 readings.push(reading);
@@ -81,16 +89,31 @@ impl<'a> Search<'a> {
         readings
     }
 
-    fn taking_as_unchanged(&self, unchanged: Sums) -> Search<'a> {
+    fn taking_as_unchanged(&self, unchanged: Sums, first_round: fn(&mut Search<'a>)) -> Search<'a> {
         let mut search = self.clone();
         search.reference = Some(unchanged);
         // A change is already known to be real, so its other side need only be about as evident.
         search.tolerance = (1.0 - TIE / self.noise.threshold).max(0.5);
-        search.remove_one_cause();
+        first_round(&mut search);
         search.tolerance = 1.0;
         search.remove_all_causes();
         search.reference = None;
         search
+    }
+
+    /// Runs one round, whose cause is the largest function beside the reference that explains about as much as the best key.
+    fn remove_widest_cause(&mut self) {
+        let candidates = self.candidates();
+        let Some(best) = self.choose(&candidates) else { return };
+        let beside = self.whole().without(self.reference.unwrap_or_default()).size();
+        let as_good = candidates.iter().copied().filter(|other| {
+            matches!(self.keys.all[other.key], Key::Total(_))
+                && other.has_grown() == best.has_grown()
+                && other.score >= best.score - TIE * self.noise.weight
+                && other.set.size() <= beside
+        });
+        let widest = as_good.max_by(|a, b| a.set.size().total_cmp(&b.set.size()));
+        self.remove_beyond_plumbing(widest.unwrap_or(best), &candidates);
     }
 
     /// Few samples may show that a run is longer, but not that a share has changed. Returns the reading in which both runs have

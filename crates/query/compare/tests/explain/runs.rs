@@ -209,3 +209,14 @@ fn a_tiny_set_up_does_not_take_the_place_of_the_unchanged_stacks() {
     let [faster, slower] = &found[..] else { panic!("{found:?}") };
     assert!(faster.starts_with("main.price -") && slower.starts_with("main.parse +"), "{found:?}");
 }
+
+#[test]
+fn a_function_with_most_of_a_fixed_time_is_one_cause_also_if_it_has_own_callees() {
+    let side = |[shade, squeeze, respond]: [u32; 3]| {
+        format!("main.get;main.shade {shade}, main.get;main.squeeze {squeeze}, main.respond {respond}")
+    };
+    for [slow, fast] in [[[195, 36, 7], [186, 31, 30]], [[845, 74, 168], [686, 71, 355]]] {
+        let found = readings_of(&compare_as(Runs::Benchmark(RunLimit::Unknown), &side(slow), &side(fast)));
+        assert!(found.iter().any(|causes| causes.starts_with("main.get -")), "{found:?}");
+    }
+}
