@@ -25,6 +25,7 @@ use crate::{profile_type, query, selector};
 
 mod changes;
 mod condition;
+mod doubt;
 mod explained;
 mod json;
 mod markdown;
@@ -237,8 +238,9 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         return Ok(Exit::Tripped);
     }
     for Verdict { condition, outcome, .. } in verdicts.iter() {
-        if let Outcome::Undecided(reason) = outcome {
-            return Err(Failure::new(Exit::Partial, format!("'{condition}' cannot be judged, because {reason}")));
+        if let Outcome::Undecided(doubt) = outcome {
+            let why = format!("'{condition}' cannot be judged, because {}. {}", doubt.reason(), doubt.remedy());
+            return Err(Failure::new(Exit::Partial, why));
         }
     }
     // Servers up to 0.3 tell it only in the report.

@@ -16,7 +16,8 @@ Conditions of --fail-if:
     regression>N%  slower>N% is true, or the sides ran at the same time and cost>N% is true
 
 Two runs can fit two readings, as with a benchmark of fixed time. If these disagree on a condition, the exit code is 9.
-It is 9 for regression>N% too if other functions of a run save at least three times as much.
+For regression>N%, it is 9 too if other functions of a run save at least three times as much, or if the runs have a
+fixed time and the verdict does not rest on new or vanished code.
 
 The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
 For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.

@@ -8,6 +8,7 @@ use flamestore_report::{OtherReading, Report, Row, RowKind, signed};
 use crate::columns::plain;
 use crate::diff::changes::{Change, Changes, Pair};
 use crate::diff::condition::{Column, Condition, Finding, Unit, What};
+use crate::diff::doubt::{self, Doubt};
 use crate::diff::explained;
 use crate::failure::Failure;
 use crate::paint::Paint;
@@ -21,21 +22,11 @@ const ROUNDING: f64 = 1e-6;
 const VISIBLE_NOISES: f64 = 2.0;
 /// Runs whose totals have this much noise have about eight samples.
 const MAX_NOISE: f64 = 1.0;
-/// Beside a saving of this many times its size, a growth can be a part of that saving: work that has moved.
-const OUTWEIGHS: f64 = 3.0;
-
-const SAVES_FAR_MORE: &str =
-    "the run saves far more than it adds, so work may only have moved. To fail on that too, use 'slower>N%'";
-const READINGS_DISAGREE: &str =
-    "two readings of the runs disagree on it. If both runs did the same work, use 'total>N%'";
-const TOO_FEW_SAMPLES: &str = "the runs have too few samples. Make them longer";
-
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Holds,
     Passes,
-    /// It has the reason and the remedy.
-    Undecided(&'static str),
+    Undecided(Doubt),
 }
 
 impl Outcome {
@@ -130,29 +121,39 @@ fn pair_of(change: &Change, column: Column) -> Pair {
 fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Verdict {
     let first = judge_reading(condition, finding, report, &report.rows, report.common);
     let Some(OtherReading { rows, common }) = &report.other_reading else {
-        return if finding == Finding::Cost { first } else { with_noise(first, condition, report) };
+        return if finding == Finding::Cost {
+            first
+        } else {
+            with_noise(with_doubt(first, condition, report), condition, report)
+        };
     };
     let second = judge_reading(condition, finding, report, rows, *common);
     if first.outcome == second.outcome {
-        return Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
+        let verdict = Verdict { says: format!("{}; the other reading agrees", first.says), ..first };
+        return with_doubt(verdict, condition, report);
     }
-    let holding = if first.holds() || second.outcome == Outcome::Passes { first } else { second };
-    if !holding.holds() {
-        return holding;
-    }
+    let holding = if first.outcome == Outcome::Holds { first } else { second };
     let says = format!("true in only one of the two readings: {}", holding.says);
-    Verdict { outcome: Outcome::Undecided(READINGS_DISAGREE), found: Vec::new(), says, ..holding }
+    Verdict { outcome: Outcome::Undecided(Doubt::TwoReadings), found: Vec::new(), says, ..holding }
+}
+
+fn with_doubt(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
+    let is_over_limit = |percent: f64| condition.is.holds(percent, condition.number);
+    let may_doubt = condition.what == What::Finding(Finding::Regression) && report.is_of_runs();
+    let Some(doubt) = may_doubt.then(|| doubt::of_regression(report, is_over_limit)).flatten() else { return verdict };
+    let says = format!("{}, but {}", verdict.says, doubt.reason());
+    Verdict { outcome: Outcome::Undecided(doubt), found: Vec::new(), says, ..verdict }
 }
 
 /// Short runs pass with much more than the limit of a condition, so the result says how much.
 fn with_noise(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
     let visible_percent = 100.0 * VISIBLE_NOISES * report.noise;
-    if verdict.holds() || !report.is_of_runs() || visible_percent <= condition.number {
+    if verdict.outcome != Outcome::Passes || !report.is_of_runs() || visible_percent <= condition.number {
         return verdict;
     }
     if report.noise >= MAX_NOISE {
         let says = "too few samples to show a change".to_owned();
-        return Verdict { outcome: Outcome::Undecided(TOO_FEW_SAMPLES), says, ..verdict };
+        return Verdict { outcome: Outcome::Undecided(Doubt::FewSamples), says, ..verdict };
     }
     Verdict { says: format!("{}; runs this short can hide about {visible_percent:.0}%", verdict.says), ..verdict }
 }
@@ -183,16 +184,6 @@ fn judge_reading(condition: &Condition, finding: Finding, report: &Report, rows:
         (false, false) => listed(&named),
     };
     let holds = condition.is.holds(if is_of_cost { cost } else { slower }, condition.number);
-    let saved: f64 = rows.iter().filter(|row| row.kind == RowKind::Faster).map(|row| -100.0 * row.change).sum();
-    if holds && finding == Finding::Regression && report.is_of_runs() && saved >= OUTWEIGHS * slower {
-        return Verdict {
-            condition: condition.to_string(),
-            outcome: Outcome::Undecided(SAVES_FAR_MORE),
-            found: Vec::new(),
-            is_known: true,
-            says: format!("{says}, but other functions save {saved:.0}%"),
-        };
-    }
     let whole = is_of_cost.then_some("total");
     let found = whole.into_iter().chain(explained::slower(rows).map(|(row, _)| &*row.name)).filter(|_| holds);
     Verdict {
@@ -294,7 +285,7 @@ mod tests {
         };
         assert_eq!(of_runs(0.02).says, "no function is slower");
         assert_eq!(of_runs(0.25).says, "no function is slower; runs this short can hide about 50%");
-        assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(TOO_FEW_SAMPLES)]);
+        assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(Doubt::FewSamples)]);
     }
 
     #[test]
@@ -307,7 +298,24 @@ mod tests {
             ["regression>5%", "slower>5%"].map(|text| judge_in(text, &report).unwrap().outcome)
         };
         assert_eq!(outcomes(0.3), [Outcome::Holds; 2]);
-        assert_eq!(outcomes(0.7), [Outcome::Undecided(SAVES_FAR_MORE), Outcome::Holds]);
+        assert_eq!(outcomes(0.7), [Outcome::Undecided(Doubt::LargerSaving), Outcome::Holds]);
+    }
+
+    #[test]
+    fn in_a_fixed_time_only_new_or_vanished_code_gives_a_verdict() {
+        let outcome = |change: f64, [before, after]: [f64; 2], total: f64| {
+            let mut report = Report { common: total - change, total_change: Some(total), noise: 0.0, ..report() };
+            report.left.run_seconds = Some(1.0);
+            let kind = if change > 0.0 { RowKind::Slower } else { RowKind::Faster };
+            let costs = Some(flamestore_report::CostChange::new(before, after));
+            report.rows = vec![Row { kind, change, costs, ..report.rows[0].clone() }];
+            judge_in("regression>5%", &report).unwrap().outcome
+        };
+        let undecided = Outcome::Undecided(Doubt::FixedTime);
+        assert_eq!([outcome(0.3, [0.2, 0.4], 0.0), outcome(-0.3, [0.4, 0.2], 0.0)], [undecided; 2]);
+        assert_eq!([outcome(0.3, [0.0, 0.2], 0.0), outcome(-0.3, [0.3, 0.0], 0.0)], [Outcome::Holds, Outcome::Passes]);
+        // The total has followed the cause, also on a faster machine.
+        assert_eq!([outcome(0.3, [0.2, 0.4], 0.2), outcome(-0.3, [0.4, 0.2], -0.3)], [Outcome::Holds, Outcome::Passes]);
     }
 
     #[test]

@@ -1,0 +1,71 @@
+//! Finds the verdicts that the profiles of two runs do not support, although a reading gives them.
+
+use flamestore_report::{Report, Row, RowKind};
+
+/// Beside a saving of this many times its size, a growth can be a part of that saving: work that has moved.
+const OUTWEIGHS: f64 = 3.0;
+/// The totals of two runs of a fixed time differ by less.
+const SAME_TOTAL: f64 = 0.1;
+
+/// The reason why a condition cannot be judged, with its remedy.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Doubt {
+    TwoReadings,
+    FewSamples,
+    LargerSaving,
+    FixedTime,
+}
+
+impl Doubt {
+    pub(crate) fn reason(self) -> &'static str {
+        match self {
+            Doubt::TwoReadings => "two readings of the runs disagree on it",
+            Doubt::FewSamples => "the runs have too few samples",
+            Doubt::LargerSaving => "other functions save far more, so work may only have moved",
+            Doubt::FixedTime => {
+                "the runs seem to have a fixed time, in which a slower function and a faster rest look alike"
+            }
+        }
+    }
+
+    pub(crate) fn remedy(self) -> &'static str {
+        match self {
+            Doubt::TwoReadings => "If both runs did the same work, use 'total>N%'",
+            Doubt::FewSamples => "Make them longer",
+            Doubt::LargerSaving => "To fail on that too, use 'slower>N%'",
+            Doubt::FixedTime => "Give both runs the same work, or use 'slower>N%' to accept the simplest reading",
+        }
+    }
+}
+
+/// Returns the doubt about `regression>N%` for two runs. `is_over_limit` tests a change in percent.
+pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool) -> Option<Doubt> {
+    let percent = |kind: RowKind, is_counted: fn(&Row) -> bool| {
+        let counted = report.rows.iter().filter(|row| row.kind == kind && is_counted(row));
+        counted.map(|row| 100.0 * row.change.abs()).sum::<f64>()
+    };
+    let added = percent(RowKind::Slower, |_| true);
+    let saved = percent(RowKind::Faster, |_| true);
+    // Only code that one run lacks shows its direction in a fixed time. Any other change of shares can be read the other way.
+    let is_fixed_time = has_fixed_time(report, added - saved);
+    if !is_over_limit(added) {
+        let gone = percent(RowKind::Faster, |row| row.costs.is_some_and(|costs| costs.after == 0.0));
+        return (is_fixed_time && is_over_limit(saved) && gone < saved / 2.0).then_some(Doubt::FixedTime);
+    }
+    if saved >= OUTWEIGHS * added {
+        return Some(Doubt::LargerSaving);
+    }
+    let new = percent(RowKind::Slower, |row| row.costs.is_some_and(|costs| costs.before == 0.0));
+    (is_fixed_time && !is_over_limit(new)).then_some(Doubt::FixedTime)
+}
+
+/// In a fixed time, slower code does less work and faster code more. `net_percent` is the sum of the causes.
+fn has_fixed_time(report: &Report, net_percent: f64) -> bool {
+    let total = report.total_change.unwrap_or(0.0);
+    let hides_causes = 100.0 * total.abs() < net_percent.abs() / 2.0;
+    let has_opposite_work = report.common * net_percent < 0.0;
+    let has_same_total = total.abs() <= SAME_TOTAL;
+    // The advice is for tools that run for a fixed time by default. Two of these three signs are enough.
+    let signs = [report.benchmark_advice.is_some(), has_opposite_work, has_same_total];
+    hides_causes && signs.into_iter().filter(|sign| *sign).count() >= 2
+}
