@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::{Attribution, CALL_PENALTY, Candidate, Cause, Causes, Explained, Search, Test};
+use crate::comparison::MIN_CAUSE;
 use crate::keys::Key;
 use crate::locator::MOST_OF_CHANGE;
 use crate::noise::{Sums, deviance};
@@ -168,7 +169,9 @@ impl Search<'_> {
             let sum: f64 = group.iter().map(|(_, change)| change).sum();
             let is_spread = group.iter().all(|(_, change)| *change <= MOST_OF_CHANGE * sum);
             let functions = group.iter().map(|(i, _)| self.attributions[*i].function);
-            if is_spread && self.is_specific(caller) && !self.would_hide(caller, functions) {
+            // Callees below the floor would be no causes on their own.
+            let has_cause = group.iter().any(|(_, change)| *change >= MIN_CAUSE * self.totals[ROOT as usize].before);
+            if is_spread && self.is_specific(caller) && !(has_cause && self.would_hide(caller, functions)) {
                 for (i, _) in group {
                     let callee = std::mem::replace(&mut self.attributions[i].function, caller);
                     self.attributions[i].rivals.insert(0, callee);

@@ -281,3 +281,11 @@ fn a_library_call_that_replaces_many_small_ones_of_a_large_own_function_is_no_ca
     assert_eq!(compare(SETTING, &side(10, 20), &side(310, 10)).verdict(), Conclusion::Unchanged);
     assert_eq!(compare(SETTING, &side(10, 20), &side(310, 20)).verdict(), Conclusion::Changed);
 }
+
+#[test]
+fn small_new_callees_of_a_thread_of_the_standard_library_add_up() {
+    let writer = "net/http.(*persistConn).writeLoop;net/http.(*Request).write";
+    let old = format!("my.serve 90000, {writer} 10000");
+    let new = format!("{old}, {writer};example.com/trace.Log 500, {writer};example.com/trace.Encode 500");
+    assert_eq!(findings(&compare(SETTING, &old, &new))[0], "net/http.(*Request).write Slower +1.0%");
+}
