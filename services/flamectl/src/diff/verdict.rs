@@ -139,7 +139,8 @@ fn judge_finding(condition: &Condition, finding: Finding, report: &Report) -> Ve
 
 fn with_doubt(verdict: Verdict, condition: &Condition, report: &Report) -> Verdict {
     let is_over_limit = |percent: f64| condition.is.holds(percent, condition.number);
-    let may_doubt = condition.what == What::Finding(Finding::Regression) && report.is_of_runs();
+    let is_upper_limit = !is_over_limit(0.0) && is_over_limit(f64::INFINITY);
+    let may_doubt = condition.what == What::Finding(Finding::Regression) && is_upper_limit && report.is_of_runs();
     let Some(doubt) = may_doubt.then(|| doubt::of_regression(report, is_over_limit)).flatten() else { return verdict };
     let says = format!("{}, but {}", verdict.says, doubt.reason());
     Verdict { outcome: Outcome::Undecided(doubt), found: Vec::new(), says, ..verdict }
@@ -283,6 +284,9 @@ mod tests {
             report.left.run_seconds = Some(1.0);
             judge_in("regression>5%", &report).unwrap()
         };
+        let mut equal = Report { rows: Vec::new(), ..report() };
+        equal.left.run_seconds = Some(1.0);
+        assert!(judge_in("regression<5%", &equal).unwrap().holds());
         assert_eq!(of_runs(0.02).says, "no function is slower");
         assert_eq!(of_runs(0.25).says, "no function is slower; runs this short can hide about 50%");
         assert_eq!([0.25, 1.6].map(|it| of_runs(it).outcome), [Outcome::Passes, Outcome::Undecided(Doubt::FewSamples)]);
