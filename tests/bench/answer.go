@@ -125,6 +125,22 @@ func decodeProto(method method, body []byte) (a answer, err error) {
 	return a, err
 }
 
+// verifySides compares the sum of each side of a recorded comparison with the expected one.
+func verifySides(r reply, expected func(side query) int64) error {
+	if err := r.incomplete(); err != nil {
+		return err
+	}
+	var got struct{ Left, Right struct{ Sum int64 } }
+	if err := r.unmarshal(&got); err != nil {
+		return err
+	}
+	left, right := r.query.recorded.sides()
+	if wantLeft, wantRight := expected(left), expected(right); got.Left.Sum != wantLeft || got.Right.Sum != wantRight {
+		return fmt.Errorf("the sides have %d and %d, want %d and %d", got.Left.Sum, got.Right.Sum, wantLeft, wantRight)
+	}
+	return nil
+}
+
 // boundsMS returns the times of the first and the last profile that an answer can have.
 func (q query) boundsMS() (start, end int64) {
 	start = q.start.UnixMilli()
@@ -137,9 +153,6 @@ func (q query) boundsMS() (start, end int64) {
 // expected returns the figure of the right answer, with or without the pushes that failed.
 func (q query) expected(records []record, withFailed bool) (figure int64) {
 	start, end := q.boundsMS()
-	if q.earlier > 0 {
-		figure = query{service: q.service, start: q.start.Add(-q.earlier), end: q.end.Add(-q.earlier)}.expected(records, withFailed)
-	}
 	seen := map[[3]string]bool{}
 	once := func(key [3]string, entries int) {
 		if !seen[key] {

@@ -19,12 +19,19 @@ const (
 type client struct {
 	http   *http.Client
 	tenant string
+	// isGrafana adds the header with which a data source gets the means of gauges.
+	isGrafana bool
 }
 
 func newClient(tenant string) client {
 	// Servers close idle connections after two minutes. A request at that moment would fail, so the client closes them first.
 	transport := &http.Transport{MaxIdleConnsPerHost: 1024, IdleConnTimeout: 90 * time.Second, DisableCompression: true}
-	return client{&http.Client{Transport: transport, Timeout: 90 * time.Second}, tenant}
+	return client{http: &http.Client{Transport: transport, Timeout: 90 * time.Second}, tenant: tenant}
+}
+
+func (c client) asGrafana() client {
+	c.isGrafana = true
+	return c
 }
 
 // A response is still compressed, so that inflating it is not part of a measured latency.
@@ -66,6 +73,9 @@ func (c client) sendWithin(ctx context.Context, url, contentType string, body []
 	}
 	if c.tenant != "" {
 		request.Header.Set("X-Scope-OrgID", c.tenant)
+	}
+	if c.isGrafana {
+		request.Header.Set("X-Flamestore-Client", "grafana")
 	}
 	request.Header.Set("Accept-Encoding", "gzip")
 	answer, err := c.http.Do(request)

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -8,43 +9,37 @@ import (
 
 // A coldTable prints what queries cost after a restart. The server reads its bucket through an S3 server that counts.
 type coldTable struct {
+	coldOptions
 	server *server
 	bucket *countingS3
-	only   *regexp.Regexp
 	// factor calculates the CPU of 1,000 services from that of the fleet.
 	factor float64
 }
 
+type coldOptions struct {
+	only *regexp.Regexp
+	// oneByOne sends the requests of a page one after another, and prints each.
+	oneByOne bool
+}
+
 // A coldRow has the queries of one action of a user.
 type coldRow struct {
-	name string
-	// queries are sent one after another, so that the cost of each is known.
+	name    string
 	queries []query
-	// again follows without a restart, and gets a row of its own.
-	again []query
+	// isRepeated sends the queries again without a restart, for a row of its own.
+	isRepeated bool
 	// ofOneService says that the cost does not grow with the fleet.
 	ofOneService bool
 	verify       func(reply) (remark string, err error)
 }
 
-// A coldResult is a line of the table.
-type coldResult struct {
-	name    string
-	spent   cost
-	reads   bucketReads
-	verdict string
-}
-
-// notableCPUMS is the cost from which a request of a page has a line of its own.
-const notableCPUMS = 5
-
 // newColdTable starts the stopped server.
-func newColdTable(s *server, only *regexp.Regexp, services int) *coldTable {
-	t := &coldTable{server: s, bucket: &countingS3{dir: s.bucketDir(), clock: s.bench.clock}, only: only, factor: 1000 / float64(services)}
+func newColdTable(s *server, options coldOptions, services int) *coldTable {
+	t := &coldTable{coldOptions: options, server: s, bucket: &countingS3{dir: s.bucketDir(), clock: s.bench.clock}, factor: 1000 / float64(services)}
 	t.bucket.serve(s)
-	s.bench.say("\n%s", tableHead("cold query", "CPU ms", "calculated for 1,000 services, s", "MB", "requests", "rounds", "MiB", "answer"))
+	s.bench.say("\n%s", tableHead("cold query", "CPU ms", "calculated for 1,000 services, s", "MB", "requests", "rounds", "wait s", "MiB", "answer"))
 	spent := s.measure(func() { s.start(withoutCompaction) })
-	t.print(coldResult{name: "start", spent: spent, reads: t.bucket.soFar(), verdict: "-"}, math.NaN())
+	t.print("start", expense{spent, t.bucket.soFar()}, math.NaN(), "-")
 	return t
 }
 
@@ -52,65 +47,66 @@ func (t *coldTable) ask(row coldRow) {
 	if !t.only.MatchString(row.name) {
 		return
 	}
+	if t.oneByOne {
+		row.queries = oneByOne(row.queries)
+	}
 	t.server.restart()
-	t.measure(row, row.name, row.queries)
-	if row.again != nil {
-		t.measure(row, row.name+", again", row.again)
+	t.measure(row, row.name)
+	if row.isRepeated {
+		t.measure(row, row.name+", again")
 	}
 }
 
-// measure prints the sum of some queries, and below it those that are notable or wrong.
-func (t *coldTable) measure(row coldRow, name string, queries []query) {
-	sum := coldResult{name: name, verdict: "right"}
-	var details []coldResult
-	for _, q := range queries {
-		one, isRight := t.measureOne(row, q)
-		sum.spent = sum.spent.plus(one.spent)
-		sum.reads.bytes += one.reads.bytes
-		sum.reads.requests += one.reads.requests
-		sum.reads.rounds += one.reads.rounds
-		if !isRight {
-			t.server.bench.failed.Store(true)
-			sum.verdict = "WRONG"
-		}
-		if len(queries) == 1 {
-			sum.verdict = one.verdict
-		} else if !isRight || one.spent.cpuMS >= notableCPUMS {
-			details = append(details, one)
-		}
-	}
+// measure prints the expense of a row, and below it the requests that are wrong or, if they are sent one by one, notable.
+func (t *coldTable) measure(row coldRow, name string) {
+	all, replies := t.server.measurePage(t.bucket, row.queries)
 	factor := t.factor
 	if row.ofOneService {
 		factor = 1
 	}
-	t.print(sum, factor)
-	for _, one := range details {
-		t.print(one, factor)
+	ofRow := "right"
+	verdicts := make([]verdict, len(replies))
+	for i, r := range replies {
+		verdicts[i] = row.judge(r.reply)
+		if !verdicts[i].isRight {
+			t.server.bench.failed.Store(true)
+			ofRow = "WRONG"
+		}
+	}
+	if len(replies) == 1 {
+		t.print(name, all, factor, verdicts[0].text)
+		return
+	}
+	t.print(name, all, factor, ofRow)
+	for i, r := range replies {
+		request := "- " + cmp.Or(r.query.name, string(r.query.method))
+		if t.oneByOne && (r.added.isNotable() || !verdicts[i].isRight) {
+			t.print(request, r.added, factor, verdicts[i].text)
+		} else if !verdicts[i].isRight {
+			t.server.bench.say("%s", tableRow(request, "-", "-", "-", "-", "-", "-", "-", verdicts[i].text))
+		}
 	}
 }
 
-func (t *coldTable) measureOne(row coldRow, q query) (result coldResult, isRight bool) {
-	s := t.server
-	var r reply
-	result.name = "- " + q.name
-	result.spent = s.measure(func() {
-		result.reads = t.bucket.count(s, func() { r = s.ask(q) })
-	})
+type verdict struct {
+	text    string
+	isRight bool
+}
+
+func (row coldRow) judge(r reply) verdict {
 	remark, err := row.verify(r)
 	switch {
 	case r.err != nil:
-		result.verdict = fmt.Sprintf("REFUSED: %v", r.err)
+		return verdict{text: fmt.Sprintf("REFUSED: %v", r.err)}
 	case err != nil:
-		result.verdict = fmt.Sprintf("WRONG: %v", err)
+		return verdict{text: fmt.Sprintf("WRONG: %v", err)}
 	case remark != "":
-		result.verdict = "right; " + remark
-	default:
-		result.verdict = "right"
+		return verdict{text: "right; " + remark, isRight: true}
 	}
-	return result, r.err == nil && err == nil
+	return verdict{text: "right", isRight: true}
 }
 
-func (t *coldTable) print(r coldResult, factor float64) {
-	t.server.bench.say("%s", tableRow(r.name, figure(r.spent.cpuMS), figure(r.spent.cpuMS*factor/1e3), figure(float64(r.reads.bytes)/1e6),
-		fmt.Sprint(r.reads.requests), fmt.Sprint(r.reads.rounds), figure(r.spent.peakMiB), r.verdict))
+func (t *coldTable) print(name string, e expense, factor float64, verdict string) {
+	t.server.bench.say("%s", tableRow(name, figure(e.cpuMS), figure(e.cpuMS*factor/1e3), figure(float64(e.bytes)/1e6),
+		fmt.Sprint(e.requests), fmt.Sprint(e.rounds), figure(e.waitMS()/1e3), figure(e.peakMiB), verdict))
 }

@@ -56,13 +56,14 @@ func declareHistory(flags *flag.FlagSet) func(*bench) {
 	summarise := flags.Bool("summarise", false, "replace the summaries in -dir with those of this binary")
 	length := flags.Duration("range", 0, "length of the queries, instead of -days")
 	only := flags.String("only", "", "ask only the queries whose name matches this `pattern`")
+	oneByOne := flags.Bool("v", false, "send the requests of a page one after another, and print each")
 	wide := flags.Int("wide", 0, "copy the summaries to this many busy services, and ask only what they answer")
 	return func(b *bench) {
 		checkRealFleet(b, *every, *hours)
 		if *days > 100 || max(*services, *wide) > 5000 {
 			abortf("-days must be at most 100, and -services and -wide at most 5000")
 		}
-		selected := must(regexp.Compile(*only))
+		options := coldOptions{only: must(regexp.Compile(*only)), oneByOne: *oneByOne}
 		h := &history{Days: *days, End: b.dataEnd()}
 		if saved, err := os.ReadFile(filepath.Join(b.dir, "history.json")); b.dir != "" && err == nil {
 			h = &history{}
@@ -95,9 +96,9 @@ func declareHistory(flags *flag.FlagSet) func(*bench) {
 		}
 		asked := cmp.Or(*length, time.Duration(h.Days)*day)
 		if *wide > 0 {
-			h.askWide(s, *wide, asked, selected)
+			h.askWide(s, *wide, asked, options)
 		} else {
-			h.askAll(s, asked, selected)
+			h.askAll(s, asked, options)
 		}
 	}
 }

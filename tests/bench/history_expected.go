@@ -83,9 +83,6 @@ func (h *history) expected(q query, selected selection) int64 {
 			types += k.types
 		}
 		return int64(len(t.cpu) * types)
-	case q.earlier > 0:
-		earlierMS := q.earlier.Milliseconds()
-		return t.total(0) + h.tally(selected, startMS-earlierMS, endMS-earlierMS).total(0)
 	}
 	return t.total(int(q.limit))
 }

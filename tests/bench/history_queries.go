@@ -2,7 +2,6 @@ package main
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 	"syscall"
@@ -12,10 +11,13 @@ import (
 // offGrid moves a range off all steps, minutes and seconds. No profile starts within a second of its ends.
 const offGrid = -(36*time.Minute + 18863*time.Millisecond)
 
+// mostDeployed is the number of services whose deploys the first page shows at most.
+const mostDeployed = 20
+
 // askAll starts the stopped server for each row.
-func (h *history) askAll(s *server, length time.Duration, only *regexp.Regexp) {
+func (h *history) askAll(s *server, length time.Duration, options coldOptions) {
 	s.bench.say("\nranges of %v h; %v", length.Hours(), h)
-	table := newColdTable(s, only, h.count(busy))
+	table := newColdTable(s, options, h.count(busy))
 	for _, row := range h.rows(length) {
 		table.ask(row)
 	}
@@ -35,30 +37,6 @@ func (q query) moved(by time.Duration) query {
 	return q
 }
 
-// exactly returns the check of an answer that has a sum or a count.
-func (h *history) exactly(selected selection) func(reply) (string, error) {
-	return func(r reply) (string, error) {
-		got, err := r.decode()
-		if want := h.expected(r.query, selected); err == nil && got.figure != want {
-			err = fmt.Errorf("got %d, want %d", got.figure, want)
-		}
-		return "", err
-	}
-}
-
-// ofPage returns the check of the replies of a page.
-func (h *history) ofPage(selected selection) func(reply) (string, error) {
-	return func(r reply) (string, error) {
-		switch q := r.query; {
-		case q.method == listSeries:
-			return h.exactly(nil)(r)
-		case q.method == quantities && q.profileType == "" && q.groupBy == "service_name":
-			return h.exactly(selected)(r)
-		}
-		return h.costCheck(selected).verify(r)
-	}
-}
-
 func inFirstZone(_, slot uint64) bool { return realZone(slot) == realZone(0) }
 
 func inFirstService(service, _ uint64) bool { return service == 0 }
@@ -66,6 +44,9 @@ func inFirstService(service, _ uint64) bool { return service == 0 }
 // pageRows has the recorded pages whose range is not longer than the given one.
 func (h *history) pageRows(length time.Duration) (rows []coldRow) {
 	v := visit{now: recordedTimeOn(h.End.Add(-day)), service: realServiceName(0), function: h.Function}
+	for _, m := range h.services()[:min(len(h.services()), mostDeployed)] {
+		v.deployed = append(v.deployed, realServiceName(m.number))
+	}
 	for _, page := range []struct {
 		name                     string
 		length                   time.Duration
@@ -77,17 +58,17 @@ func (h *history) pageRows(length time.Duration) (rows []coldRow) {
 		{name: "first page of one zone, 30 d", length: 30 * day, selected: inFirstZone},
 		{name: "Costs page, 30 full days", length: 30 * day, isRepeated: true},
 		{name: "Costs page, 30 d", length: 30 * day, isRepeated: true},
-		{name: "service page, 7 d", length: 7 * day, selected: inFirstService, ofOneService: true},
+		{name: "Go service page, 7 d", length: 7 * day, selected: inFirstService, ofOneService: true},
+		{name: "wide Go service page, 7 d", length: 7 * day, selected: inFirstService, ofOneService: true},
+		{name: "memory page, 7 d", length: 7 * day, selected: inFirstService, ofOneService: true},
+		{name: "Compare page, 7 d against the 7 d before", length: 7 * day, selected: inFirstService, ofOneService: true},
 		{name: "function page, 30 d", length: 30 * day, selected: inFirstService, ofOneService: true},
 	} {
 		if page.length > length {
 			continue
 		}
-		row := coldRow{name: page.name, queries: v.page(page.name), ofOneService: page.ofOneService, verify: h.ofPage(page.selected)}
-		if page.isRepeated {
-			row.again = row.queries
-		}
-		rows = append(rows, row)
+		rows = append(rows, coldRow{name: page.name, queries: v.page(page.name), isRepeated: page.isRepeated,
+			ofOneService: page.ofOneService, verify: h.ofPage(page.selected)})
 	}
 	return rows
 }
@@ -107,7 +88,7 @@ func (h *history) costRows(onGrid query) []coldRow {
 
 func (h *history) grafanaRows(onGrid query) []coldRow {
 	// A panel of Grafana has some hundreds of points.
-	step := time.Hour
+	step := 2 * time.Hour
 	if onGrid.end.Sub(onGrid.start) < 4*day {
 		step = 10 * time.Minute
 	}
@@ -115,41 +96,48 @@ func (h *history) grafanaRows(onGrid query) []coldRow {
 	unaligned := aligned.moved(offGrid)
 	largest := unaligned
 	largest.limit = 10
+	heap := unaligned
+	heap.profileType = heapProfileType
+	heap.asGrafana = true
+	panel := unaligned
+	panel.groupBy = ""
 	pods := query{method: podValues, start: unaligned.start, end: unaligned.end}
 	return []coldRow{
-		{name: "SelectSeries by service, limit 10", queries: []query{largest}, verify: h.exactly(nil)},
-		{name: "SelectSeries by service, aligned", queries: []query{aligned}, verify: h.exactly(nil)},
-		{name: "SelectSeries by service, neither", queries: []query{unaligned}, verify: h.exactly(nil)},
+		{name: "Grafana's series by service, CPU time", queries: []query{unaligned}, verify: h.exactly(nil)},
+		{name: "Grafana's series by service, heap", queries: []query{heap}, verify: h.verifyGauges},
+		{name: "Grafana's series by service, limit 10", queries: []query{largest}, verify: h.exactly(nil)},
+		{name: "Grafana's series by service, aligned", queries: []query{aligned}, verify: h.exactly(nil)},
+		{name: "Drilldown's first screen", queries: drilldownPage(panel, h.busyNames(drilldownPanels)), verify: h.verifyPanel},
 		{name: "values of pod", queries: []query{pods}, verify: h.exactly(nil)},
 	}
+}
+
+// busyNames returns the names of the first busy services, or of all if there are fewer.
+func (h *history) busyNames(limit int) (names []string) {
+	for _, m := range h.services() {
+		if m.role == busy && len(names) < limit {
+			names = append(names, realServiceName(m.number))
+		}
+	}
+	return names
 }
 
 func (h *history) stackRows(onGrid query) []coldRow {
 	graph := query{method: flameGraph, start: onGrid.start, end: onGrid.end, asJSON: true}
 	inNamespace := func(service, _ uint64) bool { return realNamespace(service) == realNamespace(0) }
-	var names []string
-	for _, m := range h.services() {
-		if inNamespace(m.number, 0) {
-			names = append(names, realServiceName(m.number))
-		}
-	}
 	namespace := graph
 	namespace.matchers = fmt.Sprintf("namespace=%q", realNamespace(0))
-	byName := graph
-	byName.matchers = fmt.Sprintf("service_name=~%q", strings.Join(names, "|"))
+
+	names := h.busyNames(5)
+	inFive := func(service, _ uint64) bool { return slices.Contains(names, realServiceName(service)) }
+	five := graph
+	five.matchers = fmt.Sprintf("service_name=~%q", strings.Join(names, "|"))
 
 	one := graph
 	one.service = realServiceName(0)
-	comparison := one
-	comparison.method = compareHalves
-	comparison.start = one.end.Add(-min(day, one.end.Sub(one.start)))
-	// The days are copies, so the same hours would have the same samples.
-	comparison.earlier = comparedDays*day + time.Hour
-	ofOne := h.exactly(inFirstService)
 	return []coldRow{
 		{name: "flame graph of a namespace", queries: []query{namespace}, verify: h.exactly(inNamespace)},
-		{name: "flame graph of its services by name", queries: []query{byName}, verify: h.exactly(inNamespace)},
-		{name: "flame graph of one service", queries: []query{one}, ofOneService: true, verify: ofOne},
-		{name: "comparison of one service, at most a day", queries: []query{comparison}, ofOneService: true, verify: ofOne},
+		{name: "flame graph of five services", queries: []query{five}, ofOneService: true, verify: h.exactly(inFive)},
+		{name: "flame graph of one service", queries: []query{one}, ofOneService: true, verify: h.exactly(inFirstService)},
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // answeredBySummaries matches the rows that read no samples, which the copies of a wide fleet lack.
-var answeredBySummaries = regexp.MustCompile(`Costs page|by library|first page`)
+var answeredBySummaries = regexp.MustCompile(`Costs page|by library|first page|Grafana's series`)
 
 // widened returns the history of at least some busy services, and the copies that make them of those of h.
 func (h *history) widened(busyServices int) (*history, []change) {
@@ -32,7 +32,7 @@ func (h *history) widened(busyServices int) (*history, []change) {
 }
 
 // askWide copies the summaries of a stopped server to more services, and asks the queries that need nothing else.
-func (h *history) askWide(narrow *server, busyServices int, length time.Duration, only *regexp.Regexp) {
+func (h *history) askWide(narrow *server, busyServices int, length time.Duration, options coldOptions) {
 	b := narrow.bench
 	wide, copies := h.widened(busyServices)
 	if h.WideServices != busyServices {
@@ -51,7 +51,7 @@ func (h *history) askWide(narrow *server, busyServices int, length time.Duration
 	s := historyServer(b, "wide")
 	rows := slices.DeleteFunc(wide.rows(length), func(row coldRow) bool { return !answeredBySummaries.MatchString(row.name) })
 	b.say("\nonly summaries; ranges of %v h; %v", length.Hours(), wide)
-	table := newColdTable(s, only, wide.count(busy))
+	table := newColdTable(s, options, wide.count(busy))
 	for _, row := range rows {
 		table.ask(row)
 	}

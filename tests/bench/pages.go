@@ -1,15 +1,11 @@
 package main
 
 import (
-	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
 	"math"
-	"net/url"
-	"path"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -21,6 +17,12 @@ import (
 //go:embed pages.json
 var pagesJSON []byte
 
+// The recording has these ids, because the web UI takes only hexadecimal ones.
+const (
+	recordedSpanID  = "aaaaaaaaaaaaaaaa"
+	recordedTraceID = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb"
+)
+
 type pageRecording struct {
 	NowMS int64
 	Pages map[string][]json.RawMessage
@@ -31,18 +33,16 @@ var recordedPages = sync.OnceValue(func() (r pageRecording) {
 	return r
 })
 
-// A recordedRequest is a POST with a body, or a GET with parameters.
-type recordedRequest struct {
-	Path       string
-	Body       json.RawMessage `json:",omitempty"`
-	Parameters map[string]string
-}
-
 // A visit says when a page is opened, and for which service and function.
 type visit struct {
 	now               time.Time
 	service, function string
 	matchers          string // further ones beside that of the service, such as pod="a"
+	// deployed has the services for whose deploys the first page asks.
+	deployed []string
+	// The pages of a span and of a trace need their ids and endpoint, and that of two versions their names.
+	spanID, traceID, endpoint string
+	oldVersion, newVersion    string
 }
 
 // recordedTimeOn returns the time of day of the recording. Pages of more than an hour must be opened at this time,
@@ -61,18 +61,22 @@ func (v visit) page(name string) (queries []query) {
 	names := strings.NewReplacer(
 		inJSON(`{service_name="SERVICE"}`), inJSON(selector),
 		inJSON(`{service_name="SERVICE", zone="eu-central-1a"}`), inJSON(selector),
+		inJSON(`service_name=~"TRACED_APP"`), inJSON(fmt.Sprintf("service_name=~%q", strings.Join(v.deployed, "|"))),
 		"SERVICE", inJSON(v.service),
+		"GO_APP", inJSON(v.service),
+		"TRACED_APP", inJSON(v.service),
+		"ENDPOINT", inJSON(v.endpoint),
+		"OLD_VERSION", inJSON(v.oldVersion),
+		"NEW_VERSION", inJSON(v.newVersion),
+		recordedSpanID, v.spanID,
+		recordedTraceID, v.traceID,
 		"FUNCTION", inJSON(v.function),
 	)
 	for _, line := range recording.Pages[name] {
 		var request recordedRequest
 		moved := moveTimes(string(line), v.now.Sub(time.UnixMilli(recording.NowMS)))
 		check(json.Unmarshal([]byte(names.Replace(moved)), &request))
-		q := request.query()
-		if strings.Contains(moved, "SERVICE") {
-			q.service, q.matchers = v.service, v.matchers
-		}
-		queries = append(queries, q)
+		queries = append(queries, request.query())
 	}
 	return queries
 }
@@ -104,9 +108,7 @@ func (v visit) shortServicePage(length time.Duration) (queries []query) {
 func (q query) rewritten(edit func(line string) string) query {
 	var request recordedRequest
 	check(json.Unmarshal([]byte(edit(string(must(json.Marshal(q.recorded))))), &request))
-	edited := request.query()
-	edited.service, edited.matchers = q.service, q.matchers
-	return edited
+	return request.query()
 }
 
 // withTimes returns a query, recorded or not, each of whose times is replaced.
@@ -116,30 +118,6 @@ func (q query) withTimes(replace func(time.Time) time.Time) query {
 	}
 	q.start, q.end = replace(q.start), replace(q.end)
 	return q
-}
-
-// inStages splits a page into what the browser sends at once, and the side panels, which wait for that. The kinds of code and the
-// outliers wait only for their graph. The recording does not have this, but a test in traffic.spec.ts checks it.
-func inStages(page []query) [][]query {
-	isGraph := func(q query) bool { return q.method == flameGraph }
-	hasGraph := slices.ContainsFunc(page, isGraph)
-	timeline := slices.IndexFunc(page, func(q query) bool { return q.method == quantities })
-	var atOnce, followers, panels []query
-	for i, q := range page {
-		isVersions := q.method == quantities && !hasGraph && q.groupBy != "service_name"
-		switch {
-		case hasGraph && (q.method == costs || q.method == quantities && i != timeline):
-			followers = append(followers, q)
-		case q.method == advice || q.method == podValues || isVersions:
-			panels = append(panels, q)
-		default:
-			atOnce = append(atOnce, q)
-		}
-	}
-	if hasGraph {
-		atOnce[slices.IndexFunc(atOnce, isGraph)].followers = followers
-	}
-	return [][]query{atOnce, panels}
 }
 
 func inJSON(text string) string {
@@ -170,64 +148,4 @@ func moveTimes(line string, by time.Duration) string {
 
 func parseMillis(digits string) time.Time {
 	return time.UnixMilli(must(strconv.ParseInt(digits, 10, 64)))
-}
-
-// query describes the request as far as the checks of its answer need it.
-func (r *recordedRequest) query() query {
-	q := query{recorded: r, method: method(path.Base(r.Path)), asJSON: true}
-	if r.Body != nil {
-		r.describeBody(&q)
-	} else if r.Parameters["from"] != "" {
-		q.start = parseMillis(r.Parameters["from"])
-		q.end = parseMillis(r.Parameters["until"])
-		q.groupBy = r.Parameters["by"]
-	}
-	if days, found := strings.CutSuffix(r.Parameters["compare"], "d"); found {
-		q.earlier = time.Duration(must(strconv.Atoi(days))) * day
-	}
-	q.name = cmp.Or(q.name, string(q.method))
-	if q.groupBy != "" {
-		q.name += " by " + q.groupBy
-	}
-	return q
-}
-
-func (r *recordedRequest) describeBody(q *query) {
-	var body struct {
-		ProfileTypeID       string
-		Start, End          int64
-		Step                float64
-		GroupBy, LabelNames []string
-		Weighted            bool
-		StackTraceSelector  struct{ FrameFilter struct{ Include []string } }
-	}
-	check(json.Unmarshal(r.Body, &body))
-	q.start = time.UnixMilli(body.Start)
-	q.end = time.UnixMilli(body.End)
-	q.weighted = body.Weighted
-	q.byServices = len(body.LabelNames) > 0
-	q.function = strings.Join(body.StackTraceSelector.FrameFilter.Include, "")
-	if body.ProfileTypeID != cpuProfileType {
-		q.profileType = body.ProfileTypeID
-	}
-	if len(body.GroupBy) == 1 {
-		q.groupBy = body.GroupBy[0]
-	} else if len(body.GroupBy) > 1 {
-		q.groupBy = fmt.Sprint(len(body.GroupBy), " labels")
-	}
-	if body.Step > 0 {
-		q.name = fmt.Sprintf("%s of %.0f steps", q.method, q.end.Sub(q.start).Seconds()/body.Step)
-	}
-}
-
-func (r *recordedRequest) sendTo(s *server) (response, error) {
-	if r.Body != nil {
-		return s.send("query-frontend", r.Path, typeJSON, r.Body)
-	}
-	values := url.Values{}
-	for name, value := range r.Parameters {
-		values.Set(name, value)
-	}
-	address := url.URL{Path: r.Path, RawQuery: values.Encode()}
-	return s.send("query-frontend", address.String(), "", nil)
 }

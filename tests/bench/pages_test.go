@@ -53,3 +53,18 @@ func TestAWrongOrPartialAnswerOfAPageIsFound(t *testing.T) {
 		}
 	}
 }
+
+func TestSwappedSidesOfAComparisonAreFound(t *testing.T) {
+	midnight := testEnd.Truncate(day)
+	page := visit{now: recordedTimeOn(midnight), service: "shop"}.page("Compare page, 7 d against the 7 d before")
+	weeksAgo := func(side query) int64 { return int64(midnight.Add(day).Sub(side.start) / (7 * day)) }
+	for answer, isRight := range map[string]bool{
+		`{"left": {"sum": 2}, "right": {"sum": 1}}`: true,
+		`{"left": {"sum": 1}, "right": {"sum": 2}}`: false,
+	} {
+		r := reply{query: firstOf(t, page, compareHalves), response: response{raw: []byte(answer)}}
+		if err := verifySides(r, weeksAgo); (err == nil) != isRight {
+			t.Errorf("%s: %v", answer, err)
+		}
+	}
+}

@@ -9,7 +9,10 @@ import (
 	"time"
 )
 
-const cpuProfileType = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
+const (
+	cpuProfileType  = "process_cpu:cpu:nanoseconds:cpu:nanoseconds"
+	heapProfileType = "memory:inuse_space:bytes:space:bytes"
+)
 
 // A method is one of querier.v1.QuerierService, or the last part of a route such as /api/v1/costs.
 type method string
@@ -47,8 +50,9 @@ type query struct {
 	asJSON bool
 	// recorded is sent as it is, and the other fields only describe it.
 	recorded *recordedRequest
-	// followers are sent when its answer has come.
-	followers []query
+	// asGrafana sends protobuf with the header that names Grafana as the client.
+	asGrafana bool
+	dependency
 
 	step       time.Duration
 	groupBy    string
@@ -57,7 +61,8 @@ type query struct {
 	maxNodes   int64
 	limit      int64         // of the groups of a time series, or of the rows of costs
 	weighted   bool          // only describes a recorded request
-	earlier    time.Duration // a comparison is with the range so much earlier, and not of the halves; costs are compared too
+	ofOneSpan  bool          // the same
+	earlier    time.Duration // costs are compared with the range so much earlier
 	round      bool          // costs may move their range to the borders of summaries
 	byServices bool          // a list of series has only the service and the profile type
 }
@@ -147,9 +152,6 @@ func (q query) parameters() parameters {
 		middle := q.start.Add(q.end.Sub(q.start) / 2).Truncate(time.Second)
 		left := query{method: flameGraph, service: q.service, start: q.start, end: middle}
 		right := query{method: flameGraph, service: q.service, start: middle, end: q.end}
-		if q.earlier > 0 {
-			left.start, left.end, right.start = q.start.Add(-q.earlier), q.end.Add(-q.earlier), q.start
-		}
 		return parameters{{"left", 1, left.parameters()}, {"right", 2, right.parameters()}}
 	}
 	all := append(selection, bounds...)
@@ -194,6 +196,8 @@ func (s *server) ask(q query) reply {
 			values.Set("compare", fmt.Sprint(int64(q.earlier.Seconds()), "s"))
 		}
 		r.response, r.err = s.send(role, "/api/v1/costs?"+values.Encode(), "", nil)
+	case q.asGrafana:
+		r.response, r.err = s.client.asGrafana().send(s.urlOf(role)+route, typeProto, q.parameters().proto())
 	case q.asJSON:
 		body, _ := json.Marshal(q.parameters()) // fails for none of the types of parameters
 		r.response, r.err = s.send(role, route, typeJSON, body)

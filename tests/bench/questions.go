@@ -5,13 +5,11 @@ import (
 	"flag"
 	"fmt"
 	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 )
@@ -27,15 +25,6 @@ type asker struct {
 	// oneByOne sends the requests one after another, and prints each.
 	oneByOne bool
 }
-
-// An expense is what a question has cost, or a part of it.
-type expense struct {
-	cost
-	bucketReads
-}
-
-// waitMS is the time that a user waits if the bucket is in a cloud. It assumes that one core does all work.
-func (e expense) waitMS() float64 { return e.cpuMS + milliseconds(e.stall) }
 
 func declareQuestions(flags *flag.FlagSet) func(*bench) {
 	pods := countFlag(flags, "pods", 2, "pods of the large service")
@@ -118,63 +107,26 @@ func (a *asker) startCold(servicesInHead uint64) {
 	s.settle()
 }
 
-// play returns the expense of a question, and its part until the flame graph has come. Without one, both are the same.
+// play returns the expense of a question, and its part until the main content has come. Without any, both are the same.
 func (a *asker) play(q question) (all, main expense) {
-	s := a.server
 	if a.oneByOne {
-		q.atOnce = 1
+		q.requests = oneByOne(q.requests)
 	}
-	var mutex sync.Mutex
-	var replies []reply
-	var before expense
-	cpuMS, begin := s.cpuMS(), s.bench.clock.now()
-	send := func(one query) {
-		r := s.ask(one)
-		mutex.Lock()
-		defer mutex.Unlock()
-		now := expense{cost{cpuMS: s.cpuMS() - cpuMS, wallMS: milliseconds(s.bench.clock.now().Sub(begin))}, a.bucket.soFar()}
-		if one.method == flameGraph {
-			main = now
-		}
-		if a.oneByOne {
-			a.printRequest(one, now.since(before))
-		}
-		replies, before = append(replies, r), now
-	}
-	all.cost = s.measure(func() {
-		all.bucketReads = a.bucket.count(s, func() {
-			for _, stage := range q.stages {
-				parallel(q.atOnce, slices.Values(stage), func(one query) {
-					send(one)
-					parallel(q.atOnce, slices.Values(one.followers), send)
-				})
-			}
-		})
-	})
+	all, replies := a.server.measurePage(a.bucket, q.requests)
+	main = all
 	for _, r := range replies {
-		if err := a.fleet.verify(r); err != nil {
-			s.bench.fail("WRONG %s, %s: %v", q.name, cmp.Or(r.query.name, string(r.query.method)), err)
+		name := cmp.Or(r.query.name, string(r.query.method))
+		if r.query.IsMain && r.query.AfterMain == 0 {
+			main = r.soFar
 		}
-	}
-	if main.wallMS == 0 {
-		main = all
+		if a.oneByOne && r.added.isNotable() {
+			a.print("- "+name, r.added, "-", "-")
+		}
+		if err := a.fleet.verify(r.reply); err != nil {
+			a.server.bench.fail("WRONG %s, %s: %v", q.name, name, err)
+		}
 	}
 	return all, main
-}
-
-// since returns what has been added to an earlier expense. The peak of memory is unknown.
-func (e expense) since(earlier expense) expense {
-	added := expense{
-		cost{cpuMS: e.cpuMS - earlier.cpuMS, wallMS: e.wallMS - earlier.wallMS, peakMiB: math.NaN()},
-		bucketReads{requests: e.requests - earlier.requests, rounds: e.rounds - earlier.rounds, bytes: e.bytes - earlier.bytes,
-			stall: e.stall - earlier.stall, bytesByFile: map[string]int64{}},
-	}
-	for file, bytes := range e.bytesByFile {
-		if bytes > earlier.bytesByFile[file] {
-			added.bytesByFile[file] = bytes - earlier.bytesByFile[file]
-		}
-	}
-	return added
 }
 
 func (a *asker) wait(e expense) string {
@@ -191,12 +143,6 @@ func (a *asker) print(name string, e expense, mainWait, againWait string) {
 	}
 	a.server.bench.say("%s", tableRow(name, figure(e.cpuMS/1e3), figure(float64(e.bytes)/1e6), fmt.Sprint(e.requests), rounds,
 		figure(e.peakMiB), mainWait, a.wait(e), againWait, largestFiles(e.bytesByFile)))
-}
-
-func (a *asker) printRequest(q query, e expense) {
-	if e.cpuMS >= notableCPUMS || e.requests > 0 {
-		a.print("- "+cmp.Or(q.name, string(q.method)), e, "-", "-")
-	}
 }
 
 func (a *asker) printRound(number int, r *heldRound) {

@@ -21,7 +21,10 @@ func (f *askedFleet) verify(r reply) error {
 		}
 		return errors.New("the id is not found")
 	}
-	if q.service != realServiceName(largeNumber) || q.matchers != "" && q.matchers != onePodMatcher() {
+	if q.ofOneSpan {
+		return f.verifyTotal(r)
+	}
+	if q.service != realServiceName(largeNumber) || q.function != "" || q.matchers != "" && q.matchers != onePodMatcher() {
 		return nil
 	}
 	if q.recorded != nil {
@@ -32,8 +35,12 @@ func (f *askedFleet) verify(r reply) error {
 	if q.method != flameGraph && q.method != spanProfile {
 		return nil
 	}
+	return f.verifyTotal(r)
+}
+
+func (f *askedFleet) verifyTotal(r reply) error {
 	got, err := r.decode()
-	if want := f.total(q); err == nil && got.figure != want {
+	if want := f.total(r.query); err == nil && got.figure != want {
 		return fmt.Errorf("the total is %d, want %d", got.figure, want)
 	}
 	return err
@@ -56,7 +63,7 @@ func (f *askedFleet) storedAround(matchers string, start, end time.Time) []recor
 
 // total returns the nanoseconds of a plain flame graph.
 func (f *askedFleet) total(q query) (nanos int64) {
-	if q.method == spanProfile {
+	if q.method == spanProfile || q.ofOneSpan {
 		return eventsOfSpan * cpuPeriod
 	}
 	startMS, endMS := q.boundsMS()

@@ -1,16 +1,12 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"time"
 )
 
 const (
-	// uiRequests is the number of requests that the web UI has open at most, and browserConnections that of any other page.
-	uiRequests         = 3
-	browserConnections = 6
-	grafanaNodes       = 16384
+	grafanaNodes = 16384
 	// The incident is a short range of yesterday.
 	incidentEnd    = 14*time.Hour + 30*time.Minute
 	incidentLength = 20 * time.Minute
@@ -18,10 +14,8 @@ const (
 
 // A question has the requests of one action of a user.
 type question struct {
-	name string
-	// stages follow each other. The requests of one are sent in their order, atOnce at a time.
-	stages [][]query
-	atOnce int
+	name     string
+	requests []query
 	// inHead is the number of services whose newest profiles are pushed first.
 	inHead uint64
 }
@@ -35,11 +29,9 @@ func (q question) minuteEarlier() question {
 		return t.Add(-time.Minute)
 	}
 	moved := q
-	moved.stages = make([][]query, len(q.stages))
-	for i, stage := range q.stages {
-		for _, one := range stage {
-			moved.stages[i] = append(moved.stages[i], one.withTimes(move))
-		}
+	moved.requests = nil
+	for _, one := range q.requests {
+		moved.requests = append(moved.requests, one.withTimes(move))
 	}
 	return moved
 }
@@ -71,13 +63,16 @@ func getQuery(path string, parameters map[string]string) query {
 
 func millis(t time.Time) string { return fmt.Sprint(t.UnixMilli()) }
 
-// uiQuestions returns the recorded pages, and the main request of some pages that the recording lacks.
+// uiQuestions returns the recorded pages.
 func (f *askedFleet) uiQuestions() (all []question) {
 	add := func(name string, inHead uint64, page ...query) {
-		all = append(all, question{name: "UI: " + name, stages: inStages(page), atOnce: uiRequests, inHead: inHead})
+		all = append(all, question{name: "UI: " + name, requests: page, inHead: inHead})
 	}
+	span, trace := f.sought()
 	at := func(now time.Time, matchers string) visit {
-		return visit{now: now, service: realServiceName(largeNumber), matchers: matchers}
+		return visit{now: now, service: realServiceName(largeNumber), matchers: matchers, function: "runtime.mallocgc",
+			spanID: spanID(span), traceID: trace, endpoint: f.endpointOf(0, span),
+			oldVersion: releaseName(newRelease - 1), newVersion: releaseName(newRelease)}
 	}
 	// The long pages keep to their grids if they move by the longest step of a timeline. They end a little after the data.
 	recorded := recordedTimeOn(f.today())
@@ -89,20 +84,15 @@ func (f *askedFleet) uiQuestions() (all []question) {
 	add("all of yesterday", 0, at(recorded, "").page("service page, full day")...)
 	add("one pod, yesterday", 0, at(recorded, onePodMatcher()).page("service page of one zone, full day")...)
 	add("one endpoint, yesterday", 0, at(recorded, f.oneEndpointMatcher()).page("service page of one zone, full day")...)
-
-	ofYesterday := func(path, name, value string) query {
-		return getQuery(path, map[string]string{name: value, "from": millis(f.Yesterday), "until": millis(f.today())})
-	}
-	span, trace := f.sought()
-	add("endpoints, yesterday", 0, ofYesterday("/api/v1/endpoints", "query", cpuProfileType+f.yesterday("").selector()))
-	add("one span id, yesterday", 0, ofYesterday("/api/v1/spans", "id", spanID(span)))
-	add("one trace id, yesterday", 0, ofYesterday("/api/v1/spans", "id", trace))
-	before, after := f.versions()
-	sides := must(json.Marshal(parameters{{"left", 1, before.parameters()}, {"right", 2, after.parameters()}}))
-	add("two versions, yesterday", 0, (&recordedRequest{Path: "/api/v1/compare", Body: sides}).query())
-
+	add("all of yesterday, wide", 0, at(recorded, "").page("wide service page, full day")...)
+	add("endpoints, yesterday", 0, at(recorded, "").page("Endpoints page, full day")...)
+	add("one span id, yesterday", 0, at(recorded, "").page("span page, full day")...)
+	add("one trace id, yesterday", 0, at(recorded, "").page("trace page, full day")...)
+	add("two versions, yesterday", 0, at(recorded, "").page("Compare page of two versions, full day")...)
 	add("last 24 hours", 1, at(onGrid, "").page("service page, 24 h")...)
 	add("last week", 1, at(onGrid, "").page("service page, 7 d")...)
+	add("last week, wide", 1, at(onGrid, "").page("wide service page, 7 d")...)
+	add("one function, last week", 1, at(onGrid, "").page("function page, 7 d")...)
 	return all
 }
 
@@ -119,12 +109,13 @@ func grafanaTimeline(q query) query {
 
 // grafanaQuestions returns the calls of Grafana's data source and of Profiles Drilldown.
 func (f *askedFleet) grafanaQuestions() (all []question) {
-	add := func(name string, inHead uint64, stages ...[]query) {
-		all = append(all, question{name: name, stages: stages, atOnce: browserConnections, inHead: inHead})
+	add := func(name string, inHead uint64, requests []query) {
+		all = append(all, question{name: name, requests: requests, inHead: inHead})
 	}
 	view := func(name string, inHead uint64, q query) {
 		graph := q
 		graph.maxNodes = grafanaNodes
+		graph.IsMain = true
 		add("Grafana: "+name, inHead, []query{grafanaTimeline(q), graph})
 	}
 	until := func(end time.Time, length time.Duration) query {
@@ -150,12 +141,11 @@ func (f *askedFleet) grafanaQuestions() (all []question) {
 	view("last week", 1, last(7*day))
 
 	ofFleet := func(name string, q query) {
-		var ofEach []query
+		var services []string
 		for service := range f.Services {
-			q.service = realServiceName(service)
-			ofEach = append(ofEach, q)
+			services = append(services, realServiceName(service))
 		}
-		add("Drilldown: first page, "+name, f.Services, []query{servicesQuery("", q.start, q.end)}, ofEach)
+		add("Drilldown: first page, "+name, f.Services, drilldownPage(q, services))
 		q.service, q.groupBy = "", "service_name"
 		add("Grafana: series by service, "+name, f.Services, []query{q})
 	}

@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,7 +29,7 @@ func lineOf(q query) string { return string(must(json.Marshal(q.recorded))) }
 
 func TestAShortPageHasTheRequestsOfAnHourWithItsOwnRangeAndSteps(t *testing.T) {
 	f := testFleet()
-	page := slices.Concat(questionOf(t, f, "UI: 20 minutes of yesterday").stages...)
+	page := questionOf(t, f, "UI: 20 minutes of yesterday").requests
 	if want := len(recordedPages().Pages["service page, 1 h"]); len(page) != want {
 		t.Errorf("the page has %d requests, want %d", len(page), want)
 	}
@@ -49,7 +50,7 @@ func TestAShortPageHasTheRequestsOfAnHourWithItsOwnRangeAndSteps(t *testing.T) {
 func TestEachSelectorOfANarrowedPageHasTheMatcher(t *testing.T) {
 	f := testFleet()
 	want := inJSON(`{service_name="service-0000",span_name="GET /route/003"}`)
-	page := slices.Concat(questionOf(t, f, "UI: one endpoint, yesterday").stages...)
+	page := questionOf(t, f, "UI: one endpoint, yesterday").requests
 	for _, q := range page {
 		if line := lineOf(q); strings.Count(line, "service-0000") != strings.Count(line, want) {
 			t.Errorf("%s lacks the matcher", line)
@@ -62,12 +63,22 @@ func TestEachSelectorOfANarrowedPageHasTheMatcher(t *testing.T) {
 }
 
 func TestSidePanelsWaitForTheGraph(t *testing.T) {
-	stages := questionOf(t, testFleet(), "UI: last hour").stages
-	firstOf(t, stages[0], flameGraph)
-	firstOf(t, stages[1], podValues)
-	timelines := slices.DeleteFunc(stages[0], func(q query) bool { return q.method != quantities })
-	if len(timelines) != 1 || timelines[0].groupBy != "" {
-		t.Errorf("the timelines beside the graph are %+v", timelines)
+	page := questionOf(t, testFleet(), "UI: last hour").requests
+	for m, want := range map[method]int{flameGraph: 0, quantities: 0, podValues: 1} {
+		if q := firstOf(t, page, m); q.AfterMain != want {
+			t.Errorf("%s waits for %d main answers, want %d", m, q.AfterMain, want)
+		}
+	}
+}
+
+func TestNoQuestionKeepsANameOfTheRecording(t *testing.T) {
+	placeholder := regexp.MustCompile(`SERVICE|_APP|FUNCTION|ENDPOINT|_VERSION|aaaaaaaa|bbbbbbbb`)
+	for _, question := range testFleet().uiQuestions() {
+		for _, q := range question.requests {
+			if line := lineOf(q); placeholder.MatchString(line) {
+				t.Errorf("%s: %s", question.name, line)
+			}
+		}
 	}
 }
 
@@ -78,7 +89,7 @@ func TestARepeatedQuestionMovesUnlessItHasWholeHours(t *testing.T) {
 		"Grafana: last hour": f.now().Add(123*time.Millisecond - time.Minute),
 		"UI: last week":      f.today().Add(4 * time.Hour),
 	} {
-		graph := firstOf(t, questionOf(t, f, name).minuteEarlier().stages[0], flameGraph)
+		graph := firstOf(t, questionOf(t, f, name).minuteEarlier().requests, flameGraph)
 		if !graph.end.Equal(want) || graph.service != "service-0000" {
 			t.Errorf("%s: the graph of %q ends at %v, want %v", name, graph.service, graph.end, want)
 		}
@@ -108,8 +119,8 @@ func TestProfilesHaveVariedStacksAndTheSoughtSpan(t *testing.T) {
 
 func TestAWrongTotalOrAMissingSpanIsFound(t *testing.T) {
 	f := testFleet()
-	graph := firstOf(t, questionOf(t, f, "Grafana: one pod, yesterday").stages[0], flameGraph)
-	search := questionOf(t, f, "UI: one span id, yesterday").stages[0][0]
+	graph := firstOf(t, questionOf(t, f, "Grafana: one pod, yesterday").requests, flameGraph)
+	search := firstOf(t, questionOf(t, f, "UI: one span id, yesterday").requests, spanSearch)
 	for _, c := range []struct {
 		query   query
 		answer  string

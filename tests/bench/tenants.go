@@ -70,7 +70,7 @@ func pushForTenants(s *server, tenants, services int) {
 		}
 		tenant := n % tenants
 		u := programs[n/tenants].upload(0, tenant, smallTenantSamples, s.bench.clock.now())
-		from, request := client{s.client.http, tenantName(tenant)}, putSeries(nil, u.series.labels, u.pprof.gzip(u.at, nil))
+		from, request := client{http: s.client.http, tenant: tenantName(tenant)}, putSeries(nil, u.series.labels, u.pprof.gzip(u.at, nil))
 		if _, err := from.send(s.urlOf("distributor")+"/push.v1.PusherService/Push", typeProto, request); err != nil {
 			refusal.CompareAndSwap(nil, &err)
 		}
