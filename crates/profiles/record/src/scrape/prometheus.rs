@@ -1,11 +1,12 @@
 //! Asks Prometheus for the requests of each minute.
 
 mod answer;
+mod gap;
 
 use std::time::Duration;
 
-use flamestore_model::RETRY_WINDOW;
 use flamestore_model::time::MINUTE_MS;
+use flamestore_model::{Fault, RETRY_WINDOW};
 use flamestore_tasks::blocking;
 use http::StatusCode;
 use tokio_util::sync::CancellationToken;
@@ -16,6 +17,7 @@ use crate::problem::{Problem, Reason};
 use crate::status::Reporter;
 use crate::target::{RequestQuery, address};
 use answer::Counts;
+use gap::{Gap, Outage};
 
 /// The query runs for this time after the start of a minute, so that a rate over two minutes has that minute in its middle.
 const EVALUATED_AFTER_MS: i64 = 3 * MINUTE_MS / 2;
@@ -38,15 +40,21 @@ struct NoCounts {
     may_pass: bool,
 }
 
+impl From<Fault> for NoCounts {
+    fn from(fault: Fault) -> Self {
+        NoCounts { problem: Problem::new(Reason::Profiler, fault.to_string()), may_pass: false }
+    }
+}
+
 /// Returns the start of the oldest minute that was due at most `late_ms` ago.
 fn oldest_minute(now_ms: i64, late_ms: i64) -> i64 {
     (now_ms - late_ms - DUE_AFTER_MS + MINUTE_MS - 1).div_euclid(MINUTE_MS) * MINUTE_MS
 }
 
-fn url_of(source: &RequestQuery, minute_ms: i64) -> String {
+fn url_of(source: &RequestQuery, query: &str, time_ms: i64) -> String {
     let mut parameters = form_urlencoded::Serializer::new(String::new());
-    parameters.append_pair("query", &source.query);
-    parameters.append_pair("time", &((minute_ms + EVALUATED_AFTER_MS) / 1000).to_string());
+    parameters.append_pair("query", query);
+    parameters.append_pair("time", &(time_ms / 1000).to_string());
     format!("{}/api/v1/query?{}", source.url.to_string().trim_end_matches('/'), parameters.finish())
 }
 
@@ -55,41 +63,54 @@ impl Scraper {
         let clock = &self.parts.clock;
         let counting = async {
             let mut minute_ms = oldest_minute(clock.now_millis(), OVERLAP_MS);
+            let mut outage = None;
+            let mut gap = None;
             loop {
-                let now_ms = clock.now_millis();
-                minute_ms = minute_ms.max(oldest_minute(now_ms, MAX_LATE_MS));
-                if let Ok(wait_ms @ 1..) = u64::try_from(minute_ms + DUE_AFTER_MS - now_ms) {
-                    tokio::time::sleep(Duration::from_millis(wait_ms).min(RETRY)).await;
-                } else if self.store_minute(source, minute_ms).await {
-                    minute_ms += MINUTE_MS;
-                } else {
+                self.wait_until(minute_ms + DUE_AFTER_MS).await;
+                minute_ms = minute_ms.max(oldest_minute(clock.now_millis(), MAX_LATE_MS));
+                let ended = match outage {
+                    Some(outage) => self.gap_of(source, outage).await.map(|found| gap = found),
+                    None => self.store_minute(source, minute_ms, gap.as_ref()).await,
+                };
+                let may_pass = ended.as_ref().is_err_and(|failure| failure.may_pass);
+                if let Err(NoCounts { problem, .. }) = ended {
+                    self.board.report(Reporter::Target, false, vec![problem]);
+                }
+                if may_pass {
+                    let minute_ms = outage.map_or(minute_ms, |outage| outage.minute_ms);
+                    outage = Some(Outage { minute_ms, last_failure_ms: clock.now_millis() });
                     tokio::time::sleep(RETRY).await;
+                } else if outage.take().is_none() {
+                    minute_ms += MINUTE_MS;
                 }
             }
         };
         stop.run_until_cancelled(counting).await;
     }
 
-    /// Returns false if the minute must be asked for again.
-    async fn store_minute(&self, source: &RequestQuery, minute_ms: i64) -> bool {
-        match self.ask(source, minute_ms).await {
-            Ok(Counts { profiles, problems }) => {
-                self.board.report(Reporter::Target, true, problems);
-                for group in profiles.chunks(GROUP) {
-                    group.iter().cloned().for_each(&self.submit);
-                    tokio::time::sleep(PAUSE).await;
-                }
-                true
-            }
-            Err(NoCounts { problem, may_pass }) => {
-                self.board.report(Reporter::Target, false, vec![problem]);
-                !may_pass
-            }
+    async fn wait_until(&self, time_ms: i64) {
+        while let Ok(wait_ms @ 1..) = u64::try_from(time_ms - self.parts.clock.now_millis()) {
+            tokio::time::sleep(Duration::from_millis(wait_ms).min(RETRY)).await;
         }
     }
 
-    async fn ask(&self, source: &RequestQuery, minute_ms: i64) -> Result<Counts, NoCounts> {
-        let url = url_of(source, minute_ms);
+    async fn store_minute(&self, source: &RequestQuery, minute_ms: i64, gap: Option<&Gap>) -> Result<(), NoCounts> {
+        let counts = match gap.filter(|gap| gap.minutes_ms.contains(&minute_ms)) {
+            Some(gap) => gap.mean.clone(),
+            None => self.ask(source, &source.query, minute_ms + EVALUATED_AFTER_MS).await?,
+        };
+        self.board.report(Reporter::Target, true, counts.problems.clone());
+        let source = format!("{}{} {}", address(&source.url), source.url.path(), source.query);
+        let profiles = blocking(move || counts.profiles(&source, minute_ms)).await?;
+        for group in profiles.chunks(GROUP) {
+            group.iter().cloned().for_each(&self.submit);
+            tokio::time::sleep(PAUSE).await;
+        }
+        Ok(())
+    }
+
+    async fn ask(&self, source: &RequestQuery, query: &str, time_ms: i64) -> Result<Counts, NoCounts> {
+        let url = url_of(source, query, time_ms);
         let mut body = ScrapedBody::new(&self.parts.memory);
         let status = self.parts.fetch.get(&url, TIMEOUT, &mut body).await;
         let fails =
@@ -104,9 +125,7 @@ impl Scraper {
             ),
             (Ok(StatusCode::OK), _) => {
                 let labels = self.target.labels.clone();
-                let source = format!("{}{} {}", address(&source.url), source.url.path(), source.query);
-                let counts = blocking(move || answer::read(&body.bytes, &labels, &source, minute_ms)).await;
-                let counts = counts.unwrap_or_else(|fault| Err(Problem::new(Reason::Profiler, fault.to_string())));
+                let counts = blocking(move || answer::read(&body.bytes, &labels)).await?;
                 counts.map_err(|problem| NoCounts { problem, may_pass: false })
             }
             (Ok(status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN)), _) => fails(
@@ -131,31 +150,54 @@ impl Scraper {
 
 #[cfg(test)]
 mod tests {
+    use std::ops::Range;
     use std::sync::Arc;
 
     use async_trait::async_trait;
     use flamestore_clock::{Clock, ManualClock, SeededRng};
     use flamestore_memory::Budget;
     use parking_lot::Mutex;
+    use serde_json::json;
 
     use super::*;
     use crate::{Board, Fetch, Recorded, ScrapeMemory, ScrapeParts, ScrapeTarget};
 
-    /// It has one request a second, and does not answer in some minutes.
+    /// Its counter gains a request a second. It does not answer in some minutes.
     struct Prometheus {
         clock: Arc<ManualClock>,
-        down: std::ops::Range<i64>,
+        down: Range<i64>,
+        outage: Cause,
+    }
+
+    #[derive(Clone, Copy, PartialEq)]
+    enum Cause {
+        Unreachable,
+        Stopped,
+        StoppedDuringDeploy,
+    }
+
+    impl Prometheus {
+        /// Like `rate`, it takes the increase from the first to the last sample of a range.
+        fn rate(&self, seconds: i64, time: i64) -> Option<f64> {
+            let is_scraped = |at: &i64| self.outage == Cause::Unreachable || !self.down.contains(&(at / 60));
+            let samples = Vec::from_iter((time - seconds..time).filter(is_scraped));
+            let span = samples.last()? + 1 - samples.first()?;
+            let increase = if self.outage == Cause::StoppedDuringDeploy { samples.len() as i64 } else { span };
+            Some(increase as f64 / seconds as f64)
+        }
     }
 
     #[async_trait]
     impl Fetch for Prometheus {
-        async fn get(&self, _: &str, _: Duration, body: &mut ScrapedBody) -> Result<StatusCode, String> {
+        async fn get(&self, url: &str, _: Duration, body: &mut ScrapedBody) -> Result<StatusCode, String> {
             if self.down.contains(&(self.clock.now_millis() / MINUTE_MS)) {
                 return Err("refused".into());
             }
-            body.append(
-                br#"{"data":{"resultType":"vector","result":[{"metric":{"service_name":"a"},"value":[0,"1"]}]}}"#,
-            );
+            let parameters = Vec::from_iter(form_urlencoded::parse(url.split_once('?').unwrap().1.as_bytes()));
+            let seconds = parameters[0].1.trim_matches(|it: char| !it.is_ascii_digit()).parse().unwrap();
+            let series = |rate: f64| json!({"metric": {"service_name": "a"}, "value": [0, rate.to_string()]});
+            let result = Vec::from_iter(self.rate(seconds, parameters[1].1.parse().unwrap()).map(series));
+            body.append(json!({"data": {"resultType": "vector", "result": result}}).to_string().as_bytes());
             Ok(StatusCode::OK)
         }
 
@@ -164,17 +206,19 @@ mod tests {
         }
     }
 
-    /// Runs from minute 100 to minute 160, and returns the minutes that were stored.
-    async fn stored_minutes(down: std::ops::Range<i64>) -> Vec<i64> {
+    /// Runs from minute 100 to minute 160, and returns the minutes that were stored. Each must have all its requests.
+    async fn stored_minutes(down: Range<i64>, outage: Cause) -> Vec<i64> {
         let clock = ManualClock::at_nanos(100 * MINUTE_MS * 1_000_000);
-        let fetch = Arc::new(Prometheus { clock: clock.clone(), down });
+        let fetch = Arc::new(Prometheus { clock: clock.clone(), down, outage });
         let memory = ScrapeMemory::new(&Budget::new("process", 64 << 20));
         let parts = ScrapeParts { clock: clock.clone(), rng: Arc::new(SeededRng::new(1)), fetch, memory };
-        let query = RequestQuery::new("http://prometheus", "q".into()).unwrap();
+        let query = RequestQuery::new("http://prometheus", "rate(calls[120s])".into()).unwrap();
         let stored = Arc::new(Mutex::new(Vec::new()));
         let own = stored.clone();
         let submit = Box::new(move |profile: Recorded| {
-            own.lock().push(flamestore_pprof::decode(&profile.pprof, 0).unwrap().time_nanos / 1_000_000 / MINUTE_MS);
+            let profile = flamestore_pprof::decode(&profile.pprof, 0).unwrap();
+            assert_eq!(profile.values, [60]);
+            own.lock().push(profile.time_nanos / 1_000_000 / MINUTE_MS);
         });
         let target = Arc::new(ScrapeTarget::of_requests(query, Vec::new()));
         let scraper = Scraper::new(target, &parts, Arc::new(Board::new(|_| {})), submit);
@@ -193,11 +237,24 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn each_minute_is_stored_once_also_after_an_outage() {
-        assert_eq!(stored_minutes(110..120).await, Vec::from_iter(92..=157));
+        assert_eq!(stored_minutes(110..120, Cause::Unreachable).await, Vec::from_iter(92..=157));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_minutes_of_a_stopped_prometheus_get_their_mean() {
+        for down in [110..111, 110..120] {
+            assert_eq!(stored_minutes(down, Cause::Stopped).await, Vec::from_iter(92..=157));
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn counters_that_have_lost_requests_leave_a_gap_and_no_low_minutes() {
+        let stored = stored_minutes(110..120, Cause::StoppedDuringDeploy).await;
+        assert_eq!(stored, Vec::from_iter((92..=107).chain(121..=157)));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_minute_is_given_up_before_the_server_would_take_it_twice() {
-        assert_eq!(stored_minutes(110..150).await, Vec::from_iter((92..107).chain(127..=157)));
+        assert_eq!(stored_minutes(110..150, Cause::Unreachable).await, Vec::from_iter((92..107).chain(127..=157)));
     }
 }

@@ -18,12 +18,27 @@ const MAX_QUOTED_CHARS: usize = 200;
 
 type LabelMap = BTreeMap<String, String>;
 
-#[derive(Debug, Default)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Counts {
-    /// One for each set of labels, apart from the endpoint.
-    pub(super) profiles: Vec<Recorded>,
+    /// Requests a second, by their other labels and by endpoint.
+    pub(super) rates: BTreeMap<LabelMap, BTreeMap<String, f64>>,
     /// The reasons why counts are missing.
     pub(super) problems: Vec<Problem>,
+}
+
+impl Counts {
+    pub(super) fn total(&self) -> f64 {
+        self.rates.values().flat_map(BTreeMap::values).sum()
+    }
+
+    pub(super) fn rate_of(&self, labels: &LabelMap) -> Option<f64> {
+        Some(self.rates.get(labels)?.values().sum())
+    }
+
+    /// The ids follow from the labels, the minute and the `source`.
+    pub(super) fn profiles(&self, source: &str, minute_ms: i64) -> Vec<Recorded> {
+        self.rates.iter().filter_map(|(labels, rates)| profile(labels, rates, source, minute_ms)).collect()
+    }
 }
 
 #[derive(Deserialize)]
@@ -68,8 +83,8 @@ pub(super) fn error(body: &[u8]) -> String {
     )
 }
 
-/// `fixed` labels replace those of the series. The ids follow from the labels, the minute and the `source`.
-pub(super) fn read(body: &[u8], fixed: &[(String, String)], source: &str, minute_ms: i64) -> Result<Counts, Problem> {
+/// `fixed` labels replace those of the series.
+pub(super) fn read(body: &[u8], fixed: &[(String, String)]) -> Result<Counts, Problem> {
     let Response { data, warnings } = serde_json::from_slice(body)
         .map_err(|_| wrong("the answer is not that of a Prometheus query: check requests_from"))?;
     if data.result_type != "vector" {
@@ -110,8 +125,7 @@ pub(super) fn read(body: &[u8], fixed: &[(String, String)], source: &str, minute
             quoted(service)
         ))
     }));
-    let profiles = rates.iter().filter_map(|(labels, rates)| profile(labels, rates, source, minute_ms)).collect();
-    Ok(Counts { profiles, problems: problems.into_iter().collect() })
+    Ok(Counts { rates, problems: problems.into_iter().collect() })
 }
 
 /// Returns `None` for a minute without requests.
@@ -138,11 +152,11 @@ mod tests {
 
     use super::*;
 
-    fn read_vector(series: &[(Value, &str)], minute: i64) -> Result<Counts, Problem> {
+    fn read_vector(series: &[(Value, &str)]) -> Result<Counts, Problem> {
         let result =
             Vec::from_iter(series.iter().map(|(metric, value)| json!({"metric": metric, "value": [1.5, value]})));
         let body = json!({"status": "success", "data": {"resultType": "vector", "result": result}});
-        read(body.to_string().as_bytes(), &[("env".into(), "prod".into())], "q", minute * MINUTE_MS)
+        read(body.to_string().as_bytes(), &[("env".into(), "prod".into())])
     }
 
     fn values(profile: &Recorded) -> Vec<i64> {
@@ -156,18 +170,19 @@ mod tests {
             (json!({"__name__": "m", "service_name": "a", "span_name": "x"}), "0.5"),
             (json!({"service_name": "idle"}), "0"),
         ];
-        let Counts { profiles, problems } = read_vector(&series, 7).unwrap();
-        let ([profile], []) = (&profiles[..], &problems[..]) else { panic!("{profiles:?} {problems:?}") };
+        let counts = read_vector(&series).unwrap();
+        let ([profile], []) = (&counts.profiles("q", 0)[..], &counts.problems[..]) else { panic!("{counts:?}") };
         let labels = [("__name__", "requests"), ("env", "prod"), ("service_name", "a")];
         assert_eq!(profile.labels, labels.map(|(name, value)| (name.to_owned(), value.to_owned())));
         assert_eq!(values(profile), [30, 120]);
-        let again = read_vector(&[series[1].clone(), series[0].clone()], 7).unwrap().profiles.remove(0);
+        let again = read_vector(&[series[1].clone(), series[0].clone()]).unwrap().profiles("q", 0).remove(0);
         assert_eq!((&again.id, &again.pprof), (&profile.id, &profile.pprof));
     }
 
     #[test]
     fn a_rare_endpoint_keeps_its_mean() {
-        let of_minute = |minute| read_vector(&[(json!({"service_name": "a"}), "0.005")], minute).unwrap().profiles;
+        let counts = read_vector(&[(json!({"service_name": "a"}), "0.005")]).unwrap();
+        let of_minute = |minute| counts.profiles("q", minute * MINUTE_MS);
         let sum: i64 = (0..1000).flat_map(of_minute).flat_map(|profile| values(&profile)).sum();
         assert!((260..340).contains(&sum), "{sum}");
     }
@@ -180,20 +195,20 @@ mod tests {
                 (json!({"service_name": "a", "span_name": "y"}), "1"),
                 (json!({"service_name": "b"}), "2"),
             ];
-            let Counts { profiles, problems } = read_vector(&series, 7).unwrap();
-            assert_eq!(Vec::from_iter(profiles.iter().map(values)), [[120]]);
-            assert!(problems[0].message.contains(words), "{problems:?}");
+            let counts = read_vector(&series).unwrap();
+            assert_eq!(Vec::from_iter(counts.profiles("q", 0).iter().map(values)), [[120]]);
+            assert!(counts.problems[0].message.contains(words), "{counts:?}");
         }
     }
 
     #[test]
     fn each_wrong_answer_names_its_cause() {
         let too_many = vec![(json!({"service_name": "a"}), "1"); MAX_SERIES + 1];
-        let of_text = |text: &str| read(text.as_bytes(), &[], "q", 0);
+        let of_text = |text: &str| read(text.as_bytes(), &[]);
         for (counts, words) in [
-            (read_vector(&too_many, 0), "more than 10000 series"),
-            (read_vector(&[], 0), "no series"),
-            (read_vector(&[(json!({"job": "a"}), "1")], 0), "lack the label service_name"),
+            (read_vector(&too_many), "more than 10000 series"),
+            (read_vector(&[]), "no series"),
+            (read_vector(&[(json!({"job": "a"}), "1")]), "lack the label service_name"),
             (of_text(r#"{"data":{"resultType":"scalar","result":[1,"2"]}}"#), "gives a scalar"),
             (of_text(r#"{"data":{"resultType":"vector","result":[{"metric":{},"histogram":[]}]}}"#), "histogram_count"),
             (of_text("<html>"), "check requests_from"),
