@@ -246,6 +246,7 @@ paths:
         | `limit` | the number of rows; 100 by default, at most 10,000 |
         | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
         | `functions` | only functions with these exact names, at most 1,000 |
+        | `graph` | with `{"maxNodes": N}` or `{}`, the response also has the flame graph of `Diff` for these sides, and the origins of its names |
 
         `search` and `functions` apply before `limit`, and also find folded functions. An unknown field gets 400.
       requestBody:

@@ -9,6 +9,32 @@ use super::mcp::{call, has};
 use crate::flamectl::run;
 
 #[test]
+fn the_graph_of_a_comparison_is_that_of_diff() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    past.push(&client, "shop", "", 0..30, USUAL);
+    past.push(&client, "shop", "", 30..60, SLOWER);
+    // `Diff` includes the end of its range.
+    let side = |from: i64, before_end_ms: i64| json!({"profileTypeID": CPU, "labelSelector": "{}", "start": past.time_ms(from), "end": past.time_ms(from + 30) - before_end_ms});
+    let diff = client.call("querier.v1.QuerierService/Diff", &json!({"left": side(0, 1), "right": side(30, 1)}));
+    let number = |text: &Value| text.as_str().unwrap().parse::<i64>().unwrap();
+    let levels = diff["flamegraph"]["levels"].as_array().unwrap().iter();
+    let levels =
+        Vec::from_iter(levels.map(|level| Vec::from_iter(level["values"].as_array().unwrap().iter().map(number))));
+
+    let mut body = json!({"left": side(0, 0), "right": side(30, 0)});
+    let without_graph = client.call("api/v1/compare", &body);
+    body["graph"] = json!({});
+    let mut report = client.call("api/v1/compare", &body);
+    let graph = report.as_object_mut().unwrap().remove("graph").unwrap();
+    assert_eq!((&graph["names"], &graph["levels"]), (&diff["flamegraph"]["names"], &json!(levels)));
+    let cause = &report["rows"][0]["name"];
+    assert!(graph["origins"].as_array().unwrap().iter().any(|origin| origin["name"] == *cause), "{graph}");
+    assert_eq!(report, without_graph);
+}
+
+#[test]
 fn the_earlier_side_is_the_baseline_if_the_sides_differ_only_in_time() {
     let server = Server::start(&FLAGS);
     let client = server.client();

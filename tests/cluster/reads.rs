@@ -141,29 +141,6 @@ fn a_cluster_gives_the_answers_of_one_process_with_few_reads() {
 }
 
 #[test]
-fn the_timeout_of_an_unaligned_time_series_names_the_limit_that_aligns_it() {
-    let bucket = tempfile::tempdir().unwrap();
-    let flags = shared_directory(bucket.path());
-    let querier = [Member::start("querier-0", "querier,store-gateway", &flags, &[])];
-    let frontend = Member::start("query-frontend-0", "query-frontend", &flags, &querier);
-    let client = frontend.server.client();
-    until("an answer of the querier", || client.whole_cpu("{}", now() - 60, now()));
-    querier[0].signal("STOP");
-    let hour_ms = now() / 3600 * 3_600_000;
-    for (offset_ms, names_limit) in [(1_234, true), (0, false)] {
-        let start = hour_ms - 12 * 3_600_000 + offset_ms;
-        let request = json!({"profileTypeID": CPU, "labelSelector": "{}", "start": start, "end": hour_ms, "step": 600});
-        let path = "/querier.v1.QuerierService/SelectSeries";
-        let headers = [("Connect-Timeout-Ms", "300")];
-        let (status, message) =
-            client.post(path, "application/json", &headers, request.to_string().as_bytes()).unwrap();
-        assert_eq!(status, 504, "{message}");
-        assert_eq!(message.contains("limits.align_series_steps"), names_limit, "{message}");
-    }
-    querier[0].signal("CONT");
-}
-
-#[test]
 fn the_slots_of_all_queriers_are_used() {
     let mut cluster = Cluster::start(&Past::start(), &["-querier.max-concurrent=2"]);
     let before = cluster.calls("querier", "Run");

@@ -10,7 +10,8 @@ use flamestore_block::Ulid;
 use flamestore_block::summary::{Failure, ListedSummary, Period, SUMMARY_VERSION, SummaryInfo, summary_folder};
 use flamestore_block::ulid::block_id;
 use flamestore_index::{Index, Snapshot, View};
-use flamestore_model::{Fault, Hole, HoleCause, Kind, TenantId, TimeRange};
+use flamestore_model::selector::visible_series;
+use flamestore_model::{Fault, Hole, HoleCause, Kind, Selector, TenantId, TimeRange};
 use flamestore_scan::{ServiceOutcomes, SummaryJob};
 
 use crate::run::Compactor;
@@ -40,6 +41,7 @@ fn new_info(base: &Snapshot, period: Period, from_nanos: i64, now_nanos: i64) ->
         period,
         is_empty: false,
         has_addresses: false,
+        is_detailed: false,
         deletions: Vec::new(),
         changed: BTreeSet::new(),
         is_outdated: false,
@@ -165,15 +167,20 @@ impl Compactor {
         hours.iter().flat_map(|hour| &hour.info.changed).for_each(|service| info.mark_changed(service));
         let now_ms = self.clock.now_millis();
         info.failure = (!info.is_unchanged()).then_some(Failure { since_ms: now_ms, tried_ms: Some(now_ms) });
-        let fault =
-            match self.write_summary(tenant, SummaryJob::of_summaries(info, hours.clone()), |_| Vec::new()).await {
-                Ok((info, _)) => {
-                    update.written.push(info);
-                    return Ok(());
-                }
-                Err(fault) if fault.is_data_loss() => fault,
-                Err(fault) => return Err(fault),
-            };
+        info.is_detailed = info.is_evicted == Some(false);
+        let mut job =
+            SummaryJob { visible: self.visible_series(tenant), ..SummaryJob::of_summaries(info, hours.clone()) };
+        if job.info.is_detailed {
+            (job.blocks_of_day, _) = Box::pin(self.open_blocks(tenant, base, job.info.inputs())).await?;
+        }
+        let fault = match self.write_summary(tenant, job, |_| Vec::new()).await {
+            Ok((info, _)) => {
+                update.written.push(info);
+                return Ok(());
+            }
+            Err(fault) if fault.is_data_loss() => fault,
+            Err(fault) => return Err(fault),
+        };
         update.dropped.extend(day.summary.map(|summary| summary.info));
         for hour in hours {
             let copy = SummaryJob::of_summaries(hour.info.clone(), vec![hour.clone()]);
@@ -185,6 +192,10 @@ impl Compactor {
             }
         }
         Err(fault)
+    }
+
+    fn visible_series(&self, tenant: &TenantId) -> Selector {
+        visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles)
     }
 
     async fn write_summary(

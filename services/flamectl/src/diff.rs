@@ -445,6 +445,7 @@ pub(crate) mod tests {
             other_reading: None,
             benchmark_advice: None,
             swapped: false,
+            graph: None,
         }
     }
 

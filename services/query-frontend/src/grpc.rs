@@ -23,7 +23,7 @@ use flamestore_proto::google::v1::Profile;
 use flamestore_proto::querier::v1 as wire;
 use flamestore_proto::querier::v1::querier_service_server::QuerierService;
 use flamestore_proto::types::v1 as types;
-use flamestore_rpc::{TimeoutAdvice, to_status};
+use flamestore_rpc::to_status;
 use prost::Message;
 use tonic::{Request, Response, Status};
 
@@ -34,8 +34,6 @@ use crate::partial;
 /// The gRPC service of a [`Frontend`]. The Connect layer calls it too.
 #[derive(Clone)]
 pub struct QuerierRpc(pub Arc<Frontend>);
-
-const ALIGN_STEPS: &str = "set limits.align_series_steps, so that summaries can answer steps that start at any time";
 
 type Answer<T> = Result<Response<T>, Status>;
 
@@ -257,9 +255,6 @@ impl QuerierService for QuerierRpc {
                 step_seconds: r.step,
                 options,
             };
-            if series.lacks_alignment(&caller.limits) {
-                TimeoutAdvice::give(request.extensions(), ALIGN_STEPS);
-            }
             let series = gauges::series(&caller, request.extensions(), series).await?;
             let series = series.into_iter().map(series_of_wire).collect();
             Ok(wire::SelectSeriesResponse { series: partial::series(&caller, series, |it| &mut it.labels)? })

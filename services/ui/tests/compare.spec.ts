@@ -15,7 +15,7 @@ test('what grew since yesterday is found in three clicks from the first page', a
   await page.goto('');
   await page.locator('.service', { hasText: 'checkout' }).locator('.service-main').click();
   await page.getByRole('navigation', { name: 'Tabs' }).getByRole('link', { name: 'Compare' }).click();
-  const question = asked(page, 'Diff', (body) => {
+  const question = asked(page, 'compare', (body) => {
     const { left, right } = body as unknown as Sides;
     return right.start - left.start === 24 * HOUR;
   });
@@ -29,7 +29,7 @@ test('the addresses of Pyroscope open the matching pages', async ({ page }) => {
   const times = { from: 'now-1h', until: 'now' };
   await page.goto(`?${new URLSearchParams({ query: QUERY, ...times })}`);
   await expect(page.locator('[data-total]')).toBeVisible();
-  const diff = asked(page, 'Diff');
+  const diff = asked(page, 'compare');
   await page.goto(
     `comparison-diff?${new URLSearchParams({
       leftQuery: `${CPU}{service_name="checkout", version="2.3.1"}`,
@@ -57,7 +57,7 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
   await page.getByRole('button', { name: 'Two values of a label' }).click();
   await page.getByRole('option', { name: 'version' }).click();
   await page.getByRole('option', { name: '2.3.1' }).click();
-  const byLabel = asked(page, 'Diff', (body) => JSON.stringify(body).includes('version'));
+  const byLabel = asked(page, 'compare', (body) => JSON.stringify(body).includes('version'));
   await page.getByRole('option', { name: '2.4.0' }).click();
   const { left, right } = (await byLabel) as unknown as Sides;
   expect([left.labelSelector, right.labelSelector]).toEqual([
@@ -68,7 +68,7 @@ test('two versions are compared by their label, or as text', async ({ page }) =>
 
   await page.getByRole('button', { name: 'Edit as text' }).click();
   await page.getByRole('textbox', { name: 'Query' }).fill('{service="checkout", offset=1d} vs checkout');
-  const asText = asked(page, 'Diff', (body) => !JSON.stringify(body).includes('version'));
+  const asText = asked(page, 'compare', (body) => !JSON.stringify(body).includes('version'));
   await page.getByRole('button', { name: 'Apply', exact: true }).click();
   const sides = (await asText) as unknown as Sides;
   expect(sides.right.start - sides.left.start).toBe(24 * HOUR);
@@ -125,18 +125,18 @@ async function drag(page: Page, handle: Locator, by: number) {
 }
 
 test('each side is dragged in the timeline that both share', async ({ page }) => {
-  const first = asked(page, 'Diff');
+  const first = asked(page, 'compare');
   await page.goto(`diff?${new URLSearchParams({ query: QUERY })}`);
   const before = (await first) as unknown as Sides;
   const timeline = page.getByRole('region', { name: 'Timeline', exact: true });
   const times = ({ left, right }: Sides) => [left.start, left.end, right.start, right.end].join();
   const other = (sides: Sides) => (body: Record<string, unknown>) => times(body as unknown as Sides) !== times(sides);
-  const whole = asked(page, 'Diff', other(before));
+  const whole = asked(page, 'compare', other(before));
   await drag(page, timeline.getByRole('button', { name: /^Before: / }), -150);
   const moved = (await whole) as unknown as Sides;
   expect(moved.left.start).toBeLessThan(before.left.start);
   expect([moved.right.start, moved.right.end]).toEqual([before.right.start, before.right.end]);
-  const end = asked(page, 'Diff', other(moved));
+  const end = asked(page, 'compare', other(moved));
   await drag(page, timeline.locator('.brush.right .start'), 60);
   const narrowed = (await end) as unknown as Sides;
   expect(narrowed.right.start).toBeGreaterThan(before.right.start);
@@ -162,10 +162,10 @@ test('each side can have filters of its own', async ({ page }) => {
 
 test('stacks that were hidden elsewhere are named, and can be shown again', async ({ page }) => {
   await page.goto(`explore?${new URLSearchParams({ query: QUERY, hide: 'runtime.gcDrain' })}`);
-  const filtered = asked(page, 'Diff');
+  const filtered = asked(page, 'compare');
   await page.getByRole('navigation', { name: 'Tabs' }).getByRole('link', { name: 'Compare' }).click();
   expect(JSON.stringify(await filtered)).toContain('runtime.gcDrain');
-  const whole = asked(page, 'Diff', (body) => !JSON.stringify(body).includes('runtime.gcDrain'));
+  const whole = asked(page, 'compare', (body) => !JSON.stringify(body).includes('runtime.gcDrain'));
   await page.getByRole('button', { name: 'Remove the filter runtime.gcDrain' }).click();
   await whole;
 });

@@ -12,7 +12,7 @@ test('the values of a label stand with their cost, and lead to the other pages',
   await page.getByRole('button', { name: /^Label:/ }).click();
   await page.getByRole('option', { name: 'version' }).click();
   await question;
-  const diff = asked(page, 'Diff');
+  const diff = asked(page, 'compare');
   await page.getByRole('link', { name: 'Compare 2.4.0 with the others' }).click();
   const { left, right } = (await diff) as Record<string, { labelSelector: string }>;
   expect(left?.labelSelector).toContain('version!="2.4.0"');

@@ -172,7 +172,7 @@ limits! {
     /// Fails queries with 503 instead of returning partial results, which Grafana does not mark.
     fail_partial_queries: bool = false, Some("querier.fail-partial-queries"), ENFORCED;
     /// Moves the start of `SelectSeries` back to a whole minute or hour if its step is a multiple of that, and at least five
-    /// minutes. Summaries then answer Grafana's time series of many services.
+    /// minutes. It is rarely needed, because summaries answer steps with any start.
     align_series_steps: bool = false, Some("querier.align-series-steps"), ENFORCED;
     /// Labels that name the version of a service, separated by commas. The search for regressions uses the first one
     /// that changes.

@@ -28,7 +28,7 @@ use crate::grpc::checked;
 use crate::json::Unknown;
 use crate::methods::{Method, is_open};
 use crate::tenant::Tenants;
-use crate::timeout::{TimeoutAdvice, of_request};
+use crate::timeout::{of_request, timeout_message};
 
 const ACCEPT_POST: HeaderName = HeaderName::from_static("accept-post");
 const VERSION: HeaderName = HeaderName::from_static("connect-protocol-version");
@@ -80,12 +80,7 @@ pub(crate) async fn answer(inner: &Inner, method: &Method, request: Request<Body
     response
 }
 
-async fn call(
-    inner: &Inner,
-    method: &Method,
-    codec: Codec,
-    mut request: Request<Body>,
-) -> Result<Response<Body>, Status> {
+async fn call(inner: &Inner, method: &Method, codec: Codec, request: Request<Body>) -> Result<Response<Body>, Status> {
     if !method.unary {
         return Err(Status::unimplemented("streaming calls require gRPC"));
     }
@@ -98,7 +93,6 @@ async fn call(
         Tenants::of(request.extensions()).map_err(to_status)?;
     }
     let accepted = Encoding::accepted(headers);
-    let advice = TimeoutAdvice::attach(request.extensions_mut());
 
     let work = async {
         let request = as_grpc(inner, method, codec, request).await.map_err(to_status)?;
@@ -116,7 +110,7 @@ async fn call(
         None => work.await,
         Some(limit) => tokio::time::timeout(limit, work)
             .await
-            .unwrap_or_else(|_| Err(Status::deadline_exceeded(advice.message(limit)))),
+            .unwrap_or_else(|_| Err(Status::deadline_exceeded(timeout_message(limit)))),
     }
 }
 

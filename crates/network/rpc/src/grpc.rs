@@ -20,7 +20,7 @@ use crate::encoding::{Encoding, Target};
 use crate::errors::{name, to_status};
 use crate::methods::{Method, is_open};
 use crate::tenant::Tenants;
-use crate::timeout::{TimeoutAdvice, of_request};
+use crate::timeout::{of_request, timeout_message};
 
 /// Header with the encoding of messages.
 const ENCODING: &str = "grpc-encoding";
@@ -70,9 +70,7 @@ async fn call(
         Some(name) if name == "zstd" => Encoding::Zstd,
         _ => Encoding::Identity,
     };
-    let mut request =
-        request.map(|body| Body::new(LimitedMessage { body, seen: [0; PREFIX_BYTES], filled: 0, cap, web }));
-    let advice = TimeoutAdvice::attach(request.extensions_mut());
+    let request = request.map(|body| Body::new(LimitedMessage { body, seen: [0; PREFIX_BYTES], filled: 0, cap, web }));
     let mut rpc = inner.rpc.clone();
     let work = async {
         let request = match encoding {
@@ -95,7 +93,7 @@ async fn call(
         None => work.await,
         Some(limit) => match tokio::time::timeout(limit, work).await {
             Ok(response) => response,
-            Err(_) => return to_status(Fault::new(Kind::TimedOut, advice.message(limit))).into_http(),
+            Err(_) => return to_status(Fault::new(Kind::TimedOut, timeout_message(limit))).into_http(),
         },
     };
     match response {

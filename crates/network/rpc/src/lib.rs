@@ -65,4 +65,3 @@ pub use route_table::DeclaredRoute;
 pub use router::Router;
 pub use routes::{Access, HttpRoutes, RpcRoutes, RpcService};
 pub use tenant::{TENANT_HEADER, Tenancy, Tenants};
-pub use timeout::TimeoutAdvice;

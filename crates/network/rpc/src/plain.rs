@@ -12,7 +12,7 @@ use crate::dispatch::{Inner, not_found};
 use crate::encoding::{COMPRESS_ABOVE_BYTES, Encoding};
 use crate::errors::plain_response;
 use crate::gzip;
-use crate::timeout::{TimeoutAdvice, of_request};
+use crate::timeout::{of_request, timeout_message};
 
 /// Prefix of pages without a timeout, because the request contains their duration.
 const DEBUG_PAGES: &str = "/debug/";
@@ -29,7 +29,7 @@ pub(crate) async fn answer(inner: &Inner, request: Request<Body>, is_streamed: b
         Some(limit) => match tokio::time::timeout(limit, work).await {
             Ok(answer) => answer,
             Err(_) => {
-                return plain_response(Fault::new(Kind::TimedOut, TimeoutAdvice::default().message(limit)));
+                return plain_response(Fault::new(Kind::TimedOut, timeout_message(limit)));
             }
         },
     };

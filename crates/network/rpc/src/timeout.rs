@@ -1,9 +1,8 @@
 //! The timeout of a request, and the message if it is exceeded.
 
-use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use http::{Extensions, HeaderMap};
+use http::HeaderMap;
 
 use crate::grafana;
 
@@ -21,31 +20,9 @@ pub(crate) fn of_request(max: Option<Duration>, asked: Option<Duration>, headers
     max.into_iter().chain(of_client).min()
 }
 
-/// A remedy that only the handler of a call knows. The handler is dropped at the timeout, so it gives its advice in advance.
-#[derive(Clone, Default)]
-pub struct TimeoutAdvice(Arc<OnceLock<&'static str>>);
-
-impl TimeoutAdvice {
-    pub(crate) fn attach(request: &mut Extensions) -> Self {
-        let advice = TimeoutAdvice::default();
-        request.insert(advice.clone());
-        advice
-    }
-
-    pub fn give(request: &Extensions, text: &'static str) {
-        if let Some(TimeoutAdvice(advice)) = request.get() {
-            advice.get_or_init(|| text);
-        }
-    }
-
-    pub(crate) fn message(&self, limit: Duration) -> String {
-        let millis = limit.as_millis();
-        let usual = if limit == GRAFANA_TIMEOUT { GRAFANA_ADVICE } else { USUAL_ADVICE };
-        match self.0.get() {
-            Some(advice) => format!("timeout after {millis} ms: {advice}; or {usual}"),
-            None => format!("timeout after {millis} ms: {usual}"),
-        }
-    }
+pub(crate) fn timeout_message(limit: Duration) -> String {
+    let advice = if limit == GRAFANA_TIMEOUT { GRAFANA_ADVICE } else { USUAL_ADVICE };
+    format!("timeout after {} ms: {advice}", limit.as_millis())
 }
 
 #[cfg(test)]

@@ -26,8 +26,14 @@ impl Toolbox {
         let mut left = self.baseline(arguments, &mut right).await.map_err(|fault| fault.at("baseline"))?;
         let filter = arguments.get("name_filter");
         let search = Search::new(filter.unwrap_or_default(), Vec::new());
-        let mut request =
-            CompareRequest { left: side(&left), right: side(&right), limit: MAX_ROWS, search, knows_traffic: true };
+        let mut request = CompareRequest {
+            left: side(&left),
+            right: side(&right),
+            limit: MAX_ROWS,
+            search,
+            knows_traffic: true,
+            graph: None,
+        };
         if request.take_earlier_baseline() {
             std::mem::swap(&mut left, &mut right);
         }

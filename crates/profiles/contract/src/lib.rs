@@ -20,7 +20,7 @@ pub use shared_labels::SharedLabels;
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
 pub use summary::{
     AmountDecoder, BlockSize, CachedResult, CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, ResultCache,
-    SummaryFiles, SummarySearch, TotalDecoder,
+    SummaryFiles, SummarySearch, TotalDecoder, TreeDecoder,
 };
 pub use sums::{InstanceShare, QuantityQuery, QuantitySteps, SeriesQuery};
 pub use timed_points::{can_exclude_series, other_series, timed_points};

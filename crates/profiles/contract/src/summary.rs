@@ -5,9 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use flamestore_flamegraph::OrderedTree;
+use flamestore_flamegraph::minutes::StepValues;
 use flamestore_flamegraph::summary::{
     AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionTotal, LibraryFilter, LoadRow, NeedsLabels, Section,
-    SectionScope,
+    SectionScope, SummaryFile, TreeRows,
 };
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TenantId, TimeRange};
 
@@ -46,6 +48,8 @@ pub struct FoundSummary {
     pub is_old_version: bool,
     /// Whether its functions have the files that tell namesakes apart.
     pub has_file_names: bool,
+    /// Whether its sections can have [minutes](Section::minutes) and a tree.
+    pub is_detailed: bool,
     /// Deleted profiles that it may still have.
     pub deleted: Vec<DeletedProfiles>,
     /// The time up to which its profiles may have been deleted.
@@ -130,6 +134,9 @@ pub type TotalDecoder = Box<dyn FnOnce() -> Result<Vec<FunctionTotal>, Fault> + 
 pub type LoadDecoder =
     Box<dyn FnOnce(&mut dyn FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
+/// The same for trees.
+pub type TreeDecoder = Box<dyn FnOnce(&mut dyn FnMut(OrderedTree) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
+
 /// The sections of one call must have the same scope, and be in their stored order.
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
@@ -144,10 +151,16 @@ pub trait SummaryFiles: Send + Sync {
     /// The same, but labels that are not needed stay empty. Labels are most of the work.
     async fn sections_with_some_labels(&self, needs_labels: &NeedsLabels<'_>) -> Result<Arc<[Section]>, Fault>;
 
-    /// Prepares reads of a table of code, or else of the load.
-    async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>);
+    /// Prepares reads of a file.
+    async fn open_ahead(&self, scope: SectionScope, file: SummaryFile);
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault>;
+
+    /// Returns loads of which no row reaches over one of the `cuts`. All sections must have minutes.
+    async fn cut_loads(&self, sections: Vec<Section>, cuts: Vec<i64>, values: StepValues)
+    -> Result<LoadDecoder, Fault>;
+
+    async fn trees(&self, trees: Vec<TreeRows>) -> Result<TreeDecoder, Fault>;
 
     /// Returns the first row of each row group. Reads of different row groups share no page.
     async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault>;

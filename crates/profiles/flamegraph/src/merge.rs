@@ -66,24 +66,8 @@ impl TreeMerger {
     /// fold into the root and are ignored. Values without a node are ignored, too.
     ///
     /// Only stacks that match the filter count.
-    pub fn add(&mut self, strings: &Strings, fn_tree: &FnTree, own: Vec<i64>, filter: &StackFilter) {
-        self.add_filtered(strings, &fn_tree.parent, &fn_tree.name, own, filter);
-    }
-
-    /// Adds values for the nodes of another merger, which has no values itself.
-    pub(crate) fn add_nodes_of(&mut self, nodes: &TreeMerger, own: Vec<i64>, filter: &StackFilter) {
-        let Tree { names, parent, name, .. } = &nodes.tree;
-        self.add_filtered(names, parent, name, own, filter);
-    }
-
-    fn add_filtered(
-        &mut self,
-        strings: &Strings,
-        parent: &[u32],
-        name: &[u32],
-        mut own: Vec<i64>,
-        filter: &StackFilter,
-    ) {
+    pub fn add(&mut self, strings: &Strings, fn_tree: &FnTree, mut own: Vec<i64>, filter: &StackFilter) {
+        let FnTree { parent, name } = fn_tree;
         own.resize(parent.len(), 0);
         if let Some(root) = own.first_mut() {
             *root = 0;
@@ -96,11 +80,6 @@ impl TreeMerger {
             }
         }
         self.insert_and_add(strings, parent, name, &own);
-    }
-
-    /// Adds all nodes of a dataset without values. Returns the merged node for each.
-    pub(crate) fn insert_all(&mut self, strings: &Strings, fn_tree: &FnTree) -> Vec<u32> {
-        self.insert_nodes(strings, &fn_tree.parent, &fn_tree.name, &vec![true; fn_tree.parent.len()])
     }
 
     /// Adds some nodes of a dataset and their ancestors, without values. Returns the merged node for each.

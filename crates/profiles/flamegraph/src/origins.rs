@@ -124,7 +124,9 @@ impl Tree {
         tree
     }
 
-    fn with_plain_names(self) -> Tree {
+    /// Removes the origins from the names.
+    #[must_use]
+    pub fn with_plain_names(self) -> Tree {
         self.renamed(|text| Cow::Borrowed(without_origin(text))).unwrap_or(self)
     }
 

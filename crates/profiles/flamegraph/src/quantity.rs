@@ -7,10 +7,11 @@
 //! 2. [`readings`] gives each profile its place in time. [`schedule`] finds the interval where a profile does not tell it.
 //! 3. [`presence`] finds the time in which an instance ran, or lacks data. That changes no amount.
 //! 4. [`sum`] integrates the readings over the steps of a range, and [`weights`] plans a flame graph with the same
-//!    weights. [`mod@loads`] integrates them for a summary instead.
+//!    weights. [`mod@loads`] and [`day`] integrate them for a summary instead.
 
 mod catalog;
 mod context;
+mod day;
 mod extent;
 mod finder;
 mod fold;
@@ -34,6 +35,7 @@ use serde::{Deserialize, Serialize};
 use crate::group::LabelList;
 pub use catalog::SeriesCatalog;
 pub use context::{near_range, reach_range, read_range};
+pub use day::{DayMinutes, DaySum};
 pub use extent::CoveredTime;
 pub use finder::{InstanceFinder, SeriesInstance};
 pub use fold::{Fold, FoldOptions, InstanceSum, SeriesPlace};

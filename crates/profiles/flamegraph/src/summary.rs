@@ -12,6 +12,7 @@ use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 use crate::CodeCost;
 use crate::group::LabelList;
+use crate::minutes::MinuteRows;
 
 /// A summary has its files once for each scope.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -72,6 +73,17 @@ pub struct Section {
     pub load: Range<u64>,
     pub functions: Range<u64>,
     pub libraries: Range<u64>,
+    /// Only days have these, and only if their blocks had all profiles.
+    pub minutes: Option<MinuteRows>,
+    /// Groups have none.
+    pub tree: Option<TreeRows>,
+}
+
+/// The rows of the tree of a section. Its names have their origins.
+#[derive(Debug, Clone, Default)]
+pub struct TreeRows {
+    pub nodes: Range<u64>,
+    pub names: Range<u64>,
 }
 
 impl Section {
@@ -166,6 +178,17 @@ pub struct SectionLoad {
 pub enum CodeTable {
     Functions,
     Libraries,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum SummaryFile {
+    Sections,
+    Load,
+    /// One file has those of both scopes.
+    Minutes,
+    /// With its names.
+    Tree,
+    Code(CodeTable),
 }
 
 /// The numbers that a reader needs of each [`CodeRow`]. The others may be 0.

@@ -1,11 +1,12 @@
 //! Handles `/api/v1/compare`: a comparison of two selections that names the functions that explain their difference.
 
 mod benchmarks;
+mod graph;
 mod parts;
 mod requests;
 
 use flamestore_compare::{Comparer, RunLimit, Runs, Setting, Side, Sides};
-use flamestore_contract::Query;
+use flamestore_contract::{Merger, Query, QueryResult};
 use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_flamegraph::{LibraryTotals, TreeLabels};
@@ -14,12 +15,13 @@ use flamestore_model::marks::Mark;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
 use flamestore_model::{Fault, TreeQuery};
+use flamestore_report::graph::DifferenceGraph;
 use flamestore_report::{Amount, Report, Row, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::confined::{Confined, Grown, containing};
-use crate::origins::TreeDetails;
+use crate::origins::{TreeDetails, labelled};
 use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
@@ -47,6 +49,16 @@ pub struct CompareRequest {
     /// Frontends and flamectl up to version 0.6 cannot read a row of the kind `traffic`.
     #[serde(default)]
     pub knows_traffic: bool,
+    /// A querier of version 0.6 ignores it.
+    #[serde(default)]
+    pub graph: Option<GraphOptions>,
+}
+
+/// Asks for the flame graph of the difference too.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase", deny_unknown_fields)]
+pub struct GraphOptions {
+    pub max_nodes: Option<i64>,
 }
 
 impl CompareRequest {
@@ -74,6 +86,7 @@ struct AddedTrees {
     sums: [f64; 2],
     runs: Runs,
     benchmark: Option<Benchmark>,
+    graph: Option<DifferenceGraph>,
 }
 
 impl Session {
@@ -108,13 +121,20 @@ impl Session {
         let runs = runs(sides);
         let mut benchmark: Option<Benchmark> = None;
         let unusual_slices = sides[0].unusual_slices(&sides[1]);
+        let max_nodes = request.graph.map(|graph| self.limits.max_nodes(graph.max_nodes)).transpose()?;
+        let mut wholes = [(); 2].map(|()| Merger::new(self.max_bytes));
         for (turn, side, part) in parts {
             let service = &sides[side as usize].labels.service;
+            let tree = trees.next().await?.tree()?.value;
+            if part.is_slice && max_nodes.is_some() {
+                let whole = &mut wholes[side as usize];
+                *whole = std::mem::replace(whole, Merger::new(0)).add(QueryResult::Tree(tree.clone())).await?;
+            }
             let tree = match (part.query.origins, with_files) {
-                (true, true) => trees.next_labelled_with_origins(service, LibraryTotals::default(), &labels).await?,
-                (true, false) => trees.next_with_origins(service, LibraryTotals::default()).await?,
-                (false, true) => trees.next_labelled(&labels).await?,
-                (false, false) => trees.next().await?.tree()?.value,
+                (true, true) => trees.labelled_with_origins(tree, service, LibraryTotals::default(), &labels).await?,
+                (true, false) => trees.decide_origins(tree, service, LibraryTotals::default()).await?,
+                (false, true) => labelled(tree, &labels).await?,
+                (false, false) => tree,
             };
             if runs != Runs::No {
                 benchmark = benchmark.into_iter().chain(Benchmark::of(&tree)).reduce(Benchmark::and);
@@ -138,7 +158,11 @@ impl Session {
             };
             (comparer, sums) = blocking(add).await?;
         }
-        Ok((AddedTrees { comparer, sums, runs, benchmark }, labels))
+        let mut graph = None;
+        if let Some(max_nodes) = max_nodes {
+            graph = Some(self.graph_of_sides(wholes, sides, with_files.then(|| labels.clone()), max_nodes).await?);
+        }
+        Ok((AddedTrees { comparer, sums, runs, benchmark, graph }, labels))
     }
 
     /// Adds the endpoint, the instances and the line of an anonymous function. These are further reads, so further causes get none.
@@ -198,7 +222,7 @@ fn profiled(sum: f64, cost: f64) -> f64 {
 
 /// Also returns all causes, whatever rows the request asks for.
 fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &CompareRequest) -> (Report, Vec<Row>) {
-    let AddedTrees { comparer, sums, runs, benchmark } = trees;
+    let AddedTrees { comparer, sums, runs, benchmark, graph } = trees;
     let profile_type = &request.left.wanted.profile_type;
     let [left, right] = sides.each_ref().map(|side| side.summary);
     let profiled = [profiled(sums[0], left.per_instance), profiled(sums[1], right.per_instance)];
@@ -283,6 +307,7 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         other_reading: comparison.other_reading,
         benchmark_advice: benchmark_advice.map(str::to_owned),
         swapped: false,
+        graph,
     };
     (report, causes)
 }

@@ -27,6 +27,12 @@ pub(crate) fn with_origins(query: TreeQuery) -> Query {
     Query::Tree(TreeQuery { origins: true, ..query })
 }
 
+/// Takes a tree with [files](TreeQuery::files).
+pub(crate) async fn labelled(tree: Tree, labels: &TreeLabels) -> Result<Tree, Fault> {
+    let labels = labels.clone();
+    blocking(move || tree.into_labels(&labels)).await
+}
+
 impl Results<'_> {
     /// Returns the answer to a query [with origins](with_origins). `service` is empty if there are several.
     pub(crate) async fn next_with_origins(&mut self, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
@@ -42,6 +48,16 @@ impl Results<'_> {
         labels: &TreeLabels,
     ) -> Result<Tree, Fault> {
         let tree = self.next().await?.tree()?.value;
+        self.labelled_with_origins(tree, service, totals, labels).await
+    }
+
+    pub(crate) async fn labelled_with_origins(
+        &mut self,
+        tree: Tree,
+        service: &str,
+        totals: LibraryTotals,
+        labels: &TreeLabels,
+    ) -> Result<Tree, Fault> {
         let labels = labels.clone();
         let tree = blocking(move || tree.labelled(&labels)).await?;
         self.decide_origins(tree, service, totals).await
@@ -49,12 +65,15 @@ impl Results<'_> {
 
     /// Returns the answer to a query with [files](TreeQuery::files).
     pub(crate) async fn next_labelled(&mut self, labels: &TreeLabels) -> Result<Tree, Fault> {
-        let tree = self.next().await?.tree()?.value;
-        let labels = labels.clone();
-        blocking(move || tree.into_labels(&labels)).await
+        labelled(self.next().await?.tree()?.value, labels).await
     }
 
-    async fn decide_origins(&mut self, tree: Tree, service: &str, totals: LibraryTotals) -> Result<Tree, Fault> {
+    pub(crate) async fn decide_origins(
+        &mut self,
+        tree: Tree,
+        service: &str,
+        totals: LibraryTotals,
+    ) -> Result<Tree, Fault> {
         let limits = self.session.limits.clone();
         let service = service.to_owned();
         blocking(move || tree.with_origins_sharing(OwnCode { prefixes: &limits.own_code, service: &service }, &totals))

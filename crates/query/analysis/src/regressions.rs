@@ -107,7 +107,7 @@ impl Session {
     ) -> Result<Vec<DeployMark>, Fault> {
         // All endpoints of a process have its version, and summaries do not have the versions of each.
         request.selector.matchers.retain(|matcher| matcher.name != SPAN_NAME);
-        let history = self.history(&subject, &request, deploys::LOOKBACK_MS, None).await?;
+        let history = self.history_of_versions(&subject, &request, deploys::LOOKBACK_MS).await?;
         let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
         history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await
     }

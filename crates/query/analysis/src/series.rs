@@ -1,26 +1,19 @@
 //! Time series of profile totals.
 
-use std::collections::BTreeSet;
-
 use flamestore_contract::{Query, SeriesQuery};
 use flamestore_flamegraph::Flamegraph;
-use flamestore_flamegraph::series::{Aggregation, Grid, Series, SeriesOptions};
-use flamestore_flamegraph::summary::may_divide;
+use flamestore_flamegraph::series::{Grid, Series, SeriesOptions};
 use flamestore_model::time::MINUTE_MS;
-use flamestore_model::{Fault, Matcher, TreeQuery};
+use flamestore_model::{Fault, TreeQuery};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
-use crate::limits::QueryLimits;
 use crate::select::CheckedSelect;
 use crate::session::Session;
 use crate::stacktraces::{MergeAnswer, MergeRequest};
-use crate::summaries::LONG_RANGE_NANOS;
 
 /// Maximum number of points of a series.
 pub const MAX_POINTS: i64 = 1_000_000;
-/// The largest limit whose groups are chosen before their points are read.
-const MAX_CHOSEN_GROUPS: usize = 100;
 /// Shorter steps belong to ranges whose samples are quick to read.
 const MIN_ALIGNED_STEP_MS: i64 = 5 * MINUTE_MS;
 
@@ -32,15 +25,6 @@ pub struct SeriesRequest {
     pub end_ms: i64,
     pub step_seconds: f64,
     pub options: SeriesOptions,
-}
-
-impl SeriesRequest {
-    /// Whether `align_series_steps` is off, and would move the points so that summaries can have them.
-    pub fn lacks_alignment(&self, limits: &QueryLimits) -> bool {
-        let Ok(Some(step_ms)) = step_ms(self.step_seconds) else { return false };
-        let grid = Grid { start_ms: self.start_ms.max(0), end_ms: self.end_ms, step_ms };
-        !limits.aligns_series && aligned_start_ms(grid) != grid.start_ms
-    }
 }
 
 /// Asks for a flame graph, and for the series of the same profiles.
@@ -80,55 +64,13 @@ impl Session {
         }
     }
 
-    async fn series_on(
-        &self,
-        mut profiles: TreeQuery,
-        grid: Grid,
-        options: SeriesOptions,
-    ) -> Result<Vec<Series>, Fault> {
-        let largest = Box::pin(self.largest_groups(&profiles, grid, &options)).await?;
-        profiles.select.selector.matchers.extend(largest);
-        self.sum_series(SeriesQuery::new(profiles, grid, options)).await
-    }
-
-    async fn sum_series(&self, query: SeriesQuery) -> Result<Vec<Series>, Fault> {
-        let sum = self.read(Query::Series(query)).await?.series()?.value;
+    async fn series_on(&self, profiles: TreeQuery, grid: Grid, options: SeriesOptions) -> Result<Vec<Series>, Fault> {
+        let sum = self.read(Query::Series(SeriesQuery::new(profiles, grid, options))).await?.series()?.value;
         blocking(move || sum.finish()).await
-    }
-
-    /// Returns matchers that the groups within the limit pass. Their totals are one point, which summaries have for any grid.
-    async fn largest_groups(
-        &self,
-        profiles: &TreeQuery,
-        grid: Grid,
-        options: &SeriesOptions,
-    ) -> Result<Vec<Matcher>, Fault> {
-        let is_long = profiles.select.range.nanos() >= LONG_RANGE_NANOS;
-        let has_limit = (1..=MAX_CHOSEN_GROUPS).contains(&options.limit) && !options.group_by.is_empty();
-        let has_summaries = options.group_by.iter().all(|label| may_divide(label)) && !profiles.reads_samples();
-        // Otherwise a group could be chosen for expired profiles, and then have no points.
-        let has_samples = profiles.select.range.from_nanos / 1_000_000 >= self.limits.profiles_from_ms();
-        if !(is_long && has_limit && has_summaries && has_samples && self.has_several_services(&profiles.select).await)
-        {
-            return Ok(Vec::new());
-        }
-        let totals = SeriesOptions { aggregation: Aggregation::Sum, exemplars: false, ..options.clone() };
-        let largest =
-            self.sum_series(SeriesQuery::new(profiles.clone(), Grid { start_ms: grid.end_ms, ..grid }, totals));
-        let largest = largest.await?;
-        if largest.len() < options.limit {
-            return Ok(Vec::new());
-        }
-        let matcher = |name: &String| {
-            let value = |series: &Series| series.labels.iter().position(|(own, _)| own == name);
-            let values = largest.iter().map(|series| value(series).map_or("", |at| &series.labels[at].1));
-            Matcher::any_of(name, BTreeSet::from_iter(values)).ok()
-        };
-        Ok(options.group_by.iter().filter_map(matcher).collect())
     }
 }
 
-/// Moves the start of long steps back to a whole minute or hour, so that no point lies within a bucket of a summary.
+/// Moves the start of long steps back to a whole minute or hour, for `align_series_steps`.
 fn aligned_start_ms(Grid { start_ms, step_ms, .. }: Grid) -> i64 {
     let unit_ms = [60 * MINUTE_MS, MINUTE_MS].into_iter().find(|unit_ms| step_ms % unit_ms == 0);
     unit_ms

@@ -1,4 +1,4 @@
-//! Exact totals of groups of series in consecutive windows, for recording rules and for the builds of a line report.
+//! Exact totals of groups of series in consecutive windows, for recording rules.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

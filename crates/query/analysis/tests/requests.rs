@@ -164,7 +164,14 @@ async fn a_comparison_makes_nine_reads() {
     let side = |start_ms| MergeRequest::new(everything(), start_ms, start_ms + 2 * HOUR_MS);
     let left = side(DEPLOY_MS - 2 * HOUR_MS);
     let right = side(DEPLOY_MS);
-    let request = CompareRequest { left, right, limit: 10, search: Search::new("", Vec::new()), knows_traffic: true };
+    let request = CompareRequest {
+        left,
+        right,
+        limit: 10,
+        search: Search::new("", Vec::new()),
+        knows_traffic: true,
+        graph: None,
+    };
     let (report, reads) = Store::start().await.run(request).await;
     assert_eq!((&*report.rows[0].name, report.rows[0].kind, reads), ("encode", RowKind::Slower, 9));
     assert_eq!([report.left.sum, report.right.sum], [10, 11].map(|cores| 3 * cores * 2 * HOUR_MS * 1_000_000));

@@ -15,7 +15,7 @@ const LENGTHS_MINUTES: [i64; 13] = [1, 2, 5, 10, 15, 30, 60, 120, 180, 240, 360,
 const MIN_ABSENCE_MS: i64 = 15 * MINUTE_MS;
 
 /// Returns the shortest usual length that divides a time into at most `count` parts.
-pub(crate) fn usual_length(time: i64, count: i64) -> i64 {
+pub fn usual_length(time: i64, count: i64) -> i64 {
     let fitting = LENGTHS_MINUTES.into_iter().map(|minutes| minutes * MINUTE_MS).find(|length| length * count >= time);
     fitting.unwrap_or((time / count / DAY_MS + 1) * DAY_MS)
 }

@@ -5,20 +5,24 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_compare::Sides;
 use flamestore_model::time::HOUR_MS;
 use flamestore_report::growth::{GrowthReport, GrowthRow};
+use futures::future::try_join_all;
+use futures::{StreamExt, TryStreamExt};
 
 use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::leaks::{Process, leaking};
-use crate::levels::GaugeReadings;
-use crate::lives::{Demands, Instance, Ranker};
+use crate::levels::{GaugeReadings, cells};
+use crate::lives::{Demands, Instance, ProcessLifetime, Ranker};
 use crate::places::AmountsByPlace;
 use crate::ramp::Trend;
 
-/// The end of a long range that is read again if the whole shows no growth.
+/// The end of a long range that is reported if the whole shows no leak.
 const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
+/// Number of processes whose further stacks are read at a time.
+const PARALLEL_SEARCHES: usize = 4;
 
 /// A place in the processes that have it at their end.
 #[derive(Default)]
@@ -53,25 +57,69 @@ pub async fn growth_report<H: History>(
     from_ms: i64,
     until_ms: i64,
 ) -> Result<Growth, H::Error> {
-    let whole = report_of(history, measure, HistoryScope::all(from_ms, until_ms)).await?;
-    if !whole.leaks.is_empty() || until_ms - from_ms < 2 * RECENT_MS {
-        return Ok(whole);
+    let mut scopes = vec![HistoryScope::all(from_ms, until_ms)];
+    if until_ms - from_ms >= 2 * RECENT_MS {
+        // The steps of a long timeline hide frequent restarts.
+        scopes.push(HistoryScope::all(until_ms - RECENT_MS, until_ms));
     }
-    // The steps of a long timeline hide frequent restarts.
-    let recent = report_of(history, measure, HistoryScope::all(until_ms - RECENT_MS, until_ms)).await?;
-    Ok(if recent.leaks.is_empty() { whole } else { recent })
+    let choices = try_join_all(scopes.iter().map(|scope| Choice::read(history, measure, scope))).await?;
+    let lives = choices.iter().flatten().flat_map(|choice| &choice.lives);
+    let all_cells = Vec::from_iter(lives.map(|life| (&*life.timeline, cells(&life.timeline, &life.scope))));
+    let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
+
+    let mut first = None;
+    for choice in choices {
+        let mut growth = Growth::default();
+        if let Some(choice) = choice {
+            let own = readings.by_ref().take(choice.lives.len()).collect();
+            growth = report_of(history, measure, choice, own).await?;
+        }
+        if !growth.leaks.is_empty() {
+            return Ok(growth);
+        }
+        first.get_or_insert(growth);
+    }
+    Ok(first.unwrap_or_default())
 }
 
-async fn report_of<H: History>(history: &H, measure: ValueMeaning, scope: HistoryScope) -> Result<Growth, H::Error> {
-    let Some(fleet) = Fleet::read(history, &scope).await? else { return Ok(Growth::default()) };
+/// The processes whose stacks are read for a range.
+struct Choice {
+    fleet: Fleet,
+    ranked: Vec<Instance>,
+    /// By their end.
+    lives: Vec<ProcessLifetime>,
+}
+
+impl Choice {
+    async fn read<H: History>(
+        history: &H,
+        measure: ValueMeaning,
+        scope: &HistoryScope,
+    ) -> Result<Option<Choice>, H::Error> {
+        let Some(fleet) = Fleet::read(history, scope).await? else { return Ok(None) };
+        let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
+        let ranked = ranker.rank().await?;
+        let mut lives = ranker.choose(&ranked).await?;
+        lives.sort_by_key(|life| life.scope.until_ms);
+        Ok(Some(Choice { fleet, ranked, lives }))
+    }
+}
+
+/// `readings` has those of each life.
+async fn report_of<H: History>(
+    history: &H,
+    measure: ValueMeaning,
+    Choice { fleet, ranked, lives }: Choice,
+    readings: Vec<GaugeReadings>,
+) -> Result<Growth, H::Error> {
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
-    let ranked = ranker.rank().await?;
-    let mut lives = ranker.choose(&ranked).await?;
-    lives.sort_by_key(|life| life.scope.until_ms);
+    let searches =
+        Vec::from_iter(lives.into_iter().zip(readings).map(|(life, whole)| Process::of(&ranker, life, whole)));
+    let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
     let mut courses = BTreeMap::new();
-    for life in lives {
-        if let Some((process, levels)) = Process::read(&ranker, life).await? {
+    while let Some(found) = searches.try_next().await? {
+        if let Some((process, levels)) = found {
             add_courses(&mut courses, &levels);
             processes.push(process);
         }

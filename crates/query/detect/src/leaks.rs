@@ -59,7 +59,16 @@ impl Process {
         ranker: &Ranker<'_, H>,
         life: ProcessLifetime,
     ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
-        let mut whole = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
+        let whole = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
+        Process::of(ranker, life, whole).await
+    }
+
+    /// The same if the [cells](crate::levels::cells) of the whole life are read already.
+    pub(crate) async fn of<H: History>(
+        ranker: &Ranker<'_, H>,
+        life: ProcessLifetime,
+        mut whole: GaugeReadings,
+    ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
         if !Ramp::has_enough(whole.0.len()) {
             return Ok(None);
         }

@@ -30,6 +30,15 @@ pub(crate) fn resolution(timeline: &Fleet) -> i64 {
     timeline.step_ms.max(timeline.profile_ms / MINUTE_MS * MINUTE_MS)
 }
 
+/// Divides a time at the points of its timeline.
+pub(crate) fn cells(timeline: &Fleet, scope: &HistoryScope) -> Vec<HistoryScope> {
+    let step_ms = resolution(timeline);
+    let steps = scope.length() / step_ms;
+    let count = steps.min(CELLS);
+    let limit = |n: i64| scope.from_ms + steps * n / count * step_ms;
+    (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect()
+}
+
 impl GaugeReadings {
     pub(crate) async fn read<H: History>(
         history: &H,
@@ -37,12 +46,7 @@ impl GaugeReadings {
         timeline: &Fleet,
         scope: &HistoryScope,
     ) -> Result<GaugeReadings, H::Error> {
-        let step_ms = resolution(timeline);
-        let steps = scope.length() / step_ms;
-        let count = steps.min(CELLS);
-        let limit = |n: i64| scope.from_ms + steps * n / count * step_ms;
-        let parts: Vec<HistoryScope> = (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect();
-        GaugeReadings::read_parts(history, common_caller, timeline, &parts).await
+        GaugeReadings::read_parts(history, common_caller, timeline, &cells(timeline, scope)).await
     }
 
     pub(crate) async fn read_parts<H: History>(
@@ -51,16 +55,32 @@ impl GaugeReadings {
         timeline: &Fleet,
         parts: &[HistoryScope],
     ) -> Result<GaugeReadings, H::Error> {
-        let mut levels: Vec<GaugeReading> = Vec::new();
+        let mut found = GaugeReadings::read_each(history, common_caller, &[(timeline, parts.to_vec())]).await?;
+        Ok(found.remove(0))
+    }
+
+    /// Reads the cells of several processes with one read.
+    pub(crate) async fn read_each<H: History>(
+        history: &H,
+        common_caller: Option<&str>,
+        processes: &[(&Fleet, Vec<HistoryScope>)],
+    ) -> Result<Vec<GaugeReadings>, H::Error> {
         // The first tree decides the main package, and a leaking one may be the largest only at the end.
-        let latest_first = Vec::from_iter(parts.iter().rev().cloned());
-        let mut scopes = latest_first.iter();
+        let latest_first = processes
+            .iter()
+            .enumerate()
+            .flat_map(|(at, (_, parts))| parts.iter().rev().map(move |part| (at, part.clone())));
+        let (owners, scopes): (Vec<usize>, Vec<HistoryScope>) = latest_first.unzip();
+        let mut found = Vec::from_iter(processes.iter().map(|_| GaugeReadings(Vec::new())));
+        let mut unread = owners.into_iter().zip(&scopes);
         let add = |tree: Tree| {
-            levels.extend(scopes.next().and_then(|scope| GaugeReading::from_tree(tree, common_caller, timeline, scope)))
+            if let Some((at, scope)) = unread.next() {
+                found[at].0.extend(GaugeReading::from_tree(tree, common_caller, processes[at].0, scope));
+            }
         };
-        history.trees_with_origins(&latest_first, add).await?;
-        levels.reverse();
-        Ok(GaugeReadings(levels))
+        history.trees_with_origins(&scopes, add).await?;
+        found.iter_mut().for_each(|readings| readings.0.reverse());
+        Ok(found)
     }
 
     /// Returns the time and the level of a place in each cell.

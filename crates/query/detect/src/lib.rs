@@ -59,7 +59,7 @@ pub use detection::{BASELINE_MS, Detection, Sufficiency, detect};
 pub use effects::MAX_WARM_UP_MS;
 pub use finding::{Evidence, Finding, LeakEvidence};
 pub use flamestore_report::regressions::ShareEstimate;
-pub use fleet::{Rollout, rollouts};
+pub use fleet::{Rollout, rollouts, usual_length};
 pub use growth_report::{Growth, LeakSides, growth_report};
 pub use history::{
     History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method, ValueMeaning, VersionSeries,

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use flamestore_compare::HEAP_SAMPLE_BYTES;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
+use futures::future::try_join_all;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
@@ -130,31 +131,36 @@ pub(crate) struct Ranker<'a, H> {
 impl<H: History> Ranker<'_, H> {
     /// Returns the instances of the latest spans, the steepest first.
     pub(crate) async fn rank(&self) -> Result<Vec<Instance>, H::Error> {
-        let mut instances = Vec::new();
-        for span in self.latest_runs() {
-            instances.extend(self.rank_run(span, self.fleet.whole.until_ms).await?);
-        }
+        let runs = self.latest_runs().into_iter().map(|span| self.rank_run(span, self.fleet.whole.until_ms));
+        let mut instances = Vec::from_iter(try_join_all(runs).await?.into_iter().flatten());
         sort(&mut instances);
         Ok(instances)
     }
 
     /// Returns the lives of the steepest instance at each time of each span, and of a few more, by their start.
     pub(crate) async fn choose(&self, ranked: &[Instance]) -> Result<Vec<ProcessLifetime>, H::Error> {
+        let admitted = self.admitted(ranked);
+        let covering = self.latest_runs().into_iter().flat_map(|span| self.cover(ranked, span));
+        let mut read = Vec::from_iter(covering.take(MAX_LIVES));
+        let covering_count = read.len();
+        let others = admitted.iter().filter(|instance| read.iter().all(|other| other.scope != instance.scope));
+        read.extend(Vec::from_iter(others.take(FURTHER_INSTANCES)));
+        let of_each = try_join_all(read.iter().map(|instance| self.lives_of(instance))).await?;
+
         let mut lives: Vec<ProcessLifetime> = Vec::new();
-        let mut further = self.admitted(ranked);
-        for span in self.latest_runs() {
-            for instance in self.cover(ranked, span) {
-                if lives.len() < MAX_LIVES {
-                    lives.extend(self.lives_of(instance).await?);
-                    further.retain(|other| other.scope != instance.scope);
-                }
+        let mut left = Vec::new();
+        for (at, (instance, own)) in read.into_iter().zip(of_each).enumerate() {
+            if at < covering_count && lives.len() < MAX_LIVES {
+                lives.extend(own);
+            } else {
+                left.push((admitted.iter().position(|other| other.scope == instance.scope), own));
             }
         }
         lives.truncate(MAX_LIVES);
-        further.truncate(FURTHER_INSTANCES);
-        for instance in further {
+        left.sort_by_key(|(rank, _)| *rank);
+        for (_, own) in left.into_iter().take(FURTHER_INSTANCES) {
             // The latest life can be too young to show a leak.
-            lives.extend(self.lives_of(instance).await?.into_iter().take(2));
+            lives.extend(own.into_iter().take(2));
         }
         lives.sort_by_key(|life| life.scope.from_ms);
         Ok(lives)

@@ -7,6 +7,7 @@ use flamestore_model::marks::{Marks, described};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::graph::DifferenceGraph;
 use crate::model_schemas::{Mark, variants};
 use crate::regressions::SourcePosition;
 use crate::traffic::TrafficChange;
@@ -64,6 +65,9 @@ pub struct Report {
     /// The right side of the request became the baseline, which is `left` here.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub swapped: bool,
+    /// Only if the request has `graph`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub graph: Option<DifferenceGraph>,
 }
 
 /// An explanation of [two runs](findings.md#runs).

@@ -103,23 +103,23 @@ pub struct CostRow {
 }
 
 /// Programs of version 0.4 accept `null` as a kind, but no new word.
-mod unknown_as_null {
+pub(crate) mod unknown_as_null {
     use flamestore_model::frame::CodeKind;
     use schemars::{Schema, SchemaGenerator, json_schema};
     use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
     use crate::model_schemas::variant_names;
 
-    pub(super) fn schema(_: &mut SchemaGenerator) -> Schema {
+    pub(crate) fn schema(_: &mut SchemaGenerator) -> Schema {
         let names = variant_names::<CodeKind>().iter().map(|name| (*name != "unknown").then_some(name));
         json_schema!({ "enum": Vec::from_iter(names) })
     }
 
-    pub(super) fn serialize<S: Serializer>(kind: &Option<CodeKind>, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(kind: &Option<CodeKind>, serializer: S) -> Result<S::Ok, S::Error> {
         kind.filter(|kind| *kind != CodeKind::Unknown).serialize(serializer)
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<CodeKind>, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<CodeKind>, D::Error> {
         Ok(Option::deserialize(deserializer)?.or(Some(CodeKind::Unknown)))
     }
 }

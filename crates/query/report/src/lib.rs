@@ -10,6 +10,7 @@ mod comparison;
 pub mod costs;
 pub mod current;
 pub mod endpoints;
+pub mod graph;
 pub mod growth;
 pub mod lines;
 pub mod missing_names;

@@ -12,7 +12,7 @@ use flamestore_flamegraph::summary::SectionScope;
 use flamestore_model::{Fault, TimeRange};
 
 use crate::refusal::unwritable;
-pub(crate) use summary::SummaryTable;
+pub(crate) use summary::{LEVELS, PROFILES, SummaryTable};
 
 /// The newest version. Readers accept all versions up to it. A block has the oldest version that can express it.
 pub const VERSION: u32 = 2;
@@ -242,6 +242,11 @@ impl Optional {
 }
 
 impl Table {
+    pub(crate) const TREE: Table = Table::Summary(SectionScope::Service, SummaryTable::Tree);
+    pub(crate) const TREE_NAMES: Table = Table::Summary(SectionScope::Service, SummaryTable::TreeNames);
+    /// It has the rows of both scopes.
+    pub(crate) const MINUTES: Table = Table::Summary(SectionScope::Service, SummaryTable::Minutes);
+
     pub(crate) const fn is_tree(self) -> bool {
         matches!(self, Table::RollUp(Resolution::Tree) | Table::RollUpSamples(Resolution::Tree))
     }
@@ -563,6 +568,7 @@ impl Table {
             Table::Samples => &[0, 1, 2],
             Table::Locations => &[0, 1, 2],
             Table::SpanFilters | Table::RollUpSpans => &[0],
+            Table::Summary(_, SummaryTable::Minutes) => &[1],
             Table::Summary(..) => &[1, 0],
             // Not sorted by profile type and series, because the totals of all series follow those of single ones.
             Table::RollUp(_) => &[0, 3],

@@ -19,7 +19,7 @@ pub mod write;
 
 pub use layout::{BY_HOUR_SINCE, FLUSHED_VERSION, REVISION, VERSION};
 pub use meta::{Meta, Origin};
-pub use read::{Block, BlockCache, Hidden, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
+pub use read::{Block, BlockCache, Hidden, MergeKind, NameSources, Naming, QueryPlace, SampleRead, SumsAhead};
 pub use shard::Shard;
 pub use ulid::Ulid;
 pub use upload::{CommittedBlock, upload};

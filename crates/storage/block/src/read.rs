@@ -42,15 +42,16 @@ mod verify;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
+use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::labels::names;
+use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, Filter, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_tasks::try_blocking;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 
-pub use ahead::{QueryPlace, SumsAhead};
+pub use ahead::{MergeKind, QueryPlace, SumsAhead};
 pub use batches::batches_of;
 pub use cache::BlockCache;
 pub use file::WHOLE_FILE_BYTES;
@@ -60,7 +61,7 @@ pub use naming::{NameSources, Naming};
 pub use rows::{FetchedRows, MAX_FETCHED_ROWS, ProfileIds};
 pub use runs::{RunStart, SeriesRun};
 pub use sampled::SampleRead;
-pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, SummaryReader};
+pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, EncodedTrees, SummaryReader};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};
@@ -70,6 +71,9 @@ use pieces::Matching;
 use rollup::Joining;
 use sums::StackSums;
 use symbols::StackNames;
+
+/// A service has few large blocks in a range of this length.
+const FEW_BLOCKS_NANOS: i64 = 2 * DAY_NANOS;
 
 /// Loads something for each dataset of a batch.
 type Loading<'a, T> = BoxFuture<'a, Result<Vec<T>, Fault>>;
@@ -189,20 +193,15 @@ impl Block {
 
     /// Adds the matching samples to `into`, merged by function name.
     pub async fn add_tree(&self, query: &TreeQuery, into: &mut TreeMerger) -> Result<(), Fault> {
-        let mut shared = SharedSums::default();
-        self.add_shared_tree(query, None, into, &mut shared).await?;
-        while shared.move_next(&query.stacks, into) {}
-        Ok(())
+        self.add_tree_at(query, None, into).await
     }
 
-    /// Like [`Block::add_tree`], but adds small datasets to `shared`. So a query over many blocks needs the names of a
-    /// service only once.
-    pub async fn add_shared_tree(
+    /// The same for a query whose sums may have been computed ahead.
+    pub async fn add_tree_at(
         &self,
         query: &TreeQuery,
         place: Option<QueryPlace<'_>>,
         into: &mut TreeMerger,
-        shared: &mut SharedSums,
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
@@ -214,7 +213,9 @@ impl Block {
                 (false, false) => |block, batch| block.names_of(batch).boxed(),
             };
             if query.only_loads_names {
-                let footers = self.open_ahead(self.tables_for_sums(batch[0], filter, Joining::Lines));
+                let batch = self.with_matching_series(&batch, filter).await?;
+                let Some(&first) = batch.first() else { continue };
+                let footers = self.open_ahead(self.tables_for_sums(first, filter, Joining::Lines));
                 futures::join!(self.load_in_parts(&batch, load), footers).0?;
                 continue;
             }
@@ -228,19 +229,17 @@ impl Block {
                 with_sums = self.sums_with(&batch, filter, Joining::Series, None, load).await?;
             }
             let mut merger = std::mem::take(into);
-            let mut sums = std::mem::take(shared);
             let stacks = query.stacks.clone();
-            (*into, *shared) = try_blocking(move || {
+            *into = try_blocking(move || {
                 for (_, values, names) in with_sums {
                     let Some(values) = values.by_stack() else { continue };
                     match names {
                         StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
-                        StackNames::Shared(names) => sums.add(&names, &values),
                         StackNames::WithOrigins(names) => merger.add_with_origins(&names, &values, &stacks),
                         StackNames::All(all) => merger.add_stacks(&all.symbols, all.translate(values), &stacks),
                     }
                 }
-                Ok((merger, sums))
+                Ok(merger)
             })
             .await?;
         }
@@ -258,13 +257,14 @@ impl Block {
     pub async fn add_profiles<T: Default + Send + 'static>(
         &self,
         query: &TreeQuery,
+        place: Option<QueryPlace<'_>>,
         into: &mut T,
         of_service: for<'a> fn(&'a mut T, &str) -> &'a mut ProfileMerge,
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
             let load: Load<_> = |block, batch| block.symbols_of(batch).boxed();
-            let batch = self.sums_with(&batch, filter, Joining::Series, None, load).await?;
+            let batch = self.sums_with(&batch, filter, Joining::Series, place, load).await?;
             let mut sums = std::mem::take(into);
             let stacks = query.stacks.clone();
             let meta = self.meta.clone();
@@ -282,7 +282,7 @@ impl Block {
     }
 
     pub async fn add_profile(&self, query: &TreeQuery, into: &mut ProfileMerge) -> Result<(), Fault> {
-        self.add_profiles(query, into, |sum, _| sum).await
+        self.add_profiles(query, None, into, |sum, _| sum).await
     }
 
     /// Returns each dataset with the sums of its matching samples by stack, and with the symbols that `load` returns.
@@ -306,12 +306,13 @@ impl Block {
         read_all(loads).await
     }
 
-    /// Drops the datasets that a label such as `namespace` excludes, so that their symbols are not loaded. That costs a round
-    /// trip, which a query for one service saves.
+    /// Drops the datasets that a label such as `namespace` or `version` excludes, so that their symbols are not loaded. That
+    /// costs a round trip, which a query for a few blocks of one service saves.
     async fn with_matching_series(&self, batch: &[usize], filter: &Filter<'_>) -> Result<Vec<usize>, Fault> {
-        let selector = &filter.select().selector;
+        let Select { selector, range, .. } = filter.select();
+        let has_few_blocks = selector.service().is_some() && range.nanos() <= FEW_BLOCKS_NANOS;
         let mut names = selector.matchers.iter().map(|matcher| &matcher.name);
-        if selector.service().is_some() || !names.any(|name| name != names::SERVICE_NAME && !name.starts_with("__")) {
+        if has_few_blocks || !names.any(|name| name != names::SERVICE_NAME && !name.starts_with("__")) {
             return Ok(batch.to_vec());
         }
         let matching = self.matching(batch, filter).await?;

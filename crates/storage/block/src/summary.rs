@@ -3,6 +3,8 @@
 //! A summary is a folder of Parquet files like a block, but it belongs to a window of time. So it stays valid when blocks are
 //! merged. See `docs/reference/summary-format.md` and ADR 26.
 
+mod minutes;
+mod trees;
 mod write;
 
 use std::collections::BTreeSet;
@@ -13,6 +15,7 @@ use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
 pub use flamestore_flamegraph::quantity::read_range as summary_range;
+pub use minutes::MinutesByService;
 pub use write::{CodeSums, SectionInput, SummaryWriter, WrittenSummary};
 
 use crate::meta::{FileMeta, META_FILE};
@@ -91,6 +94,9 @@ pub struct SummaryInfo {
     /// Some names depend on debug information.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_addresses: bool,
+    /// It is a day that was written with its blocks at hand. Each section tells whether it has got minutes and a tree.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_detailed: bool,
     /// The deletion requests whose profiles it does not have.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub deletions: Vec<Ulid>,

@@ -7,9 +7,9 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use flamestore_block::BlockCache;
 use flamestore_clock::Clock;
-use flamestore_contract::{AnswerPart, AnswerSender, Query, QueryResult, Reader};
+use flamestore_contract::{Answer, AnswerPart, AnswerSender, Query, QueryResult, Reader};
 use flamestore_memory::{Budget, Scratch};
-use flamestore_model::{Fault, Symbolizers, TenantId};
+use flamestore_model::{Fault, Symbolizers, TenantId, TreeQuery};
 use flamestore_objstore::Bucket;
 use futures::future::BoxFuture;
 
@@ -17,10 +17,9 @@ use crate::config::ReadConfig;
 use crate::naming::NamingContext;
 use crate::observe::ReadObserver;
 use crate::results::PartCache;
+use crate::select::batch::PlacedQuery;
 use crate::select::lists::{PointTable, SpanTable};
 use crate::select::memory::Bounds;
-use crate::select::profile_batch::ProfileBatch;
-use crate::select::tree_batch::TreeBatch;
 use crate::snapshot::ReadSnapshot;
 use crate::unreadable::UnreadableBlocks;
 
@@ -117,31 +116,44 @@ impl ReadContext {
     ) -> BoxFuture<'a, Result<(), Fault>> {
         Box::pin(async move {
             let snapshot = Box::pin(self.with_details(tenant, snapshot, queries)).await?;
-            let mut profiles = ProfileBatch::new(self, tenant);
-            let mut trees = TreeBatch::new(self, tenant, queries);
+            let batches = self.plan_batches(queries, &snapshot.blocks);
             let is_repeated = queries.len() > 1 || matches!(queries, [Query::Quantities(_)]);
             let snapshot = if is_repeated { snapshot.with_heads_of(queries) } else { snapshot };
             // The last query gets the snapshot itself, so that it can release the heads.
-            for (index, (query, snapshot)) in queries.iter().zip(repeat_n(snapshot, queries.len())).enumerate() {
-                let answer = match query {
-                    Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
-                    Query::Points(query) => self.list::<PointTable>(tenant, snapshot, query, out).await?,
-                    Query::Spans(query) => self.list::<SpanTable>(tenant, snapshot, query, out).await?,
-                    Query::Tree(query) => trees.answer(snapshot, query, index).await?.map(QueryResult::Tree),
-                    Query::Profile(query) => {
-                        profiles.answer(snapshot, query, &queries[index + 1..]).await?.map(QueryResult::Profile)
-                    }
-                    Query::Cost { select, exact } => {
-                        self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost)
-                    }
-                    Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
-                    Query::Series(query) => Box::pin(self.series(tenant, snapshot, query, out)).await?,
-                    Query::Quantities(query) => Box::pin(self.quantities(tenant, snapshot, query)).await?,
-                    Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
-                };
-                out.send(AnswerPart::last(answer)).await;
+            for (batch, snapshot) in batches.iter().zip(repeat_n(snapshot, batches.len())) {
+                let batch = &queries[batch.clone()];
+                let (ahead, mut reads) = Box::pin(self.prepare(tenant, &snapshot, batch)).await?;
+                for (index, (query, snapshot)) in batch.iter().zip(repeat_n(snapshot, batch.len())).enumerate() {
+                    let place = |query: &TreeQuery| PlacedQuery { query: query.clone(), ahead: ahead.clone(), index };
+                    let mut answer = self.answer(tenant, snapshot, query, place, out).await?;
+                    answer.reads += std::mem::take(&mut reads);
+                    out.send(AnswerPart::last(answer)).await;
+                }
             }
             Ok(())
+        })
+    }
+
+    /// Sends all parts of an answer but the last one, which it returns.
+    async fn answer(
+        &self,
+        tenant: &TenantId,
+        snapshot: ReadSnapshot,
+        query: &Query,
+        place: impl Fn(&TreeQuery) -> PlacedQuery,
+        out: &AnswerSender,
+    ) -> Result<Answer<QueryResult>, Fault> {
+        Ok(match query {
+            Query::Labels(query) => self.labels(tenant, snapshot, query).await?.map(QueryResult::Labels),
+            Query::Points(query) => self.list::<PointTable>(tenant, snapshot, query, out).await?,
+            Query::Spans(query) => self.list::<SpanTable>(tenant, snapshot, query, out).await?,
+            Query::Tree(query) => self.tree(tenant, snapshot, place(query)).await?.map(QueryResult::Tree),
+            Query::Profile(query) => self.profile(tenant, snapshot, place(query)).await?.map(QueryResult::Profile),
+            Query::Cost { select, exact } => self.cost(tenant, snapshot, select, *exact).await?.map(QueryResult::Cost),
+            Query::Bounds { from_nanos } => self.bounds(snapshot, *from_nanos).await?.map(QueryResult::Bounds),
+            Query::Series(query) => Box::pin(self.series(tenant, snapshot, query, out)).await?,
+            Query::Quantities(query) => Box::pin(self.quantities(tenant, snapshot, query)).await?,
+            Query::Samples(query) => self.samples(tenant, snapshot, query, out).await?,
         })
     }
 }

@@ -1,5 +1,6 @@
 //! Query execution. Heads and blocks of one snapshot are read concurrently.
 
+pub(crate) mod batch;
 mod bounds;
 pub(crate) mod by_service;
 mod cost;
@@ -9,28 +10,27 @@ mod label_hash;
 mod labels;
 pub(crate) mod lists;
 pub(crate) mod memory;
-pub(crate) mod profile_batch;
 mod quantities;
 mod samples;
 mod series;
-pub(crate) mod tree_batch;
 pub(crate) mod trees;
 
 use std::sync::Arc;
 
-use flamestore_block::{Block, SumsAhead};
+use flamestore_block::Block;
 use flamestore_contract::Answer;
 use flamestore_flamegraph::{ProfileMerge, Tree};
 use flamestore_head::DatasetHead;
-use flamestore_model::{Fault, FaultId, Missing, Select, TenantId, TimeRange, TreeQuery};
+use flamestore_model::{Fault, FaultId, Missing, Select, TenantId, TimeRange};
 use flamestore_stacks::{Reinterner, sum_by_id};
 use flamestore_tasks::blocking;
 
 use crate::naming::SharedHead;
 use crate::read_context::ReadContext;
 use crate::results::canonical_query;
+use crate::select::batch::PlacedQuery;
 use crate::select::memory::{Bounds, Costs};
-use crate::select::trees::{PlacedTree, TreeSum};
+use crate::select::trees::TreeSum;
 use crate::snapshot::ReadSnapshot;
 
 /// A query result that is merged from heads and blocks.
@@ -94,16 +94,13 @@ pub(crate) trait Gather: Send + Sized + 'static {
 }
 
 impl ReadContext {
-    /// `place` has the sums that were computed ahead, and the index of the query in its read.
     pub(crate) async fn tree(
         &self,
         tenant: &TenantId,
         snapshot: ReadSnapshot,
-        query: &TreeQuery,
-        place: Option<(Arc<SumsAhead>, usize)>,
+        placed: PlacedQuery,
     ) -> Result<Answer<Tree>, Fault> {
-        let (sum, mut rest) =
-            self.tree_sum(tenant, snapshot, PlacedTree { query: query.clone(), place }).await?.split();
+        let (sum, mut rest) = self.tree_sum(tenant, snapshot, placed).await?.split();
         let bounds = self.bounds.clone();
         let tree =
             if sum.is_in_memory() { sum.finish(&bounds)? } else { blocking(move || sum.finish(&bounds)).await?? };
@@ -117,7 +114,7 @@ impl ReadContext {
         &self,
         tenant: &TenantId,
         mut snapshot: ReadSnapshot,
-        mut placed: PlacedTree,
+        mut placed: PlacedQuery,
     ) -> Result<Answer<TreeSum>, Fault> {
         if placed.query.only_loads_names {
             snapshot.heads.clear();
@@ -142,13 +139,14 @@ impl ReadContext {
         &self,
         tenant: &TenantId,
         snapshot: ReadSnapshot,
-        query: &TreeQuery,
+        placed: PlacedQuery,
     ) -> Result<Answer<ProfileMerge>, Fault> {
-        match self.gather(tenant, snapshot.clone(), query).await {
+        match self.gather(tenant, snapshot.clone(), &placed).await {
             // A tree of functions can have any size, because it can be moved to files.
             Err(fault) if fault.id == FaultId::MergeTooLarge => {
                 tracing::info!(%tenant, %fault, "a merged profile has functions only");
-                let (tree, mut rest) = Box::pin(self.tree(tenant, snapshot, query, None)).await?.split();
+                let (tree, mut rest) =
+                    Box::pin(self.tree(tenant, snapshot, PlacedQuery::alone(placed.query))).await?.split();
                 let profile = blocking(move || ProfileMerge::from(tree)).await?;
                 rest.completeness.add(Missing::Stacks);
                 Ok(rest.map(|()| profile))
@@ -159,18 +157,18 @@ impl ReadContext {
 }
 
 impl Gather for ProfileMerge {
-    type Query = TreeQuery;
+    type Query = PlacedQuery;
     type Part = Self;
 
     fn costs(_: &Self::Query) -> Costs {
         Costs::OF_EXPORTS
     }
 
-    fn select(query: &TreeQuery) -> &Select {
+    fn select(PlacedQuery { query, .. }: &PlacedQuery) -> &Select {
         &query.select
     }
 
-    fn canonical_query(query: &TreeQuery) -> Option<String> {
+    fn canonical_query(PlacedQuery { query, .. }: &PlacedQuery) -> Option<String> {
         canonical_query("profile", query)
     }
 
@@ -178,23 +176,23 @@ impl Gather for ProfileMerge {
         ProfileMerge::default()
     }
 
-    fn add_head(&mut self, query: &TreeQuery, head: &DatasetHead) {
+    fn add_head(&mut self, PlacedQuery { query, .. }: &PlacedQuery, head: &DatasetHead) {
         head.add_profile(query, self);
     }
 
-    fn uses_names(_: &TreeQuery) -> bool {
+    fn uses_names(_: &PlacedQuery) -> bool {
         true
     }
 
-    fn add_named_head(&mut self, query: &TreeQuery, head: &SharedHead, names: &Reinterner) {
+    fn add_named_head(&mut self, PlacedQuery { query, .. }: &PlacedQuery, head: &SharedHead, names: &Reinterner) {
         let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
         let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, names.symbols().stacks.parent.len());
         ProfileMerge::add(self, names.symbols(), sums, &query.stacks);
     }
 
-    async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
+    async fn of_block(placed: &PlacedQuery, block: &Block) -> Result<Self, Fault> {
         let mut merge = Self::empty();
-        block.add_profile(query, &mut merge).await?;
+        block.add_profiles(&placed.query, placed.place(), &mut merge, |merge, _| merge).await?;
         Ok(merge)
     }
 

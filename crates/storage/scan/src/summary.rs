@@ -2,6 +2,7 @@
 
 mod build;
 mod copy;
+mod details;
 mod groups;
 mod inputs;
 mod sizes;
@@ -15,8 +16,12 @@ use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{
     AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles, TotalDecoder,
+    TreeDecoder,
 };
-use flamestore_flamegraph::summary::{CodeTable, CodeValues, LibraryFilter, NeedsLabels, Section, SectionScope};
+use flamestore_flamegraph::minutes::StepValues;
+use flamestore_flamegraph::summary::{
+    CodeTable, CodeValues, LibraryFilter, NeedsLabels, Section, SectionScope, SummaryFile, TreeRows,
+};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, ProfileType, Reads, Select, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::{Account, Bucket};
@@ -80,6 +85,7 @@ impl ReadContext {
             changed: (!info.is_outdated).then(|| info.changed.clone()),
             is_old_version: info.version != SUMMARY_VERSION,
             has_file_names: info.version > 1,
+            is_detailed: info.is_detailed,
             deleted: hidden.into_iter().map(|Hidden { selector, range }| DeletedProfiles { selector, range }).collect(),
             evicted_until_nanos,
             backfilled: info.backfilled.clone(),
@@ -131,15 +137,32 @@ impl SummaryFiles for StoredSummary {
         self.reported(self.open().await?.sections_with_some_labels(needs_labels).await)
     }
 
-    async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>) {
+    async fn open_ahead(&self, scope: SectionScope, file: SummaryFile) {
         let opened = SummaryReader::open(self.bucket.clone(), &self.tenant, &self.info, self.cache.clone()).await;
         if let Ok(reader) = opened {
-            reader.open_ahead(scope, code).await;
+            reader.open_ahead(scope, file).await;
         }
     }
 
     async fn loads(&self, sections: Vec<Section>) -> Result<LoadDecoder, Fault> {
         let encoded = self.reported(self.open().await?.loads(sections).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn cut_loads(
+        &self,
+        sections: Vec<Section>,
+        cuts: Vec<i64>,
+        values: StepValues,
+    ) -> Result<LoadDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.cut_loads(sections, cuts, values).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn trees(&self, trees: Vec<TreeRows>) -> Result<TreeDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.trees(trees).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
     }

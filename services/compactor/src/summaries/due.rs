@@ -67,7 +67,9 @@ impl Day {
     pub(super) fn needs_summary(&self) -> bool {
         let has_all_hours =
             |day: &ListedSummary| day.hidden.is_empty() && day.info.is_valid() && day.info.is_unchanged();
-        !self.summary.as_ref().is_some_and(|day| has_all_hours(day) || last_failure(day).is_some())
+        let lacks_minutes = |day: &ListedSummary| !day.info.is_detailed && !day.info.is_empty && !day.is_evicted();
+        let is_current = |day: &ListedSummary| has_all_hours(day) || last_failure(day).is_some();
+        self.summary.as_ref().is_none_or(|day| !is_current(day) || lacks_minutes(day))
     }
 }
 

@@ -6,7 +6,6 @@ use flamestore_block::meta::META_FILE;
 use flamestore_block::summary::{Failure, ListedSummary, Period, SummaryInfo, summary_folder};
 use flamestore_block::{Block, Meta};
 use flamestore_index::{Snapshot, hidden};
-use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, Hole, HoleCause, TenantId, TimeRange};
 use flamestore_scan::{ServiceOutcomes, SummaryJob};
 use futures::StreamExt;
@@ -50,9 +49,10 @@ impl Compactor {
             info,
             earlier: Vec::from_iter(earlier.clone()),
             blocks,
+            blocks_of_day: Vec::new(),
             has_all_blocks: !is_evicted && !lacks_block,
             salvages: is_evicted,
-            visible: visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles),
+            visible: self.visible_series(tenant),
         };
         let mut holes = Vec::new();
         let all_holes = |more: &[Hole], outcomes: &ServiceOutcomes| {

@@ -9,7 +9,6 @@ use flamestore_block::summary::{ListedSummary, Period, SummaryInfo};
 use flamestore_block::ulid::block_id;
 use flamestore_flamegraph::summary::FEW_SERVICES;
 use flamestore_index::{Index, Snapshot, View};
-use flamestore_model::selector::visible_series;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use flamestore_scan::SummaryJob;
 use flamestore_tasks::Periodic;
@@ -110,8 +109,9 @@ impl Compactor {
         }
         let job = SummaryJob {
             blocks,
+            blocks_of_day: Vec::new(),
             has_all_blocks: true,
-            visible: visible_series(self.admin.parts.overrides.of(tenant).include_stripped_profiles),
+            visible: self.visible_series(tenant),
             ..SummaryJob::of_summaries(info, Vec::new())
         };
         Ok(Some(self.write_summary(tenant, job, |_| Vec::new()).await?.0))

@@ -14,6 +14,7 @@ mod history;
 mod idle;
 mod leases;
 mod lost;
+mod day_details;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod random_history;

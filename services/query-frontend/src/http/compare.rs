@@ -4,7 +4,7 @@ use std::sync::{Arc, LazyLock};
 
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use flamestore_analysis::compare::CompareRequest;
+use flamestore_analysis::compare::{CompareRequest, GraphOptions};
 use flamestore_analysis::search::Search;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_model::Fault;
@@ -72,6 +72,7 @@ struct Body<'a> {
     functions: Option<Vec<String>>,
     #[serde(default)]
     baseline: Baseline,
+    graph: Option<GraphOptions>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
@@ -103,7 +104,7 @@ fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
         return Err(Fault::invalid(format!("functions has {count} names, but at most {MAX_FUNCTIONS} are allowed")));
     }
     let search = Search::new(&body.search.unwrap_or_default(), names);
-    Ok((CompareRequest { left, right, limit, search, knows_traffic: true }, body.baseline))
+    Ok((CompareRequest { left, right, limit, search, knows_traffic: true, graph: body.graph }, body.baseline))
 }
 
 /// Reads a `SelectMergeStacktracesRequest` in JSON.

@@ -225,6 +225,12 @@ interface GraphOptions {
   groups?: { groupBy: readonly string[]; step: number; limit: number } | undefined;
 }
 
+interface CompareOptions {
+  limit: number;
+  search?: string;
+  functions?: readonly string[];
+}
+
 export function readOrigin(value: unknown): FunctionOrigin {
   const origin = fields(value);
   return {
@@ -309,7 +315,7 @@ export class Querier {
     return this.client.call('api/v1/debuginfo/missing', { selection: select(selection) }, signal);
   }
 
-  async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {
+  private async diff(left: Selection, right: Selection, maxNodes: number, signal?: AbortSignal): Promise<FlameGraph> {
     const side = (selection: Selection) => ({ ...selectMerge(selection), maxNodes, ...WITH_FILES });
     const message = { left: side(left), right: side(right) };
     const body = await this.ask('Diff', message, signal);
@@ -317,20 +323,33 @@ export class Querier {
   }
 
   /** `search` and `functions` narrow the rows before `limit` does. */
-  async compare(
+  async compare(left: Selection, right: Selection, options: CompareOptions, signal?: AbortSignal): Promise<Comparison> {
+    return readComparison(await this.comparisonReport(left, right, options, undefined, signal));
+  }
+
+  /** Both are made of the same merges. `origins` are missing if the server cannot tell them all. */
+  async compareWithGraph(left: Selection, right: Selection, limit: number, maxNodes: number, signal?: AbortSignal) {
+    const { graph, ...report } = await this.comparisonReport(left, right, { limit }, { maxNodes }, signal);
+    // During an upgrade, a server of version 0.6 sends no graph.
+    const sums = graph ? fromLevels(graph, 'difference') : await this.diff(left, right, maxNodes, signal);
+    const origins = graph?.origins?.map((origin): FunctionOrigin => ({ ...origin, kind: origin.kind ?? 'unknown' }));
+    return { comparison: readComparison(report), sums, origins };
+  }
+
+  private comparisonReport(
     left: Selection,
     right: Selection,
-    options: { limit: number; search?: string; functions?: readonly string[] },
+    options: CompareOptions,
+    graph: { maxNodes: number } | undefined,
     signal?: AbortSignal,
-  ): Promise<Comparison> {
-    const ask = (side: object) =>
-      this.client.call<ComparisonReport>('api/v1/compare', { left: side, right: select(right), ...options }, signal);
-    // During an upgrade, a query-frontend of version 0.6 refuses the field.
-    const answer = await ask({ ...select(left), ...WITH_FILES }).catch((error: Error) => {
-      if (error.message.includes('withFiles')) return ask(select(left));
+  ): Promise<ComparisonReport> {
+    const plain = { left: select(left), right: select(right), ...options };
+    const ask = (body: object) => this.client.call<ComparisonReport>('api/v1/compare', body, signal);
+    // During an upgrade, a query-frontend of version 0.6 refuses these fields.
+    return ask({ ...plain, left: { ...plain.left, ...WITH_FILES }, graph }).catch((error: Error) => {
+      if (/withFiles|`graph`/.test(error.message)) return ask(plain);
       throw error;
     });
-    return readComparison(answer);
   }
 
   async quantities(selection: Selection, options: QuantityOptions, signal?: AbortSignal): Promise<Quantities> {

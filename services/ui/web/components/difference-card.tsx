@@ -6,7 +6,7 @@ import { FindingLink } from '../finding/link';
 import { weighted } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
 import { functionOf } from '../flame/names';
-import { useKinds } from '../state/kinds';
+import { kindsOf, useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { href, location, set } from '../state/location';
 import { defaultNodes, look } from '../state/look';
@@ -22,16 +22,13 @@ import { Verdict } from './verdict';
 
 /** `graph` has the cost for each instance on both sides, and `sums` the stored sums. */
 async function load(left: Selection, right: Selection, nodes: number, signal: AbortSignal) {
-  const [comparison, sums] = await Promise.all([
-    querier.compare(left, right, { limit: MOST_CHANGES }, signal),
-    querier.diff(left, right, nodes, signal),
-  ]);
+  const { comparison, sums, origins } = await querier.compareWithGraph(left, right, MOST_CHANGES, nodes, signal);
   const { leftTotal = 0, rightTotal = 0 } = sums.difference ?? {};
   const { breakdown } = comparison;
   const loadFactor = breakdown?.isLoad ? breakdown.rest.after / breakdown.rest.before : 1;
   const { before, after } = amountsOfEach(comparison);
   const graph = weighted({ ...sums, loadFactor }, before / (leftTotal || 1), after / (rightTotal || 1));
-  return { comparison, graph, sums, left, right };
+  return { comparison, graph, sums, kinds: origins && kindsOf(origins), left, right };
 }
 
 export type Difference = Awaited<ReturnType<typeof load>>;
@@ -171,8 +168,10 @@ export function DifferenceGraph({ difference, kinds, service, table }: GraphProp
   );
 }
 
-export const useKindsOfDifference = (data: Difference | undefined) =>
-  useKinds(data ? [data.left, data.right] : [], data?.graph);
+export function useKindsOfDifference(data: Difference | undefined) {
+  const later = useKinds(data && !data.kinds ? [data.left, data.right] : [], data?.graph);
+  return data?.kinds ?? later;
+}
 
 interface Props extends Pick<TableProps, 'overTime'>, Pick<VerdictProps, 'findings'> {
   answer: ReturnType<typeof useDifference>;

@@ -60,7 +60,7 @@ async fn widened(
         }
     }
     let written = writer
-        .finish(SummaryInfo { version: SUMMARY_VERSION, ..info.clone() })?
+        .finish(SummaryInfo { version: SUMMARY_VERSION, is_detailed: false, ..info.clone() })?
         .upload(&bucket_of(target)?, &tenant, Vec::new())
         .await?;
     if spill.exists() {

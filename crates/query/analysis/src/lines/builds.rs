@@ -4,14 +4,14 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_contract::Query;
-use flamestore_model::frame::without_position;
+use flamestore_model::frame::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, FrameFilter, Label, LabelSet, Labels, Matcher, TreeQuery};
+use flamestore_model::{Fault, LabelSet, Labels, Matcher, TreeQuery};
 
 use super::{GIT_REF, MAX_BUILDS, REPOSITORY, ROOT_PATH};
+use crate::confined::containing;
 use crate::regressions::version_label;
 use crate::session::Session;
-use crate::totals::TotalsRequest;
 
 pub(super) struct ReadPlan {
     /// The labels of each part, and its query.
@@ -29,8 +29,8 @@ pub(super) async fn plan(session: &Session, query: TreeQuery, function: &str) ->
     let names = version_labels.iter().map(String::as_str).chain([SERVICE_NAME, REPOSITORY, GIT_REF, ROOT_PATH]);
     let names: BTreeSet<&str> = names.collect();
     let all = totals(session, query.clone(), &names).await?;
-    // Reading samples to rank the parts is worthwhile only if some must be left out.
-    let with_function = if all.len() > MAX_BUILDS { containing(query.clone(), function) } else { None };
+    // Reading the function to rank the parts is worthwhile only if some must be left out.
+    let with_function = containing(query.clone(), &function_of(function)).ok().filter(|_| all.len() > MAX_BUILDS);
     let mut ranked = Vec::from_iter(match with_function {
         Some(query) => totals(session, query, &names).await?,
         None => all.clone(),
@@ -66,23 +66,14 @@ async fn totals(
     profiles: TreeQuery,
     names: &BTreeSet<&str>,
 ) -> Result<BTreeMap<LabelSet, i64>, Fault> {
-    let group_by = names.iter().map(|name| ((*name).to_owned(), String::new())).collect();
-    let windows =
-        session.totals(TotalsRequest { profiles, group_by, ends_nanos: vec![i64::MAX], max_groups: 0 }).await?;
-    let set_of = |values: &[String]| {
-        let pairs = names.iter().zip(values).filter(|(_, value)| !value.is_empty());
-        pairs.map(|(name, value)| Label { name: (*name).into(), value: value.as_str().into() }).collect()
-    };
-    let groups = windows.into_iter().flatten().flatten().filter(|(_, total)| *total != 0);
-    Ok(groups.map(|(group, total)| (set_of(&group), i64::try_from(total).unwrap_or(i64::MAX))).collect())
-}
-
-/// Restricts a query to the stacks with a function. Returns `None` if its filter has no room for another pattern.
-fn containing(mut query: TreeQuery, function: &str) -> Option<TreeQuery> {
-    let mut patterns = query.stacks.frames.patterns().clone();
-    // A name can have a position before or after the function, or before the closing bracket of `(anonymous)`.
-    let name = regex::escape(without_position(function).trim_end_matches(')'));
-    patterns.include_regex.push(format!("(^| - |:){name}\\)*($| \\(| - |:)"));
-    query.stacks.frames = FrameFilter::new(patterns).ok()?;
-    Some(query)
+    let group_by = Some(names.iter().map(|name| (*name).to_owned()).collect());
+    let query = Query::Points(TreeQuery { group_by, joins_points: true, ..profiles });
+    let totals = session.fold(query, BTreeMap::<LabelSet, i64>::new(), |totals, part| {
+        for series in part.points()?.value {
+            let total = totals.entry(series.labels.iter().cloned().collect()).or_default();
+            *total = series.points.iter().fold(*total, |sum, point| sum.saturating_add(point.total));
+        }
+        Ok(())
+    });
+    Ok(totals.await?.into_iter().filter(|(_, total)| *total != 0).collect())
 }

@@ -1,9 +1,8 @@
 //! Finds the times at which versions start or return.
 
-use flamestore_detect::{HistoryScope, rollouts};
+use flamestore_detect::{HistoryScope, rollouts, usual_length};
 use flamestore_model::Fault;
 use flamestore_model::kubernetes::DIGEST_LABEL;
-use flamestore_model::time::MINUTE_MS;
 use flamestore_report::regressions::DeployMark;
 
 use super::history::{StoredHistory, group_name, version_series};
@@ -32,7 +31,7 @@ impl StoredHistory<'_> {
         let Some(label) = self.version_label.as_ref().filter(|_| self.versions > 1) else { return Ok(Vec::new()) };
         let (from_ms, until_ms) = self.stored_part(from_ms, until_ms);
         let start_ms = from_ms - LOOKBACK_MS;
-        let step_ms = ((until_ms - start_ms) / MAX_STEPS / MINUTE_MS + 1) * MINUTE_MS;
+        let step_ms = usual_length(until_ms - start_ms, MAX_STEPS);
         let scope =
             HistoryScope { from_ms: start_ms.div_euclid(step_ms) * step_ms, until_ms, version: None, instance: None };
         let series = self.by_version(&scope, step_ms).await?;

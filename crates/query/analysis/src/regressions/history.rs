@@ -11,7 +11,7 @@ use flamestore_detect::{
 };
 use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
 use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
-use flamestore_model::kubernetes::DIGEST_LABEL;
+use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
@@ -96,6 +96,44 @@ impl Session {
         lookback_ms: i64,
         known_label: Option<&str>,
     ) -> Result<StoredHistory<'_>, Fault> {
+        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
+        let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
+        history.choose_labels(&series, known_label);
+        history.misses_leaks = series.iter().any(misses_leaks);
+        history.warms_up_slowly = warms_up_slowly(&series);
+        history.other_labels = other_labels(&series, &self.limits.version_labels);
+        history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
+        Ok(history)
+    }
+
+    /// Opens a history that knows only its versions. Summaries have their labels, but not whole series.
+    pub(super) async fn history_of_versions(
+        &self,
+        subject: &Subject,
+        request: &RegressionRequest,
+        lookback_ms: i64,
+    ) -> Result<StoredHistory<'_>, Fault> {
+        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
+        let names = [DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL].map(str::to_owned);
+        let names = [&self.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
+        let mut series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(names) }).await?;
+        // If one of these labels has appeared later, the pods tell which series belong together.
+        let has_appeared = |name| BTreeSet::from_iter(series.iter().map(|set| value_of(set, name).is_some())).len() > 1;
+        if has_appeared(DIGEST_LABEL) || has_appeared(WORKLOAD_LABEL) {
+            series = self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?;
+        }
+        let series = history.select_workload(series);
+        history.choose_labels(&series, None);
+        Ok(history)
+    }
+
+    /// Also returns the selection of the series that decide its labels.
+    async fn history_without_labels(
+        &self,
+        subject: &Subject,
+        request: &RegressionRequest,
+        lookback_ms: i64,
+    ) -> Result<(StoredHistory<'_>, Select), Fault> {
         let candidates = &self.limits.version_labels;
         let applies = |matcher: &&Matcher| {
             !is_about_type(matcher) && matcher.name != names::SERVICE_NAME && !candidates.contains(&matcher.name)
@@ -109,13 +147,7 @@ impl Session {
         let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
         let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
         select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
-        let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
-        history.choose_labels(&series, known_label);
-        history.misses_leaks = series.iter().any(misses_leaks);
-        history.warms_up_slowly = warms_up_slowly(&series);
-        history.other_labels = other_labels(&series, candidates);
-        history.mixes_workloads = subject.workload.is_none() && workloads::names(&Vec::from_iter(&series)).len() > 1;
-        Ok(history)
+        Ok((history, select))
     }
 
     /// Opens the history of a subject for the screen.

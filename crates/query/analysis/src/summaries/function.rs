@@ -8,14 +8,14 @@ use std::sync::Arc;
 
 use flamestore_contract::{CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps};
 use flamestore_flamegraph::quantity::QuantitySum;
-use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, SectionLoad};
+use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, Section, SectionLoad};
 use flamestore_model::frame::{Frame, function_of};
 use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
 
 use super::Summarised;
-use super::plan::{Content, Needs, Piece, Plan, Skipped};
+use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -36,19 +36,19 @@ struct History {
 }
 
 /// Some services of a piece.
-struct Batch {
-    piece: Arc<Piece>,
+pub(super) struct Batch {
+    pub(super) piece: Arc<Piece>,
     sections: Range<usize>,
 }
 
 /// The rows of a section that the name selects.
 #[derive(Clone, Copy, Default)]
-struct Matches {
+pub(super) struct Matches {
     rows: usize,
     /// The name is a label, and some row may be of another file.
     may_be_other_file: bool,
     amount: f64,
-    plain_sum: i64,
+    pub(super) plain_sum: i64,
 }
 
 impl Session {
@@ -84,7 +84,9 @@ impl Session {
                 sum: query.empty_sum(self.max_bytes).estimated(),
                 has_function: false,
             };
-            let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &mut skipped).await? else { continue };
+            let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &needs, &mut skipped).await? else {
+                continue;
+            };
             // Only the frames of samples may have a name that no summary has.
             if !has_function {
                 break;
@@ -99,14 +101,39 @@ impl Session {
 }
 
 /// Returns the function if it is the only condition of a filter. Summaries have no lines.
-fn only_function(stacks: &StackFilter) -> Option<&str> {
+pub(super) fn only_function(stacks: &StackFilter) -> Option<&str> {
     let patterns = stacks.frames.patterns();
     let name = patterns.include.first()?;
     let is_alone = *patterns == FramePatterns { include: vec![name.clone()], ..FramePatterns::default() };
     (is_alone && stacks.call_site.is_empty() && function_of(name) == **name).then_some(name)
 }
 
-fn batches(plan: &Plan) -> Vec<Batch> {
+pub(super) fn parallel_reads(needs: &Needs) -> usize {
+    if needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_READS }
+}
+
+/// Returns the rows that a function selects in each of some sections.
+pub(super) fn matches(function: &str, code: CodeDecoder, sections: usize) -> Result<Vec<Matches>, Fault> {
+    let mut found = vec![Matches::default(); sections];
+    // Version 0.4 has a row for each address of an interpreter.
+    let is_similar = |name: &str| name.contains(function) || name.contains(['<', '[', '+']);
+    let is_selected =
+        |frame: Frame<'_>| frame.has_label(function) || (is_similar(frame.name) && frame.is_selected_by(function));
+    code(&mut |at, rows| {
+        for row in rows.iter() {
+            let frame = Frame { file: row.file, ..Frame::named(row.function) };
+            let may_be_other_file = frame.may_have_label(function);
+            if may_be_other_file || is_selected(frame) {
+                let rows = found[at].rows + 1;
+                found[at] = Matches { rows, may_be_other_file, amount: row.amount.total, plain_sum: row.cost.total };
+            }
+        }
+        Ok(())
+    })?;
+    Ok(found)
+}
+
+pub(super) fn batches(plan: &Plan) -> Vec<Batch> {
     let mut batches = Vec::new();
     for piece in &plan.pieces {
         let mut start = 0;
@@ -122,19 +149,28 @@ fn batches(plan: &Plan) -> Vec<Batch> {
 }
 
 impl Batch {
+    pub(super) fn chosen(&self) -> &[ChosenSection] {
+        &self.piece.sections[self.sections.clone()]
+    }
+
+    fn to_read(&self) -> Vec<Section> {
+        self.chosen().iter().map(|chosen| chosen.section.clone()).collect()
+    }
+
+    pub(super) async fn functions(&self) -> Result<CodeDecoder, Fault> {
+        self.piece.files.code(CodeTable::Functions, self.to_read(), CodeValues::All).await
+    }
+
     async fn fetch(self) -> (Result<(CodeDecoder, LoadDecoder), Fault>, Batch) {
-        let Piece { files, sections, .. } = &*self.piece;
-        let sections = Vec::from_iter(sections[self.sections.clone()].iter().map(|chosen| chosen.section.clone()));
-        let code = files.code(CodeTable::Functions, sections.clone(), CodeValues::All);
-        let fetched = futures::future::try_join(code, files.loads(sections)).await;
+        let fetched = futures::future::try_join(self.functions(), self.piece.files.loads(self.to_read())).await;
         (fetched, self)
     }
 }
 
 impl History {
     /// Returns `None` if it has added to `skipped`, so that the query needs a new plan.
-    async fn add_plan(mut self, plan: &Plan, skipped: &mut Skipped) -> Result<Option<Self>, Fault> {
-        let mut reads = futures::stream::iter(batches(plan)).map(Batch::fetch).buffered(PARALLEL_READS);
+    async fn add_plan(mut self, plan: &Plan, needs: &Needs, skipped: &mut Skipped) -> Result<Option<Self>, Fault> {
+        let mut reads = futures::stream::iter(batches(plan)).map(Batch::fetch).buffered(parallel_reads(needs));
         let mut is_complete = true;
         while let Some((fetched, batch)) = reads.next().await {
             let window = batch.piece.window;
@@ -151,16 +187,14 @@ impl History {
 
     /// Returns the services that need samples.
     fn add_batch(&mut self, batch: &Batch, code: CodeDecoder, loads: LoadDecoder) -> Result<BTreeSet<String>, Fault> {
-        let sections = &batch.piece.sections[batch.sections.clone()];
-        let matches = self.matches(code, sections.len())?;
+        let sections = batch.chosen();
+        let matches = matches(&self.function, code, sections.len())?;
         self.has_function |= matches.iter().any(|found| found.rows > 0);
         let mut missed = BTreeSet::new();
         let mut of_service = Vec::new();
         loads(&mut |at, rows| {
             let section = &sections[at].section;
-            // Only the stacks tell how often several functions of one name are together.
-            let is_ambiguous = matches[at].rows > 1 || matches[at].may_be_other_file;
-            if is_ambiguous || (self.has_long_profiles(rows) && !batch.piece.is_final) {
+            if matches[at].is_ambiguous() || (self.has_long_profiles(rows) && !batch.piece.is_final) {
                 missed.insert(section.service.to_string());
             }
             let rows = matches[at].share_of(rows, section.amount);
@@ -173,28 +207,6 @@ impl History {
         Ok(missed)
     }
 
-    fn matches(&self, code: CodeDecoder, sections: usize) -> Result<Vec<Matches>, Fault> {
-        let mut found = vec![Matches::default(); sections];
-        code(&mut |at, rows| {
-            // Version 0.4 has a row for each address of an interpreter.
-            let is_similar = |name: &str| name.contains(&self.function) || name.contains(['<', '[', '+']);
-            let is_selected = |frame: Frame<'_>| {
-                frame.has_label(&self.function) || (is_similar(frame.name) && frame.is_selected_by(&self.function))
-            };
-            for row in rows.iter() {
-                let frame = Frame { file: row.file, ..Frame::named(row.function) };
-                let may_be_other_file = frame.may_have_label(&self.function);
-                if may_be_other_file || is_selected(frame) {
-                    let rows = found[at].rows + 1;
-                    found[at] =
-                        Matches { rows, may_be_other_file, amount: row.amount.total, plain_sum: row.cost.total };
-                }
-            }
-            Ok(())
-        })?;
-        Ok(found)
-    }
-
     /// If no profile starts in the window, the load is the end of an earlier one.
     fn has_long_profiles(&self, loads: &[LoadRow]) -> bool {
         let seconds: f64 = loads.iter().map(|load| load.profiled_seconds).sum();
@@ -204,6 +216,11 @@ impl History {
 }
 
 impl Matches {
+    /// Only the stacks tell how often several functions of one name are together.
+    pub(super) fn is_ambiguous(self) -> bool {
+        self.rows > 1 || self.may_be_other_file
+    }
+
     /// Returns the load of the function. `of_all` is the amount that the functions of the section share.
     fn share_of(self, loads: &[LoadRow], of_all: f64) -> Vec<LoadRow> {
         let share = if of_all > 0.0 { self.amount / of_all } else { 0.0 };

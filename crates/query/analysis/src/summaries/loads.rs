@@ -3,10 +3,11 @@
 use std::sync::Arc;
 
 use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
+use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::SectionLoad;
-use flamestore_model::time::MINUTE_MS;
-use flamestore_model::{Fault, Select, TimeRange};
+use flamestore_model::time::{HOUR_NANOS, MILLISECOND_NANOS, MINUTE_NANOS};
+use flamestore_model::{Fault, QuantityKind, Select, TimeRange};
 use futures::StreamExt;
 
 use super::plan::{Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
@@ -16,6 +17,9 @@ use crate::session::Session;
 
 /// Number of summaries whose load is read concurrently. Each has up to two megabytes for 1,000 services.
 const PARALLEL_LOADS: usize = 32;
+/// The same for minutes of the hour in all these summaries. Each has about a megabyte for 1,000 services.
+const PARALLEL_MINUTES: usize = 128;
+const MIN_CUT_NANOS: i64 = 3 * HOUR_NANOS;
 
 /// Adds the selected sections of one service in a range to a sum.
 type AddService<S> = fn(&mut S, TimeRange, &[SectionLoad]) -> Result<(), Fault>;
@@ -34,12 +38,14 @@ impl Session {
             annotations: options.step_ms.is_some(),
             ..Needs::of(Content::Load)
         };
-        let step_nanos = options.step_ms.map(|step_ms| step_ms.saturating_mul(1_000_000));
-        let part_of = |summary: &FoundSummary, overlap| {
-            let bucket = summary.bucket_nanos;
-            let fits = step_nanos.is_none_or(|step| step % bucket == 0 && range.from_nanos % bucket == 0);
-            fits.then(|| whole_buckets(overlap, bucket))
-        };
+        let steps = options.step_ms.map(|step_ms| StepEnds {
+            start_nanos: range.from_nanos,
+            step_nanos: step_ms.max(1).saturating_mul(MILLISECOND_NANOS),
+            values: StepValues::Amounts,
+        });
+        needs.cuts = cuts_of(steps, select);
+        let can_cut = needs.cuts.is_some();
+        let part_of = |summary: &FoundSummary, overlap| exact_part(steps, can_cut, summary, overlap);
         needs.prefers_samples = options.exemplars || self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let empty = query.empty_sum(self.max_bytes);
         let found = self.sum_loads(tenant, &needs, &part_of, empty, |sum, range, of| sum.add_sections(range, of));
@@ -52,20 +58,24 @@ impl Session {
         query: &SeriesQuery,
     ) -> Result<Option<Summarised>, Fault> {
         let SeriesQuery { points, grid, options } = query;
-        let has_one_point = grid.start_ms == grid.end_ms;
-        let fits = |bucket_ms: i64| has_one_point || (grid.step_ms % bucket_ms == 0 && grid.start_ms % bucket_ms == 0);
-        if !query.is_plain_sum() || !fits(MINUTE_MS) {
+        let steps = (grid.start_ms != grid.end_ms).then(|| StepEnds {
+            start_nanos: grid.start_ms.saturating_mul(MILLISECOND_NANOS),
+            step_nanos: grid.step_ms.max(1).saturating_mul(MILLISECOND_NANOS),
+            values: StepValues::Totals,
+        });
+        let cuts = cuts_of(steps, &points.select);
+        let fits_minutes = steps.is_none_or(|steps| steps.are_multiples_of(MINUTE_NANOS));
+        if !query.is_plain_sum() || !(fits_minutes || cuts.is_some()) {
             return Ok(None);
         }
         let mut needs = Needs {
             select: points.select.clone(),
             labels: options.group_by.clone(),
             annotations: true,
+            cuts,
             ..Needs::of(Content::Load)
         };
-        let part_of = |summary: &FoundSummary, overlap| {
-            fits(summary.bucket_nanos / 1_000_000).then(|| whole_buckets(overlap, summary.bucket_nanos))
-        };
+        let part_of = |summary: &FoundSummary, overlap| exact_part(steps, cuts.is_some(), summary, overlap);
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let found = self.sum_loads(tenant, &needs, &part_of, query.empty_sum(), |sum, range, sections| {
             sections.iter().for_each(|section| sum.add_section(range, section));
@@ -90,9 +100,8 @@ impl Session {
         add: AddService<S>,
     ) -> Result<Option<(Plan, S)>, Fault> {
         let mut skipped = Skipped::default();
-        let parallel = if needs.names_service() { PARALLEL_OF_ONE_SERVICE } else { PARALLEL_LOADS };
         while let Some(plan) = self.plan(tenant, needs, &mut skipped, part_of).await? {
-            if let Some(sum) = add_pieces(&plan, parallel, empty.clone(), add, &mut skipped).await? {
+            if let Some(sum) = add_pieces(&plan, needs, empty.clone(), add, &mut skipped).await? {
                 return Ok(Some((plan, sum)));
             }
         }
@@ -110,6 +119,32 @@ impl Summarised {
     }
 }
 
+/// Returns the steps if the hours of a day must be cut for them, and can be.
+fn cuts_of(steps: Option<StepEnds>, select: &Select) -> Option<StepEnds> {
+    let is_gauge = select.profile_type.as_ref().is_some_and(|it| QuantityKind::of(it) == QuantityKind::Level);
+    steps.filter(|steps| !steps.are_multiples_of(HOUR_NANOS) && steps.can_cut(is_gauge))
+}
+
+/// Returns the part of an overlap for which a summary has the sums of all steps.
+fn exact_part(steps: Option<StepEnds>, can_cut: bool, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
+    let part = whole_buckets(overlap, summary.bucket_nanos);
+    // The minutes of all hours are read, also for a few of them.
+    let is_cut = can_cut && summary.is_detailed && !part.is_empty() && part.nanos() >= MIN_CUT_NANOS;
+    (is_cut || steps.is_none_or(|steps| steps.are_multiples_of(summary.bucket_nanos))).then_some(part)
+}
+
+/// A read needs more memory if the steps end in many minutes of the hour.
+fn parallel_reads(needs: &Needs) -> usize {
+    let divides_hour = |nanos: i64| HOUR_NANOS % nanos == 0 || nanos % HOUR_NANOS == 0;
+    let minutes = match needs.cuts.map(|steps| steps.step_nanos) {
+        _ if needs.names_service() => return PARALLEL_OF_ONE_SERVICE,
+        None => 1,
+        Some(step_nanos) if divides_hour(step_nanos) => (HOUR_NANOS / step_nanos) as usize,
+        Some(_) => MINUTES_OF_HOUR,
+    };
+    PARALLEL_LOADS.min(PARALLEL_MINUTES / minutes.max(1))
+}
+
 fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
     TimeRange {
         from_nanos: range.from_nanos + (-range.from_nanos).rem_euclid(bucket_nanos),
@@ -120,16 +155,20 @@ fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
 /// Returns `None` if a summary cannot be read. It is then in `skipped`.
 async fn add_pieces<S: Send + 'static>(
     plan: &Plan,
-    parallel: usize,
+    needs: &Needs,
     mut sum: S,
     add: AddService<S>,
     skipped: &mut Skipped,
 ) -> Result<Option<S>, Fault> {
     let read = |piece: Arc<Piece>| async move {
         let sections = piece.sections.iter().map(|chosen| chosen.section.clone()).collect();
-        (piece.files.loads(sections).await, piece)
+        let loads = match needs.cuts_in(piece.window) {
+            Some(steps) => piece.files.cut_loads(sections, steps.cuts(piece.range), steps.values).await,
+            None => piece.files.loads(sections).await,
+        };
+        (loads, piece)
     };
-    let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(parallel);
+    let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(parallel_reads(needs));
     while let Some((decode, piece)) = reads.next().await {
         let window = piece.window;
         let add = move |decode| add_piece(&mut sum, &piece, decode, add).map(|()| sum);

@@ -6,10 +6,11 @@ use std::sync::Arc;
 use flamestore_contract::{Answer, FoundSummary, SummaryFiles, SummarySearch};
 use flamestore_flamegraph::budget;
 use flamestore_flamegraph::group::LabelList;
-use flamestore_flamegraph::summary::{CodeTable, Section, is_cpu_time};
+use flamestore_flamegraph::minutes::{StepEnds, StepValues};
+use flamestore_flamegraph::summary::{CodeTable, Section, SectionScope, SummaryFile, is_cpu_time};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
 use flamestore_model::marks::Marks;
-use flamestore_model::time::HOUR_NANOS;
+use flamestore_model::time::{HOUR_NANOS, MINUTE_NANOS};
 use flamestore_model::{Fault, LabelSet, Missing, Select, TimeRange};
 use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
@@ -39,25 +40,52 @@ pub(crate) struct Needs {
     pub(crate) annotations: bool,
     /// Summaries are used only where no samples remain.
     pub(crate) prefers_samples: bool,
+    /// Summaries are used only where samples remain, because the request goes on to read those.
+    pub(crate) needs_profiles: bool,
+    /// The steps into which the hours of days must be cut.
+    pub(crate) cuts: Option<StepEnds>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Content {
     LabelNames,
     LabelValues,
+    /// Only the plain sums of whole sections.
+    Totals,
     Load,
+    Tree,
     Code(CodeTable),
 }
 
 impl Needs {
     pub(crate) fn of(content: Content) -> Self {
         let select = Select::everything(TimeRange::EMPTY);
-        Needs { select, labels: Vec::new(), content, annotations: false, prefers_samples: false }
+        Needs {
+            select,
+            labels: Vec::new(),
+            content,
+            annotations: false,
+            prefers_samples: false,
+            needs_profiles: false,
+            cuts: None,
+        }
     }
 
     /// Returns whether the answer has only services and profile types, which sections have beside their labels.
     fn lists_sections(&self) -> bool {
-        self.content == Content::LabelValues && self.labels.iter().all(|it| it == SERVICE_NAME || it == PROFILE_TYPE)
+        self.content == Content::LabelValues
+            && self.select.profile_type.is_none()
+            && self.labels.iter().all(|it| it == SERVICE_NAME || it == PROFILE_TYPE)
+    }
+
+    /// Returns the steps into which the loads of a window must be cut.
+    pub(super) fn cuts_in(&self, window: TimeRange) -> Option<StepEnds> {
+        self.cuts.filter(|_| window.nanos() > HOUR_NANOS)
+    }
+
+    /// An amount can be divided in proportion, but a profile would count at the wrong point.
+    fn needs_single_profiles(&self) -> bool {
+        self.cuts.is_some_and(|steps| steps.values == StepValues::Totals && !steps.are_multiples_of(MINUTE_NANOS))
     }
 
     pub(super) fn names_service(&self) -> bool {
@@ -235,7 +263,8 @@ impl Session {
             };
             // One summary has nearly all services and types. The others then need not read the labels of these.
             let later = choices.split_off(usize::from(needs.lists_sections()));
-            let is_complete = self.add_choices(&mut plan, choices, needs, skipped).await?
+            let ahead = open_sections(if choices.is_empty() { &[] } else { &later });
+            let is_complete = futures::join!(self.add_choices(&mut plan, choices, needs, skipped), ahead).0?
                 && self.add_choices(&mut plan, later, needs, skipped).await?;
             if is_complete && plan.coarse_days.is_empty() {
                 plan.rest.values_mut().for_each(|ranges| *ranges = joined(std::mem::take(ranges)));
@@ -271,6 +300,11 @@ impl Session {
     }
 }
 
+async fn open_sections(choices: &[Choice]) {
+    let files = choices.iter().filter_map(|choice| choice.summary.files.as_ref()).take(PARALLEL_SUMMARIES);
+    futures::future::join_all(files.map(|files| files.open_ahead(SectionScope::Service, SummaryFile::Sections))).await;
+}
+
 /// Takes the longest summaries first. Also returns the ranges that remain.
 pub(super) fn divide(
     mut found: Vec<FoundSummary>,
@@ -286,9 +320,9 @@ pub(super) fn divide(
         let window = summary.window;
         let lacks_samples = window.from_nanos < profiles_from(&summary, tenant);
         let outlasts_samples = tenant.summaries_from_nanos.is_some() && window.nanos() >= HOUR_NANOS;
-        let is_allowed = if lacks_samples { outlasts_samples } else { !needs.prefers_samples };
+        let is_allowed = if lacks_samples { outlasts_samples && !needs.needs_profiles } else { !needs.prefers_samples };
         // An hour without samples is the best that is left, also for a part of it.
-        let is_final = lacks_samples && !is_day(&summary);
+        let is_final = lacks_samples && !is_day(&summary) && !needs.needs_single_profiles();
         let Some(at) = gaps.iter().position(|gap| gap.overlaps(window)).filter(|_| is_allowed) else { continue };
         let TimeRange { from_nanos, to_nanos } = gaps[at];
         let overlap =

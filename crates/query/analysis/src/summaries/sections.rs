@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use flamestore_contract::{DeletedPart, DeletedProfiles, FoundSummary, SharedLabels, SummaryFiles};
-use flamestore_flamegraph::summary::{Section, SectionScope, may_divide};
+use flamestore_flamegraph::summary::{Section, SectionScope, SummaryFile, may_divide};
 use flamestore_model::labels::names::{OTEL, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
 use flamestore_model::senders::{MARK_LABELS, MarkFinder};
 use flamestore_model::{Fault, Label, LabelSet, Matcher, Selector, TimeRange, value_of};
@@ -87,11 +87,16 @@ impl Question {
                     drop(self.read(&*files, SectionScope::Group).await);
                 }
             };
-            futures::join!(self.read(&*files, SectionScope::Service), groups_ahead).0?
+            let minutes_ahead = async {
+                if self.needs.cuts_in(choice.summary.window).is_some() {
+                    files.open_ahead(SectionScope::Service, SummaryFile::Minutes).await;
+                }
+            };
+            futures::join!(self.read(&*files, SectionScope::Service), groups_ahead, minutes_ahead).0?
         } else {
             files.sections_with_some_labels(&|section| !self.knows(section) && self.admits(&section.service)).await?
         };
-        if let (Content::Code(_), Some(changed), false) =
+        if let (Content::Code(_) | Content::Tree, Some(changed), false) =
             (self.needs.content, &mut choice.summary.changed, choice.is_final)
         {
             for same in sections.chunk_by(|a, b| a.symbol_tables == b.symbol_tables) {
@@ -112,9 +117,10 @@ impl Question {
     async fn read(&self, files: &dyn SummaryFiles, scope: SectionScope) -> Result<Arc<[Section]>, Fault> {
         let ahead = async {
             match self.needs.content {
-                Content::LabelNames | Content::LabelValues => {}
-                Content::Load => files.open_ahead(scope, None).await,
-                Content::Code(table) => files.open_ahead(scope, Some(table)).await,
+                Content::LabelNames | Content::LabelValues | Content::Totals => {}
+                Content::Load => files.open_ahead(scope, SummaryFile::Load).await,
+                Content::Tree => files.open_ahead(scope, SummaryFile::Tree).await,
+                Content::Code(table) => files.open_ahead(scope, SummaryFile::Code(table)).await,
             }
         };
         futures::join!(files.sections_of(scope, self.needs.select.profile_type.as_ref()), ahead).0
@@ -252,15 +258,19 @@ impl Selecting {
             && section.scope == SectionScope::Service
             && needs.select.range.covers(summary.inputs);
         if matches.is_some() && (varying.is_empty() || is_listed) {
-            let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations);
+            let lacks_details = match needs.content {
+                Content::Tree => section.tree.is_none(),
+                _ => needs.cuts_in(summary.window).is_some() && section.minutes.is_none(),
+            };
+            let is_exact = has_profile.is_some() && !(needs.annotations && section.has_annotations) && !lacks_details;
             return if is_exact || *is_final { Verdict::Chosen } else { Verdict::NeedsSamples };
         }
         let undecided = selector.matchers.iter().filter(|matcher| labels.match_one(matcher).is_none());
         let mut unknown = undecided.map(|matcher| &matcher.name).chain(varying);
         let has_content = match needs.content {
-            Content::LabelValues | Content::Load => true,
+            Content::LabelValues | Content::Totals | Content::Load => true,
             Content::Code(_) => needs.is_code_of_cpu_time(),
-            Content::LabelNames => false,
+            Content::LabelNames | Content::Tree => false,
         };
         if has_content && unknown.all(|name| may_divide(name)) { Verdict::NeedsGroups } else { Verdict::NeedsSamples }
     }
@@ -279,7 +289,7 @@ impl Selecting {
                 let sets = value_sets(labels, &needs.labels);
                 self.found.label_sets.extend(sets.into_iter().filter(|set| !set.is_empty()));
             }
-            Content::Load | Content::Code(_) => {
+            Content::Totals | Content::Load | Content::Tree | Content::Code(_) => {
                 let section = Section { labels: self.no_text.clone(), ..section.clone() };
                 let list = match section.scope {
                     SectionScope::Service => &mut self.found.services,
@@ -313,7 +323,7 @@ fn value_sets(labels: &SharedLabels, names: &[String]) -> Vec<LabelSet> {
 /// Returns whether a section has data of a range, or `None` if that is unknown. Only labels need a profile that starts in it.
 fn has_profile(section: &Section, range: TimeRange, content: Content) -> Option<bool> {
     match section.times.filter(|times| times.overlaps(range)) {
-        _ if matches!(content, Content::Load | Content::Code(_)) => Some(true),
+        _ if matches!(content, Content::Totals | Content::Load | Content::Code(_)) => Some(true),
         None => Some(false),
         Some(times) => (range.contains(times.from_nanos) || range.contains(times.to_nanos)).then_some(true),
     }

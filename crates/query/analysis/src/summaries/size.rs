@@ -52,20 +52,6 @@ impl Session {
         let of_gaps: f64 = gaps.iter().map(|gap| block_work(&blocks, *gap, needs.content)).sum();
         Ok(block_work(&blocks, range, needs.content) < opened as f64 * open_work(needs.content) + of_gaps)
     }
-
-    /// Returns whether a narrower selection could skip whole services.
-    pub(crate) async fn has_several_services(&self, select: &Select) -> bool {
-        if admits_all_services(select) {
-            return true;
-        }
-        for tenant in &self.limits.tenants {
-            let blocks = self.reader.block_sizes(&tenant.id, select, MAX_BLOCKS).await;
-            if blocks.is_none_or(|blocks| blocks.iter().any(|block| block.services > 1)) {
-                return true;
-            }
-        }
-        false
-    }
 }
 
 fn admits_all_services(select: &Select) -> bool {
@@ -89,8 +75,8 @@ fn block_work(blocks: &[BlockSize], range: TimeRange, content: Content) -> f64 {
         let rows = match content {
             Content::LabelNames | Content::LabelValues if range.covers(block.range) => 0.0,
             // Only the times of its profiles tell whether a series is in the range.
-            Content::LabelNames | Content::LabelValues | Content::Load => block.profiles as f64,
-            Content::Code(_) => block.profiles as f64 + block.samples as f64 * SAMPLE_WORK,
+            Content::LabelNames | Content::LabelValues | Content::Totals | Content::Load => block.profiles as f64,
+            Content::Code(_) | Content::Tree => block.profiles as f64 + block.samples as f64 * SAMPLE_WORK,
         };
         let share = block.range.share_in(range);
         work += open_work(content) + block.series as f64 * SERIES_WORK;

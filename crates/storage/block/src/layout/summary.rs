@@ -3,7 +3,7 @@
 use flamestore_flamegraph::summary::SectionScope;
 
 use super::Encode::{Delta, Dictionary, Plain};
-use super::{Column, Encode, column};
+use super::{Column, Encode, bulk, column, sums};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(crate) enum SummaryTable {
@@ -11,6 +11,9 @@ pub(crate) enum SummaryTable {
     Load,
     Functions,
     Libraries,
+    Minutes,
+    Tree,
+    TreeNames,
 }
 
 /// A Parquet type, and its annotation.
@@ -19,6 +22,7 @@ type Kind = (&'static str, &'static str);
 const TEXT: Kind = ("binary", "(STRING)");
 const TIME: Kind = ("int64", "(TIMESTAMP(NANOS,true))");
 const INTEGER: Kind = ("int64", "");
+const SMALL: Kind = ("int32", "");
 const REAL: Kind = ("double", "");
 
 const FUNCTIONS: &[(&str, Kind, Encode)] = &[
@@ -44,7 +48,27 @@ const LIBRARIES: &[(&str, Kind, Encode)] = &[
     ("total_amount", REAL, Plain),
 ];
 
+/// The columns of the two lists of minutes.parquet.
+pub(crate) const PROFILES: [&str; 2] = ["profiles.list.element.millis", "profiles.list.element.total_value"];
+pub(crate) const LEVELS: [&str; 3] =
+    ["levels.list.element.nanos", "levels.list.element.value", "levels.list.element.instances"];
+
+const LISTS: &str = "
+    required group profiles (LIST) { repeated group list { required group element {
+      required int32 millis;
+      required int64 total_value; } } }
+    required group levels (LIST) { repeated group list { required group element {
+      required int64 nanos;
+      required double value;
+      required double instances; } } }";
+
+/// A query reads one minute in 60 of minutes.parquet, so its pages are small.
+const MINUTE_PAGE_ROWS: usize = 2 << 10;
+/// A tree has a few thousand names.
+const NAME_PAGE_ROWS: usize = 2 << 10;
+
 impl SummaryTable {
+    /// Those that each scope has.
     pub(crate) const ALL: [SummaryTable; 4] =
         [SummaryTable::Services, SummaryTable::Load, SummaryTable::Functions, SummaryTable::Libraries];
 
@@ -58,6 +82,9 @@ impl SummaryTable {
             (SectionScope::Group, SummaryTable::Load) => "group_load.parquet",
             (SectionScope::Group, SummaryTable::Functions) => "group_functions.parquet",
             (SectionScope::Group, SummaryTable::Libraries) => "group_libraries.parquet",
+            (_, SummaryTable::Minutes) => "minutes.parquet",
+            (_, SummaryTable::Tree) => "tree.parquet",
+            (_, SummaryTable::TreeNames) => "tree_names.parquet",
         }
     }
 
@@ -76,6 +103,13 @@ impl SummaryTable {
                 ("library_rows", INTEGER, Delta),
                 ("amount", REAL, Plain),
                 ("marks", TEXT, Dictionary),
+                ("first_minute_row", INTEGER, Delta),
+                ("minute_stride", INTEGER, Dictionary),
+                ("minute_groups", INTEGER, Dictionary),
+                ("first_tree_row", INTEGER, Delta),
+                ("tree_rows", INTEGER, Delta),
+                ("first_tree_name", INTEGER, Delta),
+                ("tree_names", INTEGER, Delta),
             ],
             SummaryTable::Load => &[
                 ("profile_type", TEXT, Dictionary),
@@ -90,15 +124,41 @@ impl SummaryTable {
             ],
             SummaryTable::Functions => FUNCTIONS,
             SummaryTable::Libraries => LIBRARIES,
+            SummaryTable::Tree => &[
+                ("profile_type", TEXT, Dictionary),
+                ("parent_delta", SMALL, Plain),
+                ("name_id", SMALL, Plain),
+                ("value", INTEGER, Plain),
+            ],
+            SummaryTable::TreeNames => &[("profile_type", TEXT, Dictionary), ("name", TEXT, Plain)],
+            SummaryTable::Minutes => &[
+                ("profile_type", TEXT, Dictionary),
+                ("minute", SMALL, Delta),
+                ("total_value", INTEGER, Plain),
+                ("profile_count", INTEGER, Plain),
+                ("amount", REAL, Plain),
+                ("profiled_seconds", REAL, Plain),
+            ],
         }
     }
 
     pub(super) fn columns(self) -> Vec<Column> {
-        self.fields().iter().map(|(path, _, encode)| Column { statistics: false, ..column(path, *encode) }).collect()
+        let of_field = |&(path, _, encode): &(&'static str, Kind, Encode)| match (self, encode) {
+            (SummaryTable::Minutes, Plain) => bulk(path, encode, 3).with_pages(MINUTE_PAGE_ROWS),
+            (SummaryTable::Tree, Plain) => sums(path, encode, 3),
+            (SummaryTable::TreeNames, Plain) => bulk(path, encode, 3).with_pages(NAME_PAGE_ROWS),
+            _ => Column { statistics: false, ..column(path, encode) },
+        };
+        let mut fields = self.fields().to_vec();
+        if self == SummaryTable::Minutes {
+            fields.extend(PROFILES.into_iter().chain(LEVELS).map(|path| (path, INTEGER, Plain)));
+        }
+        fields.iter().map(of_field).collect()
     }
 
     pub(super) fn schema(self) -> String {
         let field = |(name, (kind, annotation), _): &(&str, Kind, _)| format!("required {kind} {name} {annotation};");
-        self.fields().iter().map(field).collect()
+        let lists = if self == SummaryTable::Minutes { LISTS } else { "" };
+        self.fields().iter().map(field).collect::<String>() + lists
     }
 }

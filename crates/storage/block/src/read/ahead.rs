@@ -1,7 +1,7 @@
-//! Sums the samples of a block for several trees in one pass.
+//! Sums the samples of a block for several trees or profiles in one pass.
 //!
-//! The trees of a read are computed one after the other, so that only one is in memory. Their sums are computed ahead, in all
-//! blocks at the same time, and their names are loaded into the cache. The trees then wait for no request.
+//! The merges of a read are computed one after the other, so that only one is in memory. Their sums are computed ahead, in all
+//! blocks at the same time, and their names are loaded into the cache. The merges then wait for no request.
 
 use std::collections::{BTreeSet, HashMap};
 
@@ -21,6 +21,8 @@ use crate::ulid::Ulid;
 pub struct SumsAhead {
     state: Mutex<State>,
     max_bytes: usize,
+    /// The share of one query in one block.
+    max_bytes_of_each: usize,
 }
 
 #[derive(Debug)]
@@ -43,6 +45,12 @@ struct Stored {
     bytes: usize,
 }
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum MergeKind {
+    Tree,
+    Profile,
+}
+
 /// The place of a query among those of its read.
 #[derive(Clone, Copy)]
 pub struct QueryPlace<'a> {
@@ -51,8 +59,10 @@ pub struct QueryPlace<'a> {
 }
 
 impl SumsAhead {
-    pub fn new(max_bytes: usize, memory: Reservation) -> Self {
-        SumsAhead { state: Mutex::new(State { sums: HashMap::new(), memory }), max_bytes }
+    /// `count` is the number of pairs of a query and a block.
+    pub fn new(max_bytes: usize, count: usize, memory: Reservation) -> Self {
+        let state = Mutex::new(State { sums: HashMap::new(), memory });
+        SumsAhead { state, max_bytes, max_bytes_of_each: max_bytes / count.max(1) }
     }
 
     /// Whether the sums of a query can be computed together with those of others.
@@ -64,7 +74,7 @@ impl SumsAhead {
         let State { sums, memory } = &mut *self.state.lock();
         let Stored { sums, bytes } = sums.remove(&key)?;
         memory.set(memory.bytes() - bytes);
-        Some(sums)
+        Some(sums).filter(|sums| !matches!(sums, StackSums::Dropped))
     }
 
     /// Returns false if there is no room.
@@ -75,9 +85,14 @@ impl SumsAhead {
 }
 
 impl Block {
-    /// Prepares the trees of some queries that [can share](SumsAhead::can_share) a pass, each with its index in the read.
+    /// Prepares the merges of some queries that [can share](SumsAhead::can_share) a pass, each with its index in the read.
     /// A query whose sums have no room reads them itself.
-    pub async fn sum_ahead(&self, queries: &[(usize, &TreeQuery)], ahead: &SumsAhead) -> Result<(), Fault> {
+    pub async fn sum_ahead(
+        &self,
+        kind: MergeKind,
+        queries: &[(usize, &TreeQuery)],
+        ahead: &SumsAhead,
+    ) -> Result<(), Fault> {
         let filters = Vec::from_iter(queries.iter().map(|(_, query)| Filter::new(&query.select)));
         let datasets: BTreeSet<usize> = filters.iter().flat_map(|it| self.candidates(it)).map(|(at, _)| at).collect();
         for batch in self.series_batches(datasets, Keeps::Series) {
@@ -89,10 +104,14 @@ impl Block {
                 names.extend(self.with_matching_series(&own, filter).await?);
             }
             let batch = Vec::from_iter(plain.union(&with_origins).copied());
-            let [plain, with_origins] = [plain, with_origins].map(Vec::from_iter);
+            let (names, with_origins, symbols, joining) = match kind {
+                MergeKind::Tree => (Vec::from_iter(plain), Vec::from_iter(with_origins), &[][..], Joining::Lines),
+                MergeKind::Profile => (Vec::new(), Vec::new(), &batch[..], Joining::Series),
+            };
             futures::try_join!(
-                self.store_sums(&batch, queries, &filters, ahead).boxed(),
-                self.load_in_parts(&plain, |block, part| block.names_of(part).boxed()).boxed(),
+                self.store_sums(&batch, queries, &filters, joining, ahead).boxed(),
+                self.load_in_parts(symbols, |block, part| block.symbols_of(part).boxed()).boxed(),
+                self.load_in_parts(&names, |block, part| block.names_of(part).boxed()).boxed(),
                 self.load_in_parts(&with_origins, |block, part| block.names_with_origins_of(part).boxed()).boxed(),
             )?;
         }
@@ -104,12 +123,14 @@ impl Block {
         batch: &[usize],
         queries: &[(usize, &TreeQuery)],
         filters: &[Filter<'_>],
+        joining: Joining,
         ahead: &SumsAhead,
     ) -> Result<(), Fault> {
         let mut keys = Vec::new();
         let mut plans = Vec::new();
-        let all = self.plan_sums(batch, &Vec::from_iter(filters), Joining::Lines).await?;
-        for (plan, ((query, _), filter)) in all.into_iter().zip(queries.iter().zip(filters).cycle()) {
+        let all = self.plan_sums(batch, &Vec::from_iter(filters), joining).await?;
+        for (mut plan, ((query, _), filter)) in all.into_iter().zip(queries.iter().zip(filters).cycle()) {
+            plan.max_bytes = ahead.max_bytes_of_each;
             if self.is_candidate(plan.dataset, filter) && ahead.reserve(plan.bytes()) {
                 keys.push((SumsKey { query: *query, block: self.meta.ulid, dataset: plan.dataset }, plan.bytes()));
                 plans.push(plan);

@@ -1,20 +1,17 @@
 //! The in-memory cache of all open blocks, with one size limit.
 
 use std::fmt;
+use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
-use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::sync::{Arc, Weak};
 
+use flamestore_flamegraph::NamesWithOrigins;
 use flamestore_flamegraph::summary::{Section, SectionScope};
-use flamestore_flamegraph::{NamesWithOrigins, SharedStacks, SharedTree};
 use flamestore_memory::{Budget, CacheMemory, Release};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Account, DiskCache};
 use flamestore_stacks::Symbols;
 use flamestore_stacks::native::UsedTables;
-use foldhash::fast::RandomState;
-use hashbrown::HashMap;
-use parking_lot::Mutex;
 use quick_cache::Weighter;
 use quick_cache::sync::Cache;
 
@@ -31,11 +28,7 @@ use crate::ulid::Ulid;
 /// Caches footers, series, roll-ups and symbols of recently read blocks. A process should have only one.
 pub struct BlockCache {
     entries: Cache<Key, Entry, Bytes>,
-    /// Maximum size of the entries and the trees together.
     max_bytes: u64,
-    /// The tree that new datasets of a service join. Entries, queries and cached results keep trees in memory.
-    trees: Mutex<HashMap<Service, Weak<SharedTree>, RandomState>>,
-    tree_bytes: Arc<AtomicUsize>,
     memory: Arc<CacheMemory>,
     /// The disk cache of file contents, which is used on a miss.
     disk: Option<DiskCache>,
@@ -43,9 +36,6 @@ pub struct BlockCache {
     loaded: AtomicU64,
     pub(crate) pages: Arc<AtomicU64>,
 }
-
-/// A service, and whether its native code has names. Trees of names and of addresses would have few nodes in common.
-type Service = (TenantId, Box<str>, bool);
 
 /// The key of a cache entry.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -70,8 +60,6 @@ pub(crate) enum CachedItem {
     Series(u32),
     /// Only the symbols that flame graphs need.
     Names(u32),
-    /// The same for a small dataset. Its functions are in a shared tree if there was room.
-    SharedNames(u32),
     /// The names with their origins.
     NamesWithOrigins(u32),
     Symbols(u32),
@@ -87,7 +75,6 @@ pub(crate) enum Entry {
     Series(Arc<SeriesRows>),
     Names(Arc<Symbols>, NameSources),
     Symbols(Arc<AllSymbols>, NameSources),
-    SharedNames(Arc<SharedStacks>, NameSources),
     NamesWithOrigins(Arc<NamesWithOrigins>, NameSources),
     RollUp(Arc<Buckets>),
 }
@@ -95,10 +82,9 @@ pub(crate) enum Entry {
 impl Entry {
     pub(crate) fn sources(&self) -> Option<&NameSources> {
         match self {
-            Entry::Names(_, sources)
-            | Entry::Symbols(_, sources)
-            | Entry::SharedNames(_, sources)
-            | Entry::NamesWithOrigins(_, sources) => Some(sources),
+            Entry::Names(_, sources) | Entry::Symbols(_, sources) | Entry::NamesWithOrigins(_, sources) => {
+                Some(sources)
+            }
             _ => None,
         }
     }
@@ -110,12 +96,6 @@ struct Bytes;
 
 /// Overhead of an entry in addition to its content.
 const ENTRY_BYTES: u64 = 256;
-/// A dataset joins a shared tree if the tree has at most this many times its nodes. Otherwise, queries over the dataset
-/// would need much more memory than it has nodes.
-const MAX_SHARED_RATIO: usize = 4;
-/// Shared trees stop growing at 1 / `TREE_SHARE` of the cache. Cached results of queries refer to them, so evicting entries
-/// does not always free them.
-const TREE_SHARE: u64 = 2;
 /// Size of a typical entry, from which the capacity of the hash table is derived.
 const USUAL_ENTRY_BYTES: u64 = 64 << 10;
 
@@ -129,7 +109,6 @@ impl Weighter<Key, Entry> for Bytes {
             Entry::Series(s) => s.bytes(),
             Entry::Names(s, _) => s.bytes(),
             Entry::Symbols(s, _) => s.bytes(),
-            Entry::SharedNames(s, _) => s.bytes(),
             Entry::NamesWithOrigins(s, _) => s.bytes(),
             Entry::RollUp(b) => b.bytes(),
         };
@@ -157,8 +136,6 @@ impl BlockCache {
         let cache = Arc::new(BlockCache {
             entries,
             max_bytes,
-            trees: Mutex::default(),
-            tree_bytes: Arc::default(),
             memory,
             disk,
             asked: AtomicU64::new(0),
@@ -170,42 +147,18 @@ impl BlockCache {
         cache
     }
 
-    /// The total size of the entries and their trees.
+    /// The total size of the entries.
     pub fn bytes(&self) -> u64 {
-        self.entries.weight() + self.tree_bytes.load(Relaxed) as u64
+        self.entries.weight()
     }
 
-    /// Updates the reservation, and evicts entries if they and the trees are too large together.
+    pub fn max_bytes(&self) -> u64 {
+        self.max_bytes
+    }
+
+    /// Updates the reservation.
     fn count(&self) {
-        self.entries.set_capacity(self.max_bytes.saturating_sub(self.tree_bytes.load(Relaxed) as u64).max(1));
         self.memory.set(usize::try_from(self.bytes()).unwrap_or(usize::MAX));
-    }
-
-    /// Adds the functions of a small dataset to a tree of its service. `None` if the trees have used their share.
-    pub(crate) fn share(
-        &self,
-        tenant: &TenantId,
-        service: &str,
-        is_named: bool,
-        symbols: &Symbols,
-    ) -> Option<SharedStacks> {
-        if self.tree_bytes.load(Relaxed) as u64 >= self.max_bytes / TREE_SHARE {
-            return None;
-        }
-        let max_nodes = symbols.fn_tree.parent.len() * MAX_SHARED_RATIO;
-        let key = (tenant.clone(), service.into(), is_named);
-        let mut trees = self.trees.lock();
-        let known = trees.get(&key).and_then(Weak::upgrade).filter(|tree| tree.len() <= max_nodes);
-        let tree = known.unwrap_or_else(|| {
-            if trees.len() == trees.capacity() {
-                trees.retain(|_, tree| tree.strong_count() > 0);
-            }
-            let tree = Arc::new(SharedTree::new(self.tree_bytes.clone()));
-            trees.insert(key, Arc::downgrade(&tree));
-            tree
-        });
-        drop(trees);
-        Some(SharedStacks::new(tree, symbols))
     }
 
     /// The size of the disk cache.
@@ -288,9 +241,8 @@ impl BlockCache {
 
 impl Release for BlockCache {
     fn release(&self, bytes: usize) -> usize {
-        let max_bytes = self.entries.capacity();
         self.entries.set_capacity(self.entries.weight().saturating_sub(bytes as u64).max(1));
-        self.entries.set_capacity(max_bytes);
+        self.entries.set_capacity(self.max_bytes);
         usize::try_from(self.bytes()).unwrap_or(usize::MAX)
     }
 }

@@ -190,6 +190,10 @@ impl Checked {
         self.decode::<Int64Type>(path, rows)
     }
 
+    pub(crate) fn f64_lists(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<f64>, Fault> {
+        self.decode::<DoubleType>(path, rows)
+    }
+
     pub(crate) fn texts(&self, path: &str, rows: &[Range<u64>]) -> Result<Decoded<ByteArray>, Fault> {
         self.decode::<ByteArrayType>(path, rows)
     }

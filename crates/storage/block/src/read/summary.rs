@@ -2,20 +2,25 @@
 
 mod amounts;
 mod code;
+mod minutes;
 mod sections;
 mod totals;
+mod trees;
 mod version1;
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section, SectionScope};
+use flamestore_flamegraph::minutes::{StepValues, cut_loads};
+use flamestore_flamegraph::summary::{CodeTable, LoadRow, Section, SectionScope, SummaryFile};
 use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::Bucket;
 
 pub use amounts::EncodedAmounts;
 pub use code::EncodedCode;
+use minutes::EncodedMinutes;
 pub use totals::EncodedTotals;
+pub use trees::EncodedTrees;
 
 use crate::layout::{SummaryTable, Table};
 use crate::meta::Meta;
@@ -41,6 +46,8 @@ pub struct EncodedLoads {
     columns: Columns,
     sections: Vec<Section>,
     is_version1: bool,
+    /// `None` if the loads stay whole.
+    minutes: Option<EncodedMinutes>,
 }
 
 fn wrong_entry() -> Fault {
@@ -74,15 +81,33 @@ impl SummaryReader {
     }
 
     /// Loads the footer of a file, so that its rows cost one round trip. An error occurs again when they are read.
-    pub async fn open_ahead(&self, scope: SectionScope, code: Option<CodeTable>) {
-        self.files.open_ahead(vec![Table::Summary(scope, code.map_or(SummaryTable::Load, table_of))]).await;
+    pub async fn open_ahead(&self, scope: SectionScope, file: SummaryFile) {
+        let tables = match file {
+            SummaryFile::Sections => vec![Table::Summary(scope, SummaryTable::Services)],
+            SummaryFile::Load => vec![Table::Summary(scope, SummaryTable::Load)],
+            SummaryFile::Minutes => vec![Table::MINUTES],
+            SummaryFile::Tree => vec![Table::TREE, Table::TREE_NAMES],
+            SummaryFile::Code(table) => vec![Table::Summary(scope, table_of(table))],
+        };
+        self.files.open_ahead(tables).await;
     }
 
     /// Fetches the load of some sections, which must have the same scope and be in their stored order.
     pub async fn loads(&self, sections: Vec<Section>) -> Result<EncodedLoads, Fault> {
         let rows: Vec<_> = sections.iter().map(|section| section.load.clone()).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), SummaryTable::Load), &[], &rows).await?;
-        Ok(EncodedLoads { columns, sections, is_version1: self.is_version1() })
+        Ok(EncodedLoads { columns, sections, is_version1: self.is_version1(), minutes: None })
+    }
+
+    /// The same with rows that end at some times of a day: sorted ones, at most one in a minute. All sections must have minutes.
+    pub async fn cut_loads(
+        &self,
+        sections: Vec<Section>,
+        cuts: Vec<i64>,
+        values: StepValues,
+    ) -> Result<EncodedLoads, Fault> {
+        let (loads, minutes) = futures::try_join!(self.loads(sections.clone()), self.minutes(&sections, cuts, values))?;
+        Ok(EncodedLoads { minutes: Some(minutes), ..loads })
     }
 
     /// Returns the first row of each row group of a file.
@@ -125,6 +150,8 @@ impl EncodedLoads {
     /// Calls `found` with the index and the rows of each section. It blocks.
     pub fn decode(self, mut found: impl FnMut(usize, &[LoadRow]) -> Result<(), Fault>) -> Result<(), Fault> {
         let columns = self.columns.check()?;
+        let cuts = self.minutes.as_ref().map(|minutes| minutes.cuts.clone()).unwrap_or_default();
+        let before_cuts = self.minutes.map(|minutes| minutes.decode(self.sections.len())).transpose()?;
         let mut loads = Vec::new();
         for (sections, first) in self.sections.chunks(DECODED_SECTIONS).zip((0..).step_by(DECODED_SECTIONS)) {
             let rows = joined(sections.iter().map(|section| section.load.clone()));
@@ -152,6 +179,9 @@ impl EncodedLoads {
                 loads.extend(decoded.by_ref().take((section.load.end - section.load.start) as usize));
                 if self.is_version1 {
                     version1::correct_loads(section, &mut loads);
+                }
+                if let Some(before_cuts) = &before_cuts {
+                    loads = cut_loads(&loads, &cuts, &before_cuts[at]);
                 }
                 found(at, &loads)?;
             }

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use flamestore_flamegraph::wanted_stacks;
 use flamestore_model::{Fault, Filter, StackFilter};
 use flamestore_tasks::blocking;
+use foldhash::HashMap;
 use futures::FutureExt;
 use futures::future::try_join_all;
 use parking_lot::Mutex;
@@ -20,6 +21,9 @@ use crate::read::rollup::{Joining, by_table};
 use crate::read::samples::{SampleBatch, Wanted};
 use crate::refusal::corrupt;
 
+/// The memory of an entry of a hash table, which is at least half full.
+const SPARSE_STACK_BYTES: usize = 32;
+
 /// The totals of the matching samples of a dataset, limited to `i64::MAX`.
 #[derive(Debug)]
 pub(crate) enum StackSums {
@@ -31,6 +35,14 @@ pub(crate) enum StackSums {
         samples: Vec<(u32, i64)>,
         stacks: usize,
     },
+    /// Only the stacks that occur. The snapshots of a gauge have many samples, but few different stacks.
+    Sparse {
+        sums: HashMap<u32, i64>,
+        max_stacks: usize,
+        stacks: usize,
+    },
+    /// They have exceeded their memory.
+    Dropped,
 }
 
 impl StackSums {
@@ -45,23 +57,36 @@ impl StackSums {
                 samples.push((stack, value));
                 (stack as usize) < *stacks
             }
+            StackSums::Sparse { sums, max_stacks, stacks } => {
+                let is_known = (stack as usize) < *stacks;
+                let sum = sums.entry(stack).or_default();
+                *sum = sum.saturating_add(value);
+                if sums.len() > *max_stacks {
+                    *self = StackSums::Dropped;
+                }
+                is_known
+            }
+            StackSums::Dropped => true,
         }
     }
 
     /// `None` if no profile matches.
     pub(crate) fn by_stack(self) -> Option<Vec<i64>> {
         match self {
-            StackSums::Nothing => None,
+            StackSums::Nothing | StackSums::Dropped => None,
             StackSums::ByStack(sums) => Some(sums),
-            StackSums::Listed { samples, stacks } => {
-                let mut sums = vec![0i64; stacks];
-                for (stack, value) in samples {
-                    sums[stack as usize] = sums[stack as usize].saturating_add(value);
-                }
-                Some(sums)
-            }
+            StackSums::Listed { samples, stacks } => Some(spread(samples, stacks)),
+            StackSums::Sparse { sums, stacks, .. } => Some(spread(sums, stacks)),
         }
     }
+}
+
+fn spread(samples: impl IntoIterator<Item = (u32, i64)>, stacks: usize) -> Vec<i64> {
+    let mut sums = vec![0i64; stacks];
+    for (stack, value) in samples {
+        sums[stack as usize] = sums[stack as usize].saturating_add(value);
+    }
+    sums
 }
 
 /// The rows of samples and totals that a query reads of one dataset.
@@ -69,6 +94,8 @@ pub(crate) struct SumsPlan {
     pub(crate) dataset: usize,
     stacks: usize,
     rows: BTreeMap<Table, Vec<Range<u64>>>,
+    /// If the sums may need more, they can be dropped.
+    pub(crate) max_bytes: usize,
 }
 
 impl SumsPlan {
@@ -82,7 +109,11 @@ impl SumsPlan {
 
     /// The memory of the sums.
     pub(crate) fn bytes(&self) -> usize {
-        self.listed_bytes().min(self.stacks.saturating_mul(size_of::<i64>()))
+        self.listed_bytes().min(self.dense_bytes()).min(self.max_bytes)
+    }
+
+    fn dense_bytes(&self) -> usize {
+        self.stacks.saturating_mul(size_of::<i64>())
     }
 
     fn empty_sums(&self) -> StackSums {
@@ -90,8 +121,11 @@ impl SumsPlan {
             StackSums::Nothing
         } else if self.bytes() == self.listed_bytes() {
             StackSums::Listed { samples: Vec::with_capacity(self.row_count() as usize), stacks: self.stacks }
-        } else {
+        } else if self.bytes() == self.dense_bytes() {
             StackSums::ByStack(vec![0; self.stacks])
+        } else {
+            let max_stacks = self.max_bytes / SPARSE_STACK_BYTES;
+            StackSums::Sparse { sums: HashMap::default(), max_stacks, stacks: self.stacks }
         }
     }
 }
@@ -161,7 +195,7 @@ impl Block {
                 let mut rows = by_table(&totals[at]);
                 let samples = std::mem::take(&mut picked[at].samples);
                 rows.extend((!samples.is_empty()).then(|| (Table::Samples, joined(samples))));
-                plans.push(SumsPlan { dataset, stacks: self.stack_count(dataset)?, rows });
+                plans.push(SumsPlan { dataset, stacks: self.stack_count(dataset)?, rows, max_bytes: usize::MAX });
             }
         }
         Ok(plans)

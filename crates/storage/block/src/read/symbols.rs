@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::{NamesWithOrigins, SharedStacks, may_need_files, wanted_stacks};
+use flamestore_flamegraph::{NamesWithOrigins, may_need_files, wanted_stacks};
 use flamestore_model::{BuildId, Fault, StackFilter};
 use flamestore_stacks::native::{UsedTables, may_have_addresses, unnamed_locations};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT};
@@ -26,16 +26,11 @@ use crate::read::naming::NameSources;
 use crate::refusal::corrupt;
 
 /// Maximum text size of one dataset, because string offsets have 32 bits.
-const MAX_TEXT_BYTES: usize = u32::MAX as usize;
-
-/// Maximum number of function nodes of a dataset that shares its functions with others. For larger ones, reading
-/// samples dominates the cost of a query.
-const MAX_SHARED_NODES: u64 = 32 << 10;
+pub(crate) const MAX_TEXT_BYTES: usize = u32::MAX as usize;
 
 /// The names of a dataset's stacks.
 pub(crate) enum StackNames {
     Own(Arc<Symbols>),
-    Shared(Arc<SharedStacks>),
     WithOrigins(Arc<NamesWithOrigins>),
     /// For a filter that needs files.
     All(Arc<AllSymbols>),
@@ -45,7 +40,6 @@ impl StackNames {
     pub(crate) fn may_need_files(&self) -> bool {
         match self {
             StackNames::Own(symbols) => may_need_files(&symbols.strings),
-            StackNames::Shared(names) => names.may_need_files(),
             StackNames::WithOrigins(_) | StackNames::All(_) => true,
         }
     }
@@ -53,7 +47,7 @@ impl StackNames {
     /// Returns whether the roll-up by function may have joined stacks that the query tells apart.
     pub(crate) fn splits_functions(&self) -> bool {
         match self {
-            StackNames::Own(_) | StackNames::Shared(_) => false,
+            StackNames::Own(_) => false,
             StackNames::WithOrigins(names) => names.has_namesakes(),
             StackNames::All(_) => true,
         }
@@ -120,27 +114,7 @@ impl AllSymbols {
 impl Block {
     /// Returns the names of each dataset for a flame graph. Datasets must be in ascending order, here and below.
     pub(crate) async fn names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
-        let is_shared = |dataset: usize| self.rows_of(dataset).fn_tree.count <= MAX_SHARED_NODES;
-        let item =
-            |i: usize| if is_shared(i) { CachedItem::SharedNames(i as u32) } else { CachedItem::Names(i as u32) };
-        let load = async |missing: Vec<usize>| {
-            let names = self.load_names(&missing).await?;
-            let shared: Vec<Option<usize>> = missing.into_iter().map(|i| is_shared(i).then_some(i)).collect();
-            let (cache, tenant, meta) = (self.cache.clone(), self.tenant.clone(), self.meta.clone());
-            let entry = move |(shared, (names, sources)): (Option<usize>, (Symbols, NameSources))| {
-                let service = shared.and_then(|i| meta.datasets.get(i)).map(|dataset| &dataset.service_name);
-                match service.and_then(|service| cache.share(&tenant, service, sources.tables.has_table(), &names)) {
-                    Some(stacks) => Entry::SharedNames(Arc::new(stacks), sources),
-                    None => Entry::Names(Arc::new(names), sources),
-                }
-            };
-            blocking(move || shared.into_iter().zip(names).map(entry).collect()).await
-        };
-        contents(self.cached_symbols(datasets, item, |missing| Box::pin(load(missing))).await?, |entry| match entry {
-            Entry::Names(names, _) => Some(StackNames::Own(names)),
-            Entry::SharedNames(names, _) => Some(StackNames::Shared(names)),
-            _ => None,
-        })
+        Ok(self.own_names_of(datasets).await?.into_iter().map(StackNames::Own).collect())
     }
 
     /// Like [`Block::names_of`], without the cache.
@@ -465,7 +439,7 @@ fn read_stacks(columns: &Checked, rows: Range<u64>, all: bool, out: &mut Symbols
 }
 
 /// Reads the parents of the nodes from 1 on. Each is `parent_delta` rows before its child.
-fn read_parents(columns: &Checked, rows: &[Range<u64>], parent: &mut Vec<u32>) -> Result<(), Fault> {
+pub(crate) fn read_parents(columns: &Checked, rows: &[Range<u64>], parent: &mut Vec<u32>) -> Result<(), Fault> {
     for (id, delta) in (1u32..).zip(columns.u32s("parent_delta", rows)?) {
         let up = id.checked_sub(delta as u32).filter(|up| *up < id);
         parent.push(up.ok_or_else(|| corrupt(columns.name(), "a node has an invalid parent"))?);

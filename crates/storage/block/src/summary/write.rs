@@ -1,9 +1,11 @@
 //! Writes the files of a summary, section by section.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
-use flamestore_flamegraph::CodeCost;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow, SectionScope};
+use flamestore_flamegraph::minutes::MinuteRows;
+use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow, SectionScope, TreeRows};
+use flamestore_flamegraph::{CodeCost, OrderedTree};
 use flamestore_memory::Scratch;
 use flamestore_model::frame::CodeKind;
 use flamestore_model::marks::Marks;
@@ -11,6 +13,8 @@ use flamestore_model::{Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use parquet::data_type::ByteArray;
 
+use super::minutes::{MinuteWriter, MinutesByService};
+use super::trees::TreeWriter;
 use super::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
 use crate::layout::{Packing, SummaryTable, Table};
 use crate::meta::META_FILE;
@@ -73,6 +77,9 @@ pub struct SectionInput {
     pub libraries: CodeSums,
     /// Empty if no label divides the service.
     pub groups: Vec<SectionInput>,
+    /// From [`SummaryWriter::add_minutes`]. Those of its groups follow from it.
+    pub minutes: Option<MinuteRows>,
+    pub tree: Option<OrderedTree>,
 }
 
 impl SectionInput {
@@ -94,6 +101,8 @@ pub struct SummaryWriter {
     services: Files,
     /// `None` until a service has groups.
     groups: Option<Files>,
+    minutes: Option<MinuteWriter>,
+    trees: Option<TreeWriter>,
     is_empty: bool,
     has_addresses: bool,
 }
@@ -107,6 +116,12 @@ struct Files {
     libraries: TableWriter,
 }
 
+/// The rows of a section in the files that only days have.
+struct DetailRows {
+    minutes: Option<MinuteRows>,
+    tree: Option<TreeRows>,
+}
+
 /// An encoded summary that is not uploaded yet.
 pub struct WrittenSummary {
     info: SummaryInfo,
@@ -117,7 +132,28 @@ impl SummaryWriter {
     pub fn new(spill: &Scratch) -> Result<Self, Fault> {
         let options = EncodeOptions { version: 1, packing: Packing::Dense, spill: Some(spill.clone()) };
         let services = Files::new(SectionScope::Service, &options)?;
-        Ok(SummaryWriter { options, services, groups: None, is_empty: true, has_addresses: false })
+        Ok(SummaryWriter {
+            options,
+            services,
+            groups: None,
+            minutes: None,
+            trees: None,
+            is_empty: true,
+            has_addresses: false,
+        })
+    }
+
+    /// Returns the rows of each service, for its section.
+    pub fn add_minutes(
+        &mut self,
+        profile_type: &str,
+        services: &MinutesByService,
+    ) -> Result<BTreeMap<Arc<str>, MinuteRows>, Fault> {
+        match &mut self.minutes {
+            _ if services.is_empty() => Ok(BTreeMap::new()),
+            Some(writer) => writer.add(profile_type, services),
+            None => self.minutes.insert(MinuteWriter::new(&self.options)?).add(profile_type, services),
+        }
     }
 
     /// Sections must be sorted by profile type and service, and unique.
@@ -126,14 +162,24 @@ impl SummaryWriter {
         self.has_addresses |= !section.symbol_tables.is_empty();
         let key = [ByteArray::from(service), ByteArray::from(profile_type)];
         let has_ids = has_function_ids(SUMMARY_VERSION, profile_type);
-        for group in &section.groups {
+        for (at, group) in section.groups.iter().enumerate() {
             let files = match &mut self.groups {
                 Some(files) => files,
                 None => self.groups.insert(Files::new(SectionScope::Group, &self.options)?),
             };
-            files.add(&key, group, has_ids)?;
+            files.add(
+                &key,
+                group,
+                DetailRows { minutes: section.minutes.map(|rows| rows.of_group(at)), tree: None },
+                has_ids,
+            )?;
         }
-        self.services.add(&key, section, has_ids)
+        let tree = match (&section.tree, &mut self.trees) {
+            (None, _) => None,
+            (Some(tree), Some(writer)) => Some(writer.add(&key, tree)?),
+            (Some(tree), None) => Some(self.trees.insert(TreeWriter::new(&self.options)?).add(&key, tree)?),
+        };
+        self.services.add(&key, section, DetailRows { minutes: section.minutes, tree }, has_ids)
     }
 
     pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
@@ -144,6 +190,10 @@ impl SummaryWriter {
                 files.push((Table::Summary(scope, table).file(), writer.finish()?));
             }
         }
+        if let Some(minutes) = self.minutes {
+            files.push((Table::MINUTES.file(), minutes.table.finish()?));
+        }
+        files.extend(self.trees.map(TreeWriter::finish).transpose()?.into_iter().flatten());
         Ok(WrittenSummary { info, files })
     }
 }
@@ -160,7 +210,13 @@ impl Files {
         })
     }
 
-    fn add(&mut self, key: &[ByteArray; 2], section: &SectionInput, has_ids: bool) -> Result<(), Fault> {
+    fn add(
+        &mut self,
+        key: &[ByteArray; 2],
+        section: &SectionInput,
+        DetailRows { minutes, tree }: DetailRows,
+        has_ids: bool,
+    ) -> Result<(), Fault> {
         let row = next_row(&mut self.services, key)?;
         let times = section.times.unwrap_or(TimeRange { from_nanos: 1, to_nanos: 0 });
         row.text(2, &section.labels.as_str().into());
@@ -175,6 +231,15 @@ impl Files {
         row.f64(11, section.amount);
         let mark_ids = Vec::from_iter(section.marks.iter().map(|mark| mark.id)).join(" ");
         row.text(12, &mark_ids.as_str().into());
+        let minutes = minutes.unwrap_or(MinuteRows { first: 0, stride: 0, groups: 0 });
+        row.u64(13, minutes.first);
+        row.u64(14, minutes.stride);
+        row.u64(15, minutes.groups);
+        row.i64(16, tree.as_ref().map_or(-1, |rows| rows.nodes.start as i64));
+        let TreeRows { nodes, names } = tree.unwrap_or_default();
+        row.u64(17, nodes.end - nodes.start);
+        row.u64(18, names.start);
+        row.u64(19, names.end - names.start);
         row.rows(1)?;
         self.load.dataset()?;
         for load in &section.load {
@@ -211,13 +276,13 @@ impl Files {
 }
 
 /// Rounds to 33 significant bits, or ten digits. The others would be half of the bytes of the load.
-fn without_noise(amount: f64) -> f64 {
+pub(super) fn without_noise(amount: f64) -> f64 {
     const DROPPED_BITS: u32 = 20;
     f64::from_bits((amount.to_bits() + (1 << (DROPPED_BITS - 1))) >> DROPPED_BITS << DROPPED_BITS)
 }
 
 /// Begins a row with its service and profile type.
-fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
+pub(super) fn next_row<'a>(table: &'a mut TableWriter, key: &[ByteArray; 2]) -> Result<&'a mut Group, Fault> {
     let row = table.next_row()?;
     key.iter().enumerate().for_each(|(column, text)| row.text(column, text));
     Ok(row)

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use flamestore_block::{Block, BlockCache, Meta, upload};
-use flamestore_flamegraph::{ProfileMerge, SharedSums, TreeMerger};
+use flamestore_flamegraph::{ProfileMerge, TreeMerger};
 use flamestore_model::{LabelsWanted, Matcher, Select, SpanQuery, TenantId, TimeRange, TreeQuery};
 use flamestore_objstore::Bucket;
 use flamestore_stacks::{Function, Line, Location, Mapping, Symbols};
@@ -107,28 +107,6 @@ async fn a_flushed_block_with_many_services_has_small_pages() {
     assert!(samples_of_a_page(&block).await <= 9 << 10);
     for query in (0..32).map(of_service) {
         assert_eq!(tree(&block, &query).await, naive::tree(&datasets, &query));
-    }
-}
-
-#[tokio::test]
-async fn shared_trees_that_results_refer_to_do_not_exceed_the_cache() {
-    let size = Size { functions: 500, stacks: 1_000, pods: 1, profiles: 2, samples: 100, links: false };
-    let datasets: Vec<Dataset> = (0..100).map(|i| made::dataset(&format!("s{i:03}"), i, size)).collect();
-    let (bucket, stored) = stored(&datasets).await;
-    let cache = BlockCache::new(1 << 20);
-    let block = Block::open(bucket, TenantId::anonymous(), stored.meta().clone(), cache.clone()).unwrap();
-    let mut results = Vec::new();
-    for query in (0..100).map(of_service) {
-        let mut tree = TreeMerger::default();
-        let mut shared = SharedSums::default();
-        block.add_shared_tree(&query, None, &mut tree, &mut shared).await.unwrap();
-        assert!(cache.bytes() <= 1 << 20, "{} bytes after {} queries", cache.bytes(), results.len());
-        results.push((query, tree, shared));
-    }
-    assert!(!results[0].2.is_empty() && results[99].2.is_empty(), "only the first services get a shared tree");
-    for (query, mut tree, mut shared) in results {
-        while shared.move_next(&query.stacks, &mut tree) {}
-        assert_eq!(naive::stacks_of(&tree.finish()), naive::tree(&datasets, &query));
     }
 }
 

@@ -8,11 +8,10 @@ use flamestore_flamegraph::ProfileMerge;
 use flamestore_head::DatasetHead;
 use flamestore_model::{Fault, Select, TreeQuery};
 
-use crate::results::canonical_query;
 use crate::select::Gather;
 use crate::select::memory::Costs;
 
-/// Only for blocks.
+/// Only for the blocks of a new summary.
 #[derive(Clone, Default)]
 pub(crate) struct ProfilesByService(pub(crate) BTreeMap<String, ProfileMerge>);
 
@@ -28,10 +27,6 @@ impl Gather for ProfilesByService {
         &query.select
     }
 
-    fn canonical_query(query: &TreeQuery) -> Option<String> {
-        canonical_query("profiles by service", query)
-    }
-
     fn empty() -> Self {
         Self::default()
     }
@@ -40,7 +35,7 @@ impl Gather for ProfilesByService {
 
     async fn of_block(query: &TreeQuery, block: &Block) -> Result<Self, Fault> {
         let mut all = Self::default();
-        block.add_profiles(query, &mut all, |all, service| all.0.entry(service.to_owned()).or_default()).await?;
+        block.add_profiles(query, None, &mut all, |all, service| all.0.entry(service.to_owned()).or_default()).await?;
         Ok(all)
     }
 

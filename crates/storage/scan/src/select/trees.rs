@@ -4,46 +4,33 @@
 use std::io;
 use std::sync::Arc;
 
-use flamestore_block::{Block, QueryPlace, SumsAhead};
+use flamestore_block::Block;
 use flamestore_flamegraph::may_need_files;
 use flamestore_flamegraph::runs::{heaviest, merge_runs};
-use flamestore_flamegraph::{SharedSums, Tree, TreeMerger};
+use flamestore_flamegraph::{Tree, TreeMerger};
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Scratch, ScratchFile};
-use flamestore_model::{Fault, Select, StackFilter, TreeQuery};
+use flamestore_model::{Fault, Select};
 use flamestore_stacks::{Reinterner, sum_by_id};
 
 use crate::naming::SharedHead;
 use crate::results::canonical_query;
 use crate::select::Gather;
+use crate::select::batch::PlacedQuery;
 use crate::select::memory::{Bounds, Costs};
 
 /// Maximum number of runs. Before another one is written, they are merged into one.
 const MAX_RUNS: usize = 32;
 
-/// A query for a tree.
-#[derive(Clone)]
-pub(crate) struct PlacedTree {
-    pub(super) query: TreeQuery,
-    /// The sums that were computed ahead, and its index in the read.
-    pub(super) place: Option<(Arc<SumsAhead>, usize)>,
-}
-
 /// The sum of several trees, in memory and in runs.
 #[derive(Default)]
 pub(crate) struct TreeSum {
     merger: TreeMerger,
-    /// The sums of small datasets in blocks. They become part of the tree at the end.
-    shared: SharedSums,
-    /// The filter for `shared`.
-    stacks: StackFilter,
     runs: Vec<Arc<ScratchFile>>,
 }
 
 pub(crate) struct TreePart {
     tree: Tree,
-    shared: SharedSums,
-    stacks: StackFilter,
     runs: Vec<Arc<ScratchFile>>,
 }
 
@@ -63,16 +50,6 @@ impl TreeSum {
         }
         let runs = || Ok(self.runs.iter().map(ScratchFile::reader).collect());
         heaviest(runs, bounds.max_bytes / 2).map_err(unusable)
-    }
-
-    /// Moves the shared sums to the tree.
-    fn merge_shared(&mut self, bounds: &Bounds) -> Result<(), Fault> {
-        while self.shared.move_next(&self.stacks, &mut self.merger) {
-            if bounds.is_large(self.merger.bytes()) {
-                self.spill(&bounds.scratch)?;
-            }
-        }
-        Ok(())
     }
 
     fn spill(&mut self, scratch: &Scratch) -> Result<(), Fault> {
@@ -100,18 +77,18 @@ fn unusable(e: io::Error) -> Fault {
 }
 
 impl Gather for TreeSum {
-    type Query = PlacedTree;
+    type Query = PlacedQuery;
     type Part = TreePart;
 
-    fn costs(PlacedTree { query, .. }: &PlacedTree) -> Costs {
+    fn costs(PlacedQuery { query, .. }: &PlacedQuery) -> Costs {
         Costs::of_tree(query.needs_files())
     }
 
-    fn select(PlacedTree { query, .. }: &PlacedTree) -> &Select {
+    fn select(PlacedQuery { query, .. }: &PlacedQuery) -> &Select {
         &query.select
     }
 
-    fn canonical_query(PlacedTree { query, .. }: &PlacedTree) -> Option<String> {
+    fn canonical_query(PlacedQuery { query, .. }: &PlacedQuery) -> Option<String> {
         canonical_query("tree", query)
     }
 
@@ -119,15 +96,15 @@ impl Gather for TreeSum {
         Self::default()
     }
 
-    fn add_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &DatasetHead) {
+    fn add_head(&mut self, PlacedQuery { query, .. }: &PlacedQuery, head: &DatasetHead) {
         head.add_tree(query, &mut self.merger);
     }
 
-    fn uses_names(_: &PlacedTree) -> bool {
+    fn uses_names(_: &PlacedQuery) -> bool {
         true
     }
 
-    fn add_named_head(&mut self, PlacedTree { query, .. }: &PlacedTree, head: &SharedHead, names: &Reinterner) {
+    fn add_named_head(&mut self, PlacedQuery { query, .. }: &PlacedQuery, head: &SharedHead, names: &Reinterner) {
         let Some(sums) = head.read().sums_of_stacks(&query.select, names.stack_ids().len()) else { return };
         let symbols = names.symbols();
         let sums = sum_by_id(names.stack_ids().iter().copied(), &sums, symbols.stacks.parent.len());
@@ -139,19 +116,14 @@ impl Gather for TreeSum {
         }
     }
 
-    async fn of_block(PlacedTree { query, place }: &PlacedTree, block: &Block) -> Result<Self, Fault> {
-        let mut sum = TreeSum { stacks: query.stacks.clone(), ..TreeSum::default() };
-        let place = place.as_ref().map(|(ahead, index)| QueryPlace { ahead, index: *index });
-        block.add_shared_tree(query, place, &mut sum.merger, &mut sum.shared).await?;
+    async fn of_block(placed: &PlacedQuery, block: &Block) -> Result<Self, Fault> {
+        let mut sum = TreeSum::default();
+        block.add_tree_at(&placed.query, placed.place(), &mut sum.merger).await?;
         Ok(sum)
     }
 
     fn add(&mut self, part: Arc<TreePart>) {
         self.runs.extend_from_slice(&part.runs);
-        if !part.shared.is_empty() {
-            self.shared.merge(&part.shared);
-            self.stacks = part.stacks.clone();
-        }
         if !self.merger.is_empty() {
             self.merger.add_tree(&part.tree);
             return;
@@ -163,31 +135,22 @@ impl Gather for TreeSum {
     }
 
     fn into_part(self) -> TreePart {
-        let TreeSum { merger, mut shared, stacks, runs } = self;
+        let TreeSum { merger, runs } = self;
         let mut tree = merger.finish();
         tree.shrink_to_fit();
-        shared.shrink_to_fit();
-        TreePart { tree, shared, stacks, runs }
+        TreePart { tree, runs }
     }
 
     fn part_bytes(part: &TreePart) -> usize {
         // Results with runs are never cached.
-        if part.runs.is_empty() { part.tree.bytes() + part.shared.bytes() } else { usize::MAX }
+        if part.runs.is_empty() { part.tree.bytes() } else { usize::MAX }
     }
 
     fn bytes(&self) -> usize {
-        self.merger.bytes() + self.shared.bytes()
+        self.merger.bytes()
     }
 
     fn keep_within(&mut self, bounds: &Bounds) -> Result<(), Fault> {
-        if !bounds.is_large(self.bytes()) {
-            return Ok(());
-        }
-        self.merge_shared(bounds)?;
         if bounds.is_large(self.bytes()) { self.spill(&bounds.scratch) } else { Ok(()) }
-    }
-
-    fn complete(&mut self, bounds: &Bounds) -> Result<(), Fault> {
-        self.merge_shared(bounds)
     }
 }

@@ -45,6 +45,8 @@ pub struct SummaryJob {
     pub earlier: Vec<ListedSummary>,
     /// The blocks from which the other sections are computed.
     pub blocks: Vec<Arc<Block>>,
+    /// The blocks of a day that [gets minutes and trees](SummaryInfo::is_detailed).
+    pub blocks_of_day: Vec<Arc<Block>>,
     /// If false, `earlier` has profiles that the blocks lack. Its sections are then never replaced, only dropped for a deletion.
     pub has_all_blocks: bool,
     /// Sections of `earlier` that are damaged are left out, and do not fail the job.
@@ -60,6 +62,7 @@ impl SummaryJob {
             info,
             earlier,
             blocks: Vec::new(),
+            blocks_of_day: Vec::new(),
             has_all_blocks: false,
             salvages: false,
             visible: Selector::default(),
@@ -134,14 +137,8 @@ impl ReadContext {
                     true => Box::pin(build.computed(batch, &mut info)).await?,
                     false => Box::pin(build.copied(batch, &mut outcome.damaged)).await?,
                 };
-                let profile_type = profile_type.clone();
-                let write = move || {
-                    for (service, section) in sums.into_iter().filter_map(|(name, sums)| Some((name, sums.finish()?))) {
-                        writer.add(&profile_type, &service, &section)?;
-                    }
-                    Ok::<_, Fault>(writer)
-                };
-                writer = blocking(write).await??;
+                let finish = move || sums.into_iter().filter_map(|(name, sums)| Some((name, sums.finish()?))).collect();
+                writer = Box::pin(build.write(writer, blocking(finish).await?)).await?;
             }
         }
         Ok((blocking(move || writer.finish(info)).await??, outcome))
@@ -149,12 +146,12 @@ impl ReadContext {
 }
 
 /// Makes the sections of one profile type.
-struct Build<'a> {
-    context: &'a ReadContext,
-    tenant: &'a TenantId,
-    job: &'a SummaryJob,
+pub(super) struct Build<'a> {
+    pub(super) context: &'a ReadContext,
+    pub(super) tenant: &'a TenantId,
+    pub(super) job: &'a SummaryJob,
     earlier: &'a [StoredSummary],
-    profile_type: &'a str,
+    pub(super) profile_type: &'a str,
 }
 
 /// The loads of some services. It ignores the others that their blocks have between them.
@@ -170,7 +167,7 @@ impl InstanceSum for ServiceLoads {
 }
 
 /// Whether another attempt would fail too.
-fn is_lasting(fault: &Fault) -> bool {
+pub(super) fn is_lasting(fault: &Fault) -> bool {
     fault.is_data_loss() || fault.id == FaultId::MergeTooLarge
 }
 
@@ -230,7 +227,7 @@ impl Build<'_> {
         Copier { info: &self.job.info, earlier: self.earlier, batch, tables }.sums().await
     }
 
-    fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
+    pub(super) fn query(&self, range: TimeRange) -> Result<TreeQuery, Fault> {
         // An equal sign would also select the other names of the type.
         let selector = self.job.visible.clone().and(Matcher::any_of(PROFILE_TYPE, [self.profile_type])?);
         Ok(TreeQuery { uncached: true, ..TreeQuery::whole(Select { selector, ..Select::everything(range) }) })
@@ -340,7 +337,7 @@ impl Build<'_> {
     }
 }
 
-fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
+pub(super) fn complete<T>(answer: Answer<T>) -> Result<T, Fault> {
     match &answer.completeness {
         missing if missing.is_complete() => Ok(answer.value),
         missing if *missing == Missing::Block.into() => Err(Fault::corrupt("a block of the window is damaged")),

@@ -4,7 +4,8 @@ use std::ops::Range;
 use std::slice;
 use std::sync::Arc;
 
-use flamestore_flamegraph::summary::{NeedsLabels, Section, SectionScope};
+use flamestore_flamegraph::minutes::MinuteRows;
+use flamestore_flamegraph::summary::{NeedsLabels, Section, SectionScope, TreeRows};
 use flamestore_model::marks::Mark;
 use flamestore_model::{AskedType, Fault, ProfileType, TimeRange};
 use flamestore_tasks::try_blocking;
@@ -20,6 +21,8 @@ use crate::read::pieces::joined;
 const PLACES: [&str; 4] = ["profile_type", "load_rows", "function_rows", "library_rows"];
 const DETAILS: [&str; 8] =
     ["service_name", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount", "marks"];
+const MINUTE_ROWS: [&str; 3] = ["first_minute_row", "minute_stride", "minute_groups"];
+const TREE_ROWS: [&str; 4] = ["first_tree_row", "tree_rows", "first_tree_name", "tree_names"];
 const LABELS: &str = "labels";
 
 /// A section without its details.
@@ -118,7 +121,7 @@ impl SummaryReader {
         let places = try_blocking(move || places(&columns.check()?, all, asked.as_ref())).await?;
 
         let rows = joined(places.iter().map(|place| place.row..place.row + 1));
-        let mut paths = DETAILS.to_vec();
+        let mut paths = [&DETAILS[..], &MINUTE_ROWS, &TREE_ROWS].concat();
         if has_labels {
             paths.push(LABELS);
         }
@@ -180,6 +183,34 @@ fn places(columns: &Checked, all: Range<u64>, asked: Option<&AskedType>) -> Resu
     Ok(found)
 }
 
+/// The result is empty for a summary of a version before 0.7.
+fn minute_rows(columns: &Checked, rows: &[Range<u64>]) -> Result<Vec<MinuteRows>, Fault> {
+    if !columns.has(MINUTE_ROWS[0]) {
+        return Ok(Vec::new());
+    }
+    let [first, strides, groups] = MINUTE_ROWS.map(|path| columns.i64s(path, rows));
+    let each = first?.into_iter().zip(strides?).zip(groups?);
+    Ok(each
+        .map(|((first, stride), groups)| MinuteRows {
+            first: first as u64,
+            stride: stride as u64,
+            groups: groups as u64,
+        })
+        .collect())
+}
+
+/// The same for trees.
+fn tree_rows(columns: &Checked, rows: &[Range<u64>]) -> Result<Vec<Option<TreeRows>>, Fault> {
+    if !columns.has(TREE_ROWS[0]) {
+        return Ok(Vec::new());
+    }
+    let [first_nodes, nodes, first_names, names] = TREE_ROWS.map(|path| columns.i64s(path, rows));
+    let range =
+        |(first, count): (i64, i64)| Some(u64::try_from(first).ok()?..(first as u64).checked_add(count as u64)?);
+    let each = first_nodes?.into_iter().zip(nodes?).zip(first_names?.into_iter().zip(names?));
+    Ok(each.map(|(nodes, names)| Some(TreeRows { nodes: range(nodes)?, names: range(names)? })).collect())
+}
+
 fn with_details(
     columns: &Checked,
     rows: &[Range<u64>],
@@ -198,6 +229,8 @@ fn with_details(
     let totals = columns.i64s("total_value", rows)?;
     let has_annotations = columns.bools("has_annotations", rows)?;
     let amounts = if is_version1 { vec![0.0; totals.len()] } else { columns.f64s("amount", rows)? };
+    let minutes = minute_rows(columns, rows)?;
+    let trees = tree_rows(columns, rows)?;
     let section = |(at, place): (usize, Place)| Section {
         scope,
         profile_type: place.profile_type,
@@ -212,6 +245,8 @@ fn with_details(
         load: place.load,
         functions: place.functions,
         libraries: place.libraries,
+        minutes: minutes.get(at).copied().filter(|rows| rows.groups > 0),
+        tree: trees.get(at).cloned().flatten(),
     };
     Ok(places.into_iter().enumerate().map(section).collect())
 }

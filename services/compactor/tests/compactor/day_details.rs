@@ -1,0 +1,197 @@
+//! Compares the minutes and trees of days with samples.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use flamestore_analysis::AnyRequest;
+use flamestore_analysis::lines::LinesRequest;
+use flamestore_analysis::series::SeriesRequest;
+use flamestore_analysis::stacktraces::MergeRequest;
+use flamestore_contract::PushedProfile;
+use flamestore_flamegraph::quantity::QuantityOptions;
+use flamestore_flamegraph::series::SeriesOptions;
+use flamestore_index::{Index, Snapshot};
+use flamestore_model::TimeRange;
+
+use crate::summaries::{
+    HOUR_MS, MEMORY, MINUTE_MS, START_MS, cpu_of, maintain, profile, push, quantities, run, set_limits, summary_objects,
+};
+use crate::summary_reads::blocks_read;
+use crate::support::{TYPE, World, runtime, tenant_of};
+
+const DAY_MS: i64 = 24 * HOUR_MS;
+/// The profiles begin in the evening, and end in the next morning.
+const FIRST_MS: i64 = START_MS + 17 * HOUR_MS;
+const LAST_MS: i64 = START_MS + 30 * HOUR_MS;
+
+/// The first pod sends at whole minutes. The others have jitter, miss some profiles, and pause for an hour.
+fn profiles_of_pod(world: &World, service: u64, pod: u64) -> Vec<PushedProfile> {
+    let mut profiles = Vec::new();
+    let pause_ms = FIRST_MS + world.below(10 * HOUR_MS as u64) as i64;
+    for time_ms in (FIRST_MS + pod as i64 * 7_001..LAST_MS).step_by(2 * MINUTE_MS as usize) {
+        let is_missed = world.below(30) == 0 || (pause_ms..pause_ms + HOUR_MS).contains(&time_ms);
+        if pod > 0 && is_missed {
+            continue;
+        }
+        let time_nanos = time_ms * 1_000_000 + if pod > 0 { world.below(3_000_000) as i64 } else { 0 };
+        profiles
+            .extend([TYPE, MEMORY].map(|it| PushedProfile { time_nanos, ..profile(world, service, pod, time_ms, it) }));
+    }
+    profiles
+}
+
+async fn filled(seed: u64) -> World {
+    let world =
+        World::tuned(seed, Arc::default(), |config| config.compaction_interval = Duration::from_secs(1800)).await;
+    set_limits(&world, "10d");
+    world.clock.advance(Duration::from_secs(31 * 3600));
+    for (service, pod) in [(0, 0), (0, 1), (1, 0), (1, 1), (2, 1), (2, 2)] {
+        push(&world, profiles_of_pod(&world, service, pod)).await;
+    }
+    world.engine().flush().await.unwrap();
+    world.clock.advance(Duration::from_secs(45 * 3600));
+    maintain(&world).await;
+    world
+}
+
+/// `is_whole` asks for a range that begins and ends far from all profiles.
+fn random_request(world: &World, is_whole: bool) -> AnyRequest {
+    let pick = |items: &[&'static str]| items[world.below(items.len() as u64) as usize];
+    let (is_series, profile_type) = (world.below(2) == 0, pick(&[TYPE, MEMORY]));
+    // Rates have amounts only for whole minutes.
+    let needs_minutes = !is_series && profile_type == TYPE;
+    let grid_ms = if needs_minutes { MINUTE_MS } else { [1, 1, 1000, MINUTE_MS][world.below(4) as usize] };
+    let on_grid = |time_ms: i64| time_ms / grid_ms * grid_ms;
+    let within = |length_ms: i64| world.below(length_ms as u64) as i64;
+    let range = match is_whole {
+        true => [START_MS - DAY_MS + within(HOUR_MS), START_MS + 2 * DAY_MS + 3 * HOUR_MS + within(HOUR_MS)],
+        false => [FIRST_MS + within(3 * HOUR_MS), LAST_MS - within(3 * HOUR_MS)],
+    };
+    let [start_ms, end_ms] = range.map(on_grid);
+    let steps_ms =
+        [MINUTE_MS, 20 * MINUTE_MS, 2 * HOUR_MS, MINUTE_MS + within(5 * MINUTE_MS), MINUTE_MS + within(DAY_MS)];
+    let step_ms = on_grid(steps_ms[world.below(5) as usize]);
+    let selector = pick(&["{}", "{}", "{team=\"t1\"}", "{zone=\"z1\"}", "{version=~\"v[45]\"}"]);
+    let group_by = vec![pick(&["service_name", "team", "version", "absent"]).to_owned()];
+    let options = QuantityOptions { step_ms: Some(step_ms), group_by: group_by.clone(), ..QuantityOptions::default() };
+    let request = quantities(profile_type, selector, [start_ms, end_ms], options);
+    if !is_series {
+        return request.into();
+    }
+    let options = SeriesOptions { group_by, ..SeriesOptions::default() };
+    SeriesRequest { wanted: request.wanted, start_ms, end_ms, step_seconds: (step_ms as f64 + 0.5) / 1e3, options }
+        .into()
+}
+
+fn random_graph(world: &World, is_whole: bool) -> MergeRequest {
+    let first_ms = if is_whole { START_MS - DAY_MS } else { FIRST_MS };
+    let start_ms = first_ms + world.below(3 * HOUR_MS as u64) as i64;
+    let selector = ["{}", "{team=\"t1\"}", "{service_name=\"svc-1\"}"][world.below(3) as usize];
+    let profile_type = [TYPE, MEMORY][world.below(2) as usize];
+    let wanted = quantities(profile_type, selector, [0; 2], QuantityOptions::default()).wanted;
+    MergeRequest {
+        max_nodes: Some(100_000),
+        max_functions: Some(1000),
+        origins: world.below(2) == 0,
+        with_files: world.below(2) == 0,
+        ..MergeRequest::new(wanted, start_ms, START_MS + 4 * DAY_MS)
+    }
+}
+
+/// The order of the numbers of a graph matters.
+async fn blocks_of_graph(world: &World, request: MergeRequest) -> u64 {
+    let (fast, slow) = (run(world, request.clone(), true).await, run(world, request.clone(), false).await);
+    assert_eq!(fast.value, slow.value, "{request:?}");
+    fast.reads.blocks
+}
+
+/// Checks random requests against samples. Returns the number of blocks that those for whole days have read.
+async fn compare(world: &World, count: usize) -> u64 {
+    let mut blocks = 0;
+    for _ in 0..count {
+        blocks += blocks_read(world, random_request(world, true)).await;
+        blocks_read(world, random_request(world, false)).await;
+        blocks += blocks_of_graph(world, random_graph(world, true)).await;
+        blocks_of_graph(world, random_graph(world, false)).await;
+    }
+    blocks
+}
+
+/// Version 0.6 does not know that a day has minutes, and drops the mark from the index.
+async fn forget_details_of_first_day(world: &World) {
+    let index = Index::new(world.bucket.clone(), tenant_of(0), world.clock.clone());
+    let base = index.view(4).await.unwrap().snapshot;
+    let forget = |snapshot: &mut Snapshot| {
+        snapshot.summaries.iter_mut().find(|summary| summary.is_detailed).unwrap().is_detailed = false;
+        Ok(())
+    };
+    index.edit(&base, forget).await.unwrap();
+}
+
+fn check_a_history(seed: u64, count: usize) {
+    runtime().block_on(async {
+        let mut world = filled(seed).await;
+        assert_eq!(compare(&world, 3 * count).await, 0);
+
+        let late_ms = FIRST_MS + world.below(10 * HOUR_MS as u64) as i64;
+        let late =
+            (0..20).flat_map(|n| [TYPE, MEMORY].map(|it| profile(&world, 1, 5, late_ms + n * 2 * MINUTE_MS, it)));
+        push(&world, late.collect()).await;
+        world.engine().flush().await.unwrap();
+        assert!(compare(&world, count).await > 0);
+        maintain(&world).await;
+        assert_eq!(compare(&world, count).await, 0);
+
+        let from_ms = FIRST_MS + world.below(10 * HOUR_MS as u64) as i64;
+        let selector = "{service_name=\"svc-0\",pod=\"p1\"}";
+        world.compactor().admin.delete(&tenant_of(0), selector, from_ms, from_ms + HOUR_MS).await.unwrap();
+        compare(&world, count).await;
+        maintain(&world).await;
+        assert_eq!(compare(&world, count).await, 0);
+
+        forget_details_of_first_day(&world).await;
+        world.crash().await;
+        set_limits(&world, "10d");
+        assert!(compare(&world, count).await > 0);
+        maintain(&world).await;
+        assert_eq!(compare(&world, count).await, 0);
+    });
+}
+
+#[test]
+fn steps_and_graphs_are_exact_through_late_profiles_deletions_and_days_without_details() {
+    check_a_history(1, 6);
+}
+
+#[test]
+#[ignore = "long: repeats a test with other seeds"]
+fn steps_and_graphs_are_exact_in_other_histories() {
+    (2..8).for_each(|seed| check_a_history(seed, 12));
+}
+
+#[test]
+fn damaged_minutes_and_trees_change_no_answer() {
+    runtime().block_on(async {
+        let mut world = filled(8).await;
+        for key in summary_objects(&world).await.iter().filter(|key| key.ends_with("minutes.parquet") || key.contains("/tree")) {
+            world.bucket.put(key, "damaged".into()).await.unwrap();
+        }
+        world.crash().await;
+        set_limits(&world, "10d");
+        assert!(compare(&world, 4).await > 0);
+    });
+}
+
+#[test]
+fn the_builds_of_lines_are_the_same_from_summaries_and_samples() {
+    runtime().block_on(async {
+        let world = crate::summaries::filled(9).await;
+        for (from_ms, function) in [(START_MS, "runtime.gc"), (START_MS + 1_234_567, "github.com/acme/db.Get[int]")] {
+            let range = Some(TimeRange::from_millis(from_ms, START_MS + 27 * HOUR_MS));
+            let request = LinesRequest { wanted: cpu_of("{}"), range, function: function.to_owned() };
+            let report = run(&world, request.clone(), true).await.value;
+            assert_eq!(report["Lines"]["omittedBuilds"], 1, "{report}");
+            blocks_read(&world, request).await;
+        }
+    });
+}
