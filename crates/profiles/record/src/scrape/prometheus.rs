@@ -69,8 +69,8 @@ impl Scraper {
                 self.wait_until(minute_ms + DUE_AFTER_MS).await;
                 minute_ms = minute_ms.max(oldest_minute(clock.now_millis(), MAX_LATE_MS));
                 let ended = match outage {
-                    Some(outage) => self.gap_of(source, outage).await.map(|found| gap = found),
-                    None => self.store_minute(source, minute_ms, gap.as_ref()).await,
+                    Some(outage) => self.find_gap(source, outage, &mut gap).await,
+                    None => self.store_minute(source, minute_ms, gap.as_mut()).await,
                 };
                 let may_pass = ended.as_ref().is_err_and(|failure| failure.may_pass);
                 if let Err(NoCounts { problem, .. }) = ended {
@@ -94,9 +94,9 @@ impl Scraper {
         }
     }
 
-    async fn store_minute(&self, source: &RequestQuery, minute_ms: i64, gap: Option<&Gap>) -> Result<(), NoCounts> {
+    async fn store_minute(&self, source: &RequestQuery, minute_ms: i64, gap: Option<&mut Gap>) -> Result<(), NoCounts> {
         let counts = match gap.filter(|gap| gap.minutes_ms.contains(&minute_ms)) {
-            Some(gap) => gap.mean.clone(),
+            Some(gap) => self.mean_of(source, gap).await?,
             None => self.ask(source, &source.query, minute_ms + EVALUATED_AFTER_MS).await?,
         };
         self.board.report(Reporter::Target, true, counts.problems.clone());
@@ -174,6 +174,8 @@ mod tests {
         Unreachable,
         Stopped,
         StoppedDuringDeploy,
+        /// It also cannot be reached in this minute.
+        StoppedAndLaterUnreachable(i64),
     }
 
     impl Prometheus {
@@ -190,7 +192,8 @@ mod tests {
     #[async_trait]
     impl Fetch for Prometheus {
         async fn get(&self, url: &str, _: Duration, body: &mut ScrapedBody) -> Result<StatusCode, String> {
-            if self.down.contains(&(self.clock.now_millis() / MINUTE_MS)) {
+            let minute = self.clock.now_millis() / MINUTE_MS;
+            if self.down.contains(&minute) || self.outage == Cause::StoppedAndLaterUnreachable(minute) {
                 return Err("refused".into());
             }
             let parameters = Vec::from_iter(form_urlencoded::parse(url.split_once('?').unwrap().1.as_bytes()));
@@ -245,6 +248,19 @@ mod tests {
         for down in [110..111, 110..120] {
             assert_eq!(stored_minutes(down, Cause::Stopped).await, Vec::from_iter(92..=157));
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_further_failure_does_not_hide_a_gap() {
+        for minute in 121..126 {
+            let stored = stored_minutes(110..120, Cause::StoppedAndLaterUnreachable(minute)).await;
+            assert_eq!(stored, Vec::from_iter(92..=157), "{minute}");
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_scraper_that_starts_in_a_gap_stores_no_low_minutes() {
+        assert_eq!(stored_minutes(80..110, Cause::Stopped).await, Vec::from_iter(111..=157));
     }
 
     #[tokio::test(start_paused = true)]

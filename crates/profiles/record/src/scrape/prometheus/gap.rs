@@ -33,33 +33,51 @@ pub(super) struct Outage {
 /// Minutes whose own rates are too low or absent.
 pub(super) struct Gap {
     pub(super) minutes_ms: Range<i64>,
-    pub(super) mean: Counts,
+    /// `None` until it has been asked for.
+    mean: Option<Counts>,
 }
 
 impl Scraper {
-    /// Returns `None` if Prometheus has scraped during the outage. Otherwise it waits for the first minute after it.
-    pub(super) async fn gap_of(&self, source: &RequestQuery, outage: Outage) -> Result<Option<Gap>, NoCounts> {
-        let after_ms = (outage.last_failure_ms + RECOVERY_MS).div_euclid(MINUTE_MS) * MINUTE_MS;
-        let minutes_ms = outage.minute_ms + MINUTE_MS..after_ms;
-        let length_ms = minutes_ms.end - minutes_ms.start;
-        let Some(wide) = widened(&source.query, length_ms - MINUTE_MS).filter(|_| length_ms <= MAX_GAP_MS) else {
-            return Ok(None);
-        };
-        let before = self.ask(source, &source.query, outage.minute_ms + EVALUATED_AFTER_MS).await?;
-        let during = self.ask(source, &source.query, outage.last_failure_ms).await?;
-        if during.total() >= MIN_COMPLETE * before.total() {
-            return Ok(None);
+    /// Sets or lengthens the gap, unless Prometheus has scraped during the outage.
+    pub(super) async fn find_gap(
+        &self,
+        source: &RequestQuery,
+        outage: Outage,
+        gap: &mut Option<Gap>,
+    ) -> Result<(), NoCounts> {
+        let before = self.ask(source, &source.query, outage.minute_ms + EVALUATED_AFTER_MS).await?.total();
+        let during = self.ask(source, &source.query, outage.last_failure_ms).await?.total();
+        if during > 0.0 && during >= MIN_COMPLETE * before {
+            return Ok(());
         }
+        let start_ms = match gap {
+            Some(known) if known.minutes_ms.contains(&outage.minute_ms) => known.minutes_ms.start,
+            _ => outage.minute_ms + MINUTE_MS,
+        };
+        let end_ms = (outage.last_failure_ms + RECOVERY_MS).div_euclid(MINUTE_MS) * MINUTE_MS;
+        *gap = Some(Gap { minutes_ms: start_ms..end_ms, mean: None });
+        Ok(())
+    }
+
+    /// Waits for the first minute after a gap. Leaves out the series whose mean is unknown.
+    pub(super) async fn mean_of(&self, source: &RequestQuery, gap: &mut Gap) -> Result<Counts, NoCounts> {
+        if let Some(mean) = &gap.mean {
+            return Ok(mean.clone());
+        }
+        let Range { start: start_ms, end: end_ms } = gap.minutes_ms;
+        let wide = widened(&source.query, end_ms - start_ms - MINUTE_MS);
+        let Some(wide) = wide.filter(|_| end_ms - start_ms <= MAX_GAP_MS) else { return Ok(Counts::default()) };
         self.board.report(Reporter::Target, true, Vec::new());
-        self.wait_until(after_ms + DUE_AFTER_MS).await;
-        let after = self.ask(source, &source.query, after_ms + EVALUATED_AFTER_MS).await?;
-        let mut mean = self.ask(source, &wide, after_ms - MINUTE_MS + EVALUATED_AFTER_MS).await?;
+        self.wait_until(end_ms + DUE_AFTER_MS).await;
+        let before = self.ask(source, &source.query, start_ms - MINUTE_MS + EVALUATED_AFTER_MS).await?;
+        let after = self.ask(source, &source.query, end_ms + EVALUATED_AFTER_MS).await?;
+        let mut mean = self.ask(source, &wide, end_ms - MINUTE_MS + EVALUATED_AFTER_MS).await?;
         // The counters of an instance that has started or ended in the gap lack its requests.
         mean.rates.retain(|labels, rates| {
             let neighbours = before.rate_of(labels).zip(after.rate_of(labels));
             neighbours.is_some_and(|(before, after)| rates.values().sum::<f64>() >= MIN_COMPLETE * before.min(after))
         });
-        Ok(Some(Gap { minutes_ms, mean }))
+        Ok(gap.mean.insert(mean).clone())
     }
 }
 
