@@ -246,7 +246,7 @@ paths:
         | `limit` | the number of rows; 100 by default, at most 10,000 |
         | `search` | only functions whose name contains this text or matches it as a regular expression, ignoring case |
         | `functions` | only functions with these exact names, at most 1,000 |
-        | `graph` | with `{"maxNodes": N}` or `{}`, the response also has the flame graph of `Diff` for these sides, and the origins of its names |
+        | `graph` | with `{"maxNodes": N}` or `{}`, the response also has the flame graph of the compared profiles, in the form of `Diff`, and the origins of its names |
 
         `search` and `functions` apply before `limit`, and also find folded functions. An unknown field gets 400.
       requestBody:
@@ -2079,6 +2079,7 @@ components:
         common: { type: number, description: "The relative change that all functions share, as load causes it. It is 0 if it is within noise, or if most of the work did not move together." }
         concurrent: { type: boolean, description: "The sides share at least half of the shorter one's time, as a canary does." }
         functions: { type: integer, format: int64, description: "The number of functions on both sides." }
+        graph: { $ref: "#/components/schemas/DifferenceGraph", description: "Only if the request has `graph`." }
         left: { $ref: "#/components/schemas/SideSummary" }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         noise: { type: number, description: "A `change` up to this size is noise." }
@@ -2207,6 +2208,14 @@ components:
       properties:
         deploys: { type: array, items: { $ref: "#/components/schemas/DeployMark" }, description: "The deploys and rollbacks, by time." }
         partial: { type: boolean, description: "Deploys may be missing, because data could not be read or the time ran out." }
+    DifferenceGraph:
+      type: object
+      description: "It has the stored sums of both sides, like the answer of `Diff`."
+      required: [names, levels]
+      properties:
+        levels: { type: array, items: { type: array, items: { type: integer, format: int64 } }, description: "Seven numbers for each node: offset, total and self value of the left side, the same of the right side, and the index of its name." }
+        names: { type: array, items: { type: string } }
+        origins: { type: array, items: { $ref: "#/components/schemas/NameOrigin" }, description: "Those of the right side come first. Absent if some names lack theirs." }
     EndpointChange:
       type: object
       required: [name, change]
@@ -2345,6 +2354,17 @@ components:
         unnamedSelf: { type: integer, format: int64, description: "The value of the stacks that end in a frame without a name." }
         unnamedTotal: { type: integer, format: int64, description: "The value of the stacks that have a frame without a name." }
         uploadsEnabled: { type: boolean, description: "The server accepts debug information." }
+    NameOrigin:
+      type: object
+      description: "A name of the graph with one of its [origins](frames.md), on one side."
+      required: [name, library, file, isKindInferred, total]
+      properties:
+        file: { type: string }
+        isKindInferred: { type: boolean }
+        kind: { enum: [runtime, standard-library, dependency, own, null], description: "`null` for [unknown origin](frames.md#unknown-origin)." }
+        library: { type: string }
+        name: { type: string }
+        total: { type: integer, format: int64, description: "The sum of the stacks with this name and origin." }
     OtherReading:
       type: object
       description: "An explanation of [two runs](findings.md#runs)."

@@ -12,7 +12,7 @@ use flamestore_tests::{Client, Server, until};
 use serde_json::json;
 use tempfile::TempDir;
 
-use super::support::{at, is, metric, now};
+use super::support::{at, is, metric};
 
 const GATEWAYS: usize = 3;
 const QUERIERS: usize = 2;

@@ -3,7 +3,7 @@
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
 //! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. From `3` on,
 //! each service runs in two zones, and the block is not split. In `4-marks`, the sample rate of `cart` was assumed, and
-//! `shop` has a tiny further profile without a duration.
+//! `shop` has a tiny further profile without a duration. `4-details` is `4` with the minutes and trees of its day.
 
 use std::path::Path;
 
@@ -45,8 +45,39 @@ fn costs(client: &Client, by: &str, from: i64) -> Result<(Value, u64), String> {
     let row = |row: &Value| json!([row["name"], (row["self"].as_f64().unwrap() * 1000.0).round() as i64]);
     let mut rows: Vec<Value> = rows.ok_or_else(|| format!("{response:?}"))?.iter().map(row).collect();
     rows.sort_by_key(Value::to_string);
+    Ok((rows.into(), blocks_read(&response)))
+}
+
+fn blocks_read(response: &http::Response<Vec<u8>>) -> u64 {
     let stats = response.headers()["x-flamestore-query-stats"].to_str().unwrap();
-    Ok((rows.into(), stats.trim_start_matches("blocks=").split(',').next().unwrap().parse().unwrap()))
+    stats.trim_start_matches("blocks=").split(',').next().unwrap().parse().unwrap()
+}
+
+/// Checks a series and a flame graph of four days. Returns the number of blocks that were read.
+fn check_days(client: &Client) -> u64 {
+    let request = json!({
+        "profileTypeID": "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
+        "labelSelector": "{}",
+        "start": (START - 86_400) * 1000 + 1234,
+        "end": (START + 3 * 86_400) * 1000,
+        "step": 2430,
+    });
+    let message = String::from_iter(form_urlencoded::byte_serialize(request.to_string().as_bytes()));
+    let mut blocks = 0;
+    let mut call = |method: &str| {
+        let response =
+            client.fetch(&format!("/querier.v1.QuerierService/{method}?encoding=json&message={message}")).unwrap();
+        blocks += blocks_read(&response);
+        serde_json::from_slice::<Value>(response.body()).unwrap()
+    };
+    // Every ten minutes, 12 cores add 7,200 s. The first point with profiles is 1,081 s after the start.
+    let series = call("SelectSeries");
+    let points = series["series"][0]["points"].as_array().unwrap();
+    let rounds = Vec::from_iter(points.iter().map(|point| point["value"].as_f64().unwrap() / 7200e9));
+    assert_eq!(rounds, [2.0, 4.0, 4.0, 2.0]);
+    let graph = &call("SelectMergeStacktraces")["flamegraph"];
+    assert_eq!([&graph["total"], &graph["maxSelf"]], ["86400000000000", "28800000000000"]);
+    blocks
 }
 
 fn functions() -> Value {
@@ -113,6 +144,24 @@ fn summaries_keep_the_marks_that_version_0_5_adds() {
     let report: Value = server.client().get(&path).unwrap().parse().unwrap();
     assert_eq!(report["marks"][0]["id"], "guessed-duration", "no label tells this one");
     assert_eq!(report["marks"][1]["id"], "assumed-rate");
+}
+
+#[test]
+fn the_details_that_version_0_7_adds_answer_without_blocks() {
+    let bucket = bucket("4-details");
+    let server = start(&bucket, &[KEEP_SUMMARIES, "-compactor.disabled-tenants=anonymous"]);
+    assert_eq!(check_days(&server.client()), 0);
+}
+
+#[test]
+fn a_day_of_version_0_6_gets_its_details() {
+    let bucket = bucket("4");
+    assert!(check_days(&start(&bucket, &[KEEP_SUMMARIES, "-compactor.disabled-tenants=anonymous"]).client()) > 0);
+    let server = start(&bucket, &[KEEP_SUMMARIES]);
+    until("answers from summaries alone", || match check_days(&server.client()) {
+        0 => Ok(()),
+        blocks => Err(format!("{blocks} blocks were read")),
+    });
 }
 
 #[test]

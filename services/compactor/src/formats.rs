@@ -10,6 +10,8 @@ use crate::run::Compactor;
 const BRIEF_INDEX_SINCE: u32 = 5;
 /// The first protocol whose members read version 2 of blocks.
 const BLOCKS_2_SINCE: u32 = 7;
+/// The first protocol whose members keep the mark of a detailed day when they edit an index.
+const DETAILS_SINCE: u32 = 8;
 /// A smaller block is fast in any version.
 const MIN_SAMPLES_TO_WAIT: u64 = 4 << 20;
 const CHECK_MEMBERS_EVERY: Duration = Duration::from_secs(1);
@@ -18,6 +20,11 @@ impl Compactor {
     /// Returns whether all members can read a brief index and current summaries.
     pub(crate) fn is_upgraded(&self) -> bool {
         (self.parts.oldest_protocol)().is_some_and(|oldest| oldest >= BRIEF_INDEX_SINCE)
+    }
+
+    /// Returns whether a day that gets its details now would stay marked as detailed.
+    pub(crate) fn keeps_details(&self) -> bool {
+        (self.parts.oldest_protocol)().is_some_and(|oldest| oldest >= DETAILS_SINCE)
     }
 
     /// Returns the newest version that the blocks of a job may have. A block keeps its version for months, so a large job waits

@@ -100,7 +100,7 @@ impl Compactor {
             };
             due.extend((!is_current).then_some(*hour));
         }
-        let wants_day = (day.needs_summary() || !due.is_empty())
+        let wants_day = (day.needs_summary() || !due.is_empty() || (day.needs_details() && self.keeps_details()))
             && self.settled_ms(Period::Day, from_nanos) <= now_ms
             && !ages.is_expired(Period::Day.around(from_nanos));
         if due.is_empty() && !wants_day {

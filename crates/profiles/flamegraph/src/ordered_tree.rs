@@ -12,7 +12,7 @@ use crate::tree::Tree;
 pub struct OrderedTree {
     pub names: Strings,
     pub nodes: FnTree,
-    /// The self value of each node, also of the root.
+    /// The self value of each node. That of the root is 0.
     pub values: Vec<i64>,
 }
 

@@ -234,7 +234,7 @@ impl Block {
                 for (_, values, names) in with_sums {
                     let Some(values) = values.by_stack() else { continue };
                     match names {
-                        StackNames::Own(symbols) => merger.add_stacks(&symbols, values, &stacks),
+                        StackNames::Plain(symbols) => merger.add_stacks(&symbols, values, &stacks),
                         StackNames::WithOrigins(names) => merger.add_with_origins(&names, &values, &stacks),
                         StackNames::All(all) => merger.add_stacks(&all.symbols, all.translate(values), &stacks),
                     }

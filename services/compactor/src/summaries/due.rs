@@ -67,9 +67,12 @@ impl Day {
     pub(super) fn needs_summary(&self) -> bool {
         let has_all_hours =
             |day: &ListedSummary| day.hidden.is_empty() && day.info.is_valid() && day.info.is_unchanged();
-        let lacks_minutes = |day: &ListedSummary| !day.info.is_detailed && !day.info.is_empty && !day.is_evicted();
         let is_current = |day: &ListedSummary| has_all_hours(day) || last_failure(day).is_some();
-        self.summary.as_ref().is_none_or(|day| !is_current(day) || lacks_minutes(day))
+        self.summary.as_ref().is_none_or(|day| !is_current(day))
+    }
+
+    pub(super) fn needs_details(&self) -> bool {
+        self.summary.as_ref().is_some_and(|day| !day.info.is_detailed && !day.info.is_empty && !day.is_evicted())
     }
 }
 
@@ -155,7 +158,8 @@ impl Compactor {
             due.extend(hours.map(|(hour, _)| self.settled_ms(Period::Hour, *hour)));
             let failures = day.hours.values().flatten().filter_map(last_failure);
             due.extend(failures.map(|(_, tried_ms)| tried_ms.saturating_add(RETRY_MS + 1)));
-            let is_needed = day.needs_summary() && !ages.is_expired(Period::Day.around(from_nanos));
+            let is_needed =
+                (day.needs_summary() || day.needs_details()) && !ages.is_expired(Period::Day.around(from_nanos));
             due.extend(is_needed.then(|| self.settled_ms(Period::Day, from_nanos)));
         }
         let has_addresses = snapshot.summaries.iter().any(|summary| summary.has_addresses);

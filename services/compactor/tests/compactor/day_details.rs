@@ -86,7 +86,9 @@ fn random_request(world: &World, is_whole: bool) -> AnyRequest {
 fn random_graph(world: &World, is_whole: bool) -> MergeRequest {
     let first_ms = if is_whole { START_MS - DAY_MS } else { FIRST_MS };
     let start_ms = first_ms + world.below(3 * HOUR_MS as u64) as i64;
-    let selector = ["{}", "{team=\"t1\"}", "{service_name=\"svc-1\"}"][world.below(3) as usize];
+    // One service belongs to two teams, so a part of it needs samples.
+    let several = if is_whole { "{service_name=~\"svc-[12]\"}" } else { "{team=\"t1\"}" };
+    let selector = ["{}", several, "{service_name=\"svc-1\"}"][world.below(3) as usize];
     let profile_type = [TYPE, MEMORY][world.below(2) as usize];
     let wanted = quantities(profile_type, selector, [0; 2], QuantityOptions::default()).wanted;
     MergeRequest {
@@ -173,7 +175,9 @@ fn steps_and_graphs_are_exact_in_other_histories() {
 fn damaged_minutes_and_trees_change_no_answer() {
     runtime().block_on(async {
         let mut world = filled(8).await;
-        for key in summary_objects(&world).await.iter().filter(|key| key.ends_with("minutes.parquet") || key.contains("/tree")) {
+        for key in
+            summary_objects(&world).await.iter().filter(|key| key.ends_with("minutes.parquet") || key.contains("/tree"))
+        {
             world.bucket.put(key, "damaged".into()).await.unwrap();
         }
         world.crash().await;

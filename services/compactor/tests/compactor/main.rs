@@ -5,6 +5,7 @@ mod clock_jumps;
 mod conservation;
 mod cost_reads;
 mod damage;
+mod day_details;
 mod deletions;
 mod disk;
 mod fleet;
@@ -14,7 +15,6 @@ mod history;
 mod idle;
 mod leases;
 mod lost;
-mod day_details;
 #[path = "../shared/peers.rs"]
 mod peers;
 mod random_history;

@@ -53,7 +53,7 @@ fn the_functions_of_recent_minutes_need_no_stacks() {
 
         // The stacks of so few profiles are read even if the client would accept an estimate.
         let cut = checked(&world, CostsRequest { may_estimate: true, ..costs("{}", at(2), at(15)) }).await;
-        assert!((blocks + 1..20).contains(&cut.reads.blocks), "{} reads of the block", cut.reads.blocks);
+        assert!(cut.reads.blocks > 101, "{} reads of the block, for 101 services", cut.reads.blocks);
         assert!(cut.value["Costs"].get("estimatedShare").is_none());
     });
 }

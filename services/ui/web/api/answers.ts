@@ -195,6 +195,8 @@ export interface ComparisonReport {
   concurrent: boolean;
   /** The number of functions on both sides. */
   functions: number;
+  /** Only if the request has `graph`. */
+  graph?: DifferenceGraph;
   left: SideSummary;
   /** The number of rows before `limit`. */
   matched: number;
@@ -430,6 +432,15 @@ export interface DeployReport {
   partial: boolean;
 }
 
+/** It has the stored sums of both sides, like the answer of `Diff`. */
+export interface DifferenceGraph {
+  /** Seven numbers for each node: offset, total and self value of the left side, the same of the right side, and the index of its name. */
+  levels: number[][];
+  names: string[];
+  /** Those of the right side come first. Absent if some names lack theirs. */
+  origins?: NameOrigin[];
+}
+
 export interface EndpointChange {
   /** The change of its requests. */
   change: number;
@@ -635,6 +646,18 @@ export interface MissingNames {
   unnamedTotal: number;
   /** The server accepts debug information. */
   uploadsEnabled: boolean;
+}
+
+/** A name of the graph with one of its [origins](frames.md), on one side. */
+export interface NameOrigin {
+  file: string;
+  isKindInferred: boolean;
+  /** `null` for [unknown origin](frames.md#unknown-origin). */
+  kind?: 'runtime' | 'standard-library' | 'dependency' | 'own' | null;
+  library: string;
+  name: string;
+  /** The sum of the stacks with this name and origin. */
+  total: number;
 }
 
 /** An explanation of [two runs](findings.md#runs). */

@@ -9,8 +9,8 @@ use super::instance::Instance;
 use crate::minutes::{HOURS_OF_DAY, HourSums, Level, MINUTES_OF_HOUR, MinuteProfile};
 use crate::summary::LoadRow;
 
-/// The amount of an hour can have changed by this part without any of its own profiles, if those around it have expired.
-const MAX_CHANGE: f64 = 0.02;
+/// The amounts of an hour can differ by this part if they were added in another order.
+const MAX_ROUNDING: f64 = 1e-6;
 
 /// Adds up instances.
 pub struct DaySum {
@@ -132,7 +132,7 @@ fn levels(mut changes: Vec<Change>) -> Vec<Level> {
 }
 
 fn factor(own: f64, stored: f64) -> Option<f64> {
-    let is_close = (own - stored).abs() <= MAX_CHANGE * stored;
+    let is_close = (own - stored).abs() <= MAX_ROUNDING * stored;
     is_close.then(|| if own > 0.0 { stored / own } else { 1.0 })
 }
 
@@ -160,7 +160,7 @@ impl DayMinutes {
             .map(move |level| Level { from_nanos: (level.from_nanos - start).max(0), ..*level })
     }
 
-    /// Scales the amounts of each hour to those of a load. Returns `None` if that has other profiles.
+    /// Removes the rounding errors between each hour and a load. Returns `None` if that has other profiles.
     pub fn fitted_to(mut self, load: &[LoadRow]) -> Option<Self> {
         let mut stored = [HourSums::default(); HOURS_OF_DAY];
         for row in load {

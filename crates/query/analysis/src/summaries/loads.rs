@@ -1,5 +1,6 @@
 //! Answers queries for quantities and for Grafana's time series from the loads of summaries.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
@@ -10,7 +11,7 @@ use flamestore_model::time::{HOUR_NANOS, MILLISECOND_NANOS, MINUTE_NANOS};
 use flamestore_model::{Fault, QuantityKind, Select, TimeRange};
 use futures::StreamExt;
 
-use super::plan::{Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
+use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
 use super::{Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -19,7 +20,10 @@ use crate::session::Session;
 const PARALLEL_LOADS: usize = 32;
 /// The same for minutes of the hour in all these summaries. Each has about a megabyte for 1,000 services.
 const PARALLEL_MINUTES: usize = 128;
+/// The minutes of all hours of a day are read, so the samples of a shorter part are cheaper.
 const MIN_CUT_NANOS: i64 = 3 * HOUR_NANOS;
+/// Number of sums before cuts from which a read takes no further service. Each has 32 bytes.
+const CUT_SUMS_PER_READ: usize = 1 << 18;
 
 /// Adds the selected sections of one service in a range to a sum.
 type AddService<S> = fn(&mut S, TimeRange, &[SectionLoad]) -> Result<(), Fault>;
@@ -128,7 +132,6 @@ fn cuts_of(steps: Option<StepEnds>, select: &Select) -> Option<StepEnds> {
 /// Returns the part of an overlap for which a summary has the sums of all steps.
 fn exact_part(steps: Option<StepEnds>, can_cut: bool, summary: &FoundSummary, overlap: TimeRange) -> Option<TimeRange> {
     let part = whole_buckets(overlap, summary.bucket_nanos);
-    // The minutes of all hours are read, also for a few of them.
     let is_cut = can_cut && summary.is_detailed && !part.is_empty() && part.nanos() >= MIN_CUT_NANOS;
     (is_cut || steps.is_none_or(|steps| steps.are_multiples_of(summary.bucket_nanos))).then_some(part)
 }
@@ -160,31 +163,53 @@ async fn add_pieces<S: Send + 'static>(
     add: AddService<S>,
     skipped: &mut Skipped,
 ) -> Result<Option<S>, Fault> {
-    let read = |piece: Arc<Piece>| async move {
-        let sections = piece.sections.iter().map(|chosen| chosen.section.clone()).collect();
+    let read = |(piece, part): (Arc<Piece>, Range<usize>)| async move {
+        let sections = piece.sections[part.clone()].iter().map(|chosen| chosen.section.clone()).collect();
         let loads = match needs.cuts_in(piece.window) {
             Some(steps) => piece.files.cut_loads(sections, steps.cuts(piece.range), steps.values).await,
             None => piece.files.loads(sections).await,
         };
-        (loads, piece)
+        (loads, piece, part)
     };
-    let mut reads = futures::stream::iter(plan.pieces.clone()).map(read).buffered(parallel_reads(needs));
-    while let Some((decode, piece)) = reads.next().await {
+    let parts = Vec::from_iter(plan.pieces.iter().flat_map(|piece| parts_of(piece, needs)));
+    let mut reads = futures::stream::iter(parts).map(read).buffered(parallel_reads(needs));
+    while let Some((decode, piece, part)) = reads.next().await {
         let window = piece.window;
-        let add = move |decode| add_piece(&mut sum, &piece, decode, add).map(|()| sum);
+        let add = move |decode| add_sections(&mut sum, piece.range, &piece.sections[part], decode, add).map(|()| sum);
         let Some(added) = skipped.add_unless_damaged(window, decode, add).await? else { return Ok(None) };
         sum = added;
     }
     Ok(Some(sum))
 }
 
-fn add_piece<S>(sum: &mut S, piece: &Piece, decode: LoadDecoder, add: AddService<S>) -> Result<(), Fault> {
+/// Divides the sections of a piece among reads. Those of one service stay together.
+fn parts_of(piece: &Arc<Piece>, needs: &Needs) -> Vec<(Arc<Piece>, Range<usize>)> {
+    let cuts = needs.cuts_in(piece.window).map_or(0, |steps| steps.cuts(piece.range).len());
+    let mut parts = Vec::new();
+    let mut part = 0..0;
+    for of_service in piece.sections.chunk_by(|a, b| a.section.service == b.section.service) {
+        part.end += of_service.len();
+        if part.len() * cuts >= CUT_SUMS_PER_READ || part.end == piece.sections.len() {
+            parts.push((piece.clone(), part.clone()));
+            part.start = part.end;
+        }
+    }
+    parts
+}
+
+fn add_sections<S>(
+    sum: &mut S,
+    range: TimeRange,
+    sections: &[ChosenSection],
+    decode: LoadDecoder,
+    add: AddService<S>,
+) -> Result<(), Fault> {
     let mut of_service = Vec::new();
     decode(&mut |at, rows| {
-        let chosen = &piece.sections[at];
+        let chosen = &sections[at];
         of_service.push(SectionLoad { group: chosen.labels.clone(), marks: chosen.marks, rows: rows.to_vec() });
-        if piece.sections.get(at + 1).is_none_or(|next| next.section.service != chosen.section.service) {
-            add(sum, piece.range, &of_service)?;
+        if sections.get(at + 1).is_none_or(|next| next.section.service != chosen.section.service) {
+            add(sum, range, &of_service)?;
             of_service.clear();
         }
         Ok(())

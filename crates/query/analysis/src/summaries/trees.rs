@@ -47,6 +47,8 @@ impl Session {
             let rest = Vec::from_iter(plan.rest().map(|(service, range)| {
                 let mut rest = query.clone();
                 rest.select.range = range;
+                // Without origins, blocks leave out the files of some programs, which the days have.
+                rest.origins |= query.files;
                 narrowed(&mut rest.select, service);
                 Query::Tree(rest)
             }));
@@ -75,7 +77,7 @@ impl Session {
             return Ok(Some(Tree::default()));
         }
         let keeps_origins = query.origins || query.files;
-        let of_piece = |piece: &Arc<Piece>| (piece.id, Vec::from_iter(rows_of(piece).map(|rows| rows.nodes.start)));
+        let of_piece = |piece: &Arc<Piece>| (piece.id, Vec::from_iter(rows_of(piece).map(|rows| rows.nodes.clone())));
         let key = format!("tree {keeps_origins} {:x?}", Vec::from_iter(plan.pieces.iter().map(of_piece)));
         let cache = self.reader.result_cache();
         if let Some(cache) = &cache

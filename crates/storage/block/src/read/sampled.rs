@@ -76,7 +76,7 @@ impl Block {
         let filter = Filter::new(&query.select);
         let empty = ranges.iter().map(|rows| Vec::with_capacity((rows.end - rows.start) as usize)).collect();
         let scan = self.scan(Table::Samples, &ranges, &filter, Wanted::Stacks, empty, add);
-        let (samples, names) = futures::try_join!(scan.boxed(), self.own_names_of(&datasets).boxed())?;
+        let (samples, names) = futures::try_join!(scan.boxed(), self.plain_names_of(&datasets).boxed())?;
         let (stacks, object) = (query.stacks.clone(), self.meta.key(Table::Samples.file()));
         try_blocking(move || {
             let (mut samples, mut tables) = (samples.into_iter(), Vec::new());

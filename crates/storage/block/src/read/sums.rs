@@ -294,7 +294,7 @@ impl Block {
             let symbols = self.symbols_of(datasets).await?;
             return blocking(move || symbols.iter().map(|all| all.wanted_stacks(&filter)).collect()).await;
         }
-        let names = self.own_names_of(datasets).await?;
+        let names = self.plain_names_of(datasets).await?;
         blocking(move || names.iter().map(|names| wanted_stacks(names, &filter)).collect()).await
     }
 

@@ -30,7 +30,7 @@ pub(crate) const MAX_TEXT_BYTES: usize = u32::MAX as usize;
 
 /// The names of a dataset's stacks.
 pub(crate) enum StackNames {
-    Own(Arc<Symbols>),
+    Plain(Arc<Symbols>),
     WithOrigins(Arc<NamesWithOrigins>),
     /// For a filter that needs files.
     All(Arc<AllSymbols>),
@@ -39,7 +39,7 @@ pub(crate) enum StackNames {
 impl StackNames {
     pub(crate) fn may_need_files(&self) -> bool {
         match self {
-            StackNames::Own(symbols) => may_need_files(&symbols.strings),
+            StackNames::Plain(symbols) => may_need_files(&symbols.strings),
             StackNames::WithOrigins(_) | StackNames::All(_) => true,
         }
     }
@@ -47,7 +47,7 @@ impl StackNames {
     /// Returns whether the roll-up by function may have joined stacks that the query tells apart.
     pub(crate) fn splits_functions(&self) -> bool {
         match self {
-            StackNames::Own(_) => false,
+            StackNames::Plain(_) => false,
             StackNames::WithOrigins(names) => names.has_namesakes(),
             StackNames::All(_) => true,
         }
@@ -114,18 +114,18 @@ impl AllSymbols {
 impl Block {
     /// Returns the names of each dataset for a flame graph. Datasets must be in ascending order, here and below.
     pub(crate) async fn names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
-        Ok(self.own_names_of(datasets).await?.into_iter().map(StackNames::Own).collect())
+        Ok(self.plain_names_of(datasets).await?.into_iter().map(StackNames::Plain).collect())
     }
 
     /// Like [`Block::names_of`], without the cache.
     pub(crate) async fn uncached_names_of(&self, datasets: &[usize]) -> Result<Vec<StackNames>, Fault> {
         let loaded = self.load_names(datasets).await?;
         self.record_sources(&loaded.iter().map(|(_, sources)| sources).collect::<Vec<_>>()).await?;
-        Ok(loaded.into_iter().map(|(names, _)| StackNames::Own(Arc::new(names))).collect())
+        Ok(loaded.into_iter().map(|(names, _)| StackNames::Plain(Arc::new(names))).collect())
     }
 
     /// Returns `strings`, `fn_tree` and `stacks.fn_node` of each dataset.
-    pub(crate) async fn own_names_of(&self, datasets: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
+    pub(crate) async fn plain_names_of(&self, datasets: &[usize]) -> Result<Vec<Arc<Symbols>>, Fault> {
         let load = async |missing: Vec<usize>| {
             let names = self.load_names(&missing).await?;
             Ok(names.into_iter().map(|(names, sources)| Entry::Names(Arc::new(names), sources)).collect())

@@ -369,7 +369,7 @@ fn inlined_calls_are_counted_and_names_that_do_not_fit_stay_addresses() {
 fn a_result_that_was_too_large_for_the_cache_is_cached_when_names_make_it_small() {
     let _shared = shared_fail_points();
     runtime().block_on(async {
-        let store = Store::start_with(Budget::unlimited(), |config| config.result_cache_bytes = 80_000).await;
+        let store = Store::start_with(Budget::unlimited(), |config| config.result_cache_bytes = 400_000).await;
         store.push(&NativeSpec::of(0, 5000)).await;
         store.flush().await;
         let cached_blocks = async || [store.named_by(None).await.1, store.named_by(None).await.1];

@@ -8,7 +8,7 @@ use flamestore_block::summary::{MinutesByService, SectionInput, SummaryWriter};
 use flamestore_contract::SharedLabels;
 use flamestore_flamegraph::quantity::{DaySum, FoldOptions, Instance, InstanceSum};
 use flamestore_flamegraph::{OrderedTree, Tree, budget};
-use flamestore_model::{Fault, ProfileType, QuantityKind, Selector, TreeQuery};
+use flamestore_model::{Fault, Missing, ProfileType, QuantityKind, Selector, TreeQuery};
 use flamestore_tasks::try_blocking;
 use futures::{StreamExt, TryStreamExt};
 
@@ -77,6 +77,13 @@ impl Build<'_> {
         let mut reads = futures::stream::iter(reads).buffered(PARALLEL_TREES);
         while let Some((service, mut section, tree)) = reads.try_next().await? {
             let profile_type = self.profile_type.to_owned();
+            if self.job.info.is_detailed && (tree.is_none() || section.minutes.is_none()) {
+                tracing::info!(
+                    tenant = %self.tenant, day = %self.job.info.ulid, %service, profile_type,
+                    has_tree = tree.is_some(), has_minutes = section.minutes.is_some(),
+                    "a service is too large for the details of a day, or its blocks differ from its hours; queries read its samples"
+                );
+            }
             writer = try_blocking(move || {
                 section.tree = tree.as_ref().map(OrderedTree::of);
                 writer.add(&profile_type, &service, &section).map(|()| writer)
@@ -94,11 +101,13 @@ impl Build<'_> {
         let query = TreeQuery { origins: true, ..self.query(self.job.info.window())? };
         let blocks = restricted(&self.job.blocks_of_day, &(service.clone()..=service.clone()));
         let snapshot = ReadSnapshot { heads: Vec::new(), blocks: Arc::new(blocks), partial: false };
-        match self.context.tree(self.tenant, snapshot, PlacedQuery::alone(query)).await {
+        let answer = self.context.tree(self.tenant, snapshot, PlacedQuery::alone(query)).await;
+        if answer.as_ref().is_ok_and(|answer| answer.completeness.lacks(&Missing::Stacks)) {
+            return Ok(None);
+        }
+        match answer.and_then(complete) {
             Err(fault) if is_lasting(&fault) => Ok(None),
-            Err(fault) => Err(fault),
-            Ok(answer) if answer.lacks_bucket() => complete(answer).map(Some),
-            Ok(answer) => Ok(complete(answer).ok().filter(|tree| tree.total() == total)),
+            tree => Ok(Some(tree?).filter(|tree| tree.total() == total)),
         }
     }
 
