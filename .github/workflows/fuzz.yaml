@@ -21,7 +21,8 @@ jobs:
       - uses: Swatinem/rust-cache@v2
         with:
           workspaces: tests/fuzz -> ../../target/fuzz
-      - run: cargo xtask fuzz 240
+      # The rest of the time is for the build.
+      - run: cargo xtask fuzz 3600
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

@@ -97,9 +97,16 @@ jobs:
             dist/SHA256SUMS
           if-no-files-found: error
 
+  test:
+    if: github.ref_type == 'tag'
+    needs: prepare
+    permissions:
+      contents: read
+    uses: ./.github/workflows/test.yaml
+
   registry:
     if: github.ref_type == 'tag'
-    needs: build
+    needs: [build, test]
     runs-on: ubuntu-24.04
     timeout-minutes: 20
     permissions:

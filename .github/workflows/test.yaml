@@ -8,6 +8,8 @@ on:
   schedule:
     - cron: "47 2 * * *"
   workflow_dispatch:
+  # release.yaml calls this for a tag.
+  workflow_call:
 
 permissions:
   contents: read
@@ -57,7 +59,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     env:
-      STEPS: ${{ (github.event_name == 'push' || github.event_name == 'pull_request') && 'gate' || 'full' }}
+      STEPS: ${{ github.ref_type != 'tag' && (github.event_name == 'push' || github.event_name == 'pull_request') && 'gate' || 'full' }}
     container:
       image: rust:1.95-bookworm
       # Tests mount file systems and start containers.

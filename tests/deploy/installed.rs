@@ -7,7 +7,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use flamestore_tests::programs::isolated;
-use flamestore_tests::run::run;
+use flamestore_tests::run::{run, signal};
 use flamestore_tests::server::LOOPBACK;
 use flamestore_tests::until;
 
@@ -50,7 +50,7 @@ impl Installed {
     }
 
     pub(super) fn stop(mut self) {
-        run(Command::new("kill").arg(self.0.id().to_string()), LIMIT);
+        signal(self.0.id(), "TERM");
         let status = self.0.wait().unwrap();
         assert!(status.success(), "{status}");
     }

@@ -98,8 +98,7 @@ impl Member {
 
     /// Sends a signal with the given name.
     pub fn signal(&self, signal: &str) {
-        let sent = Command::new("kill").arg(format!("-{signal}")).arg(self.server.pid().to_string()).status();
-        assert!(sent.expect("kill runs").success(), "{signal} to {}", self.name);
+        crate::run::signal(self.server.pid(), signal);
     }
 }
 

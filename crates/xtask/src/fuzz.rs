@@ -15,8 +15,8 @@ const MAX_RESIDENT_MIB: u32 = 1024;
 /// Timeout of an input in wall-clock time. It is long because the machine may be busy.
 const MAX_INPUT_SECONDS: u32 = 30;
 
-/// Runs each target for `seconds`. After a crash, the input is in `target/fuzz/artifacts`.
-pub(crate) fn run(seconds: u32) -> Result<(), Failure> {
+/// Divides a time among the targets. After a crash, the input is in `target/fuzz/artifacts`.
+pub(crate) fn run(total_seconds: u32) -> Result<(), Failure> {
     let (home, out) = (root().join("tests/fuzz"), target_dir().join("fuzz"));
     let target = host()?;
     let built = Command::new("cargo")
@@ -29,7 +29,10 @@ pub(crate) fn run(seconds: u32) -> Result<(), Failure> {
     if !built.success() {
         return Err(Failure(format!("the fuzz targets cannot be built: {built}")));
     }
-    for name in targets(&home)? {
+    let names = targets(&home)?;
+    // For libFuzzer, 0 means no limit.
+    let seconds = (total_seconds as usize / names.len().max(1)).max(1);
+    for name in names {
         let (corpus, artifacts) = (out.join("corpus").join(&name), out.join("artifacts").join(&name));
         fs::create_dir_all(&corpus)?;
         fs::create_dir_all(&artifacts)?;

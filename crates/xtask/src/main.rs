@@ -46,7 +46,7 @@ cargo xtask bench SCENARIO [flags]
                           measure the release server under load (requires Go; scenarios: tests/bench/README.md)
 cargo xtask microbench [crate]
                           run the benchmarks of the crates with the release profile
-cargo xtask fuzz [secs]   run each fuzz target for some seconds (20)
+cargo xtask fuzz [secs]   run all fuzz targets, for this many seconds in all (600)
 cargo xtask ui            build the web UI for the next build of flamestore (requires Node.js)
 cargo xtask ui-test       run lints, unit tests and browser tests of the UI (--screenshots also writes docs/ui)
 cargo xtask dist [flags]  write a release to target/dist: archive, image folder, checksums
@@ -72,7 +72,7 @@ fn main() -> ExitCode {
         ["bench", args @ ..] => bench::run(args),
         ["microbench"] => cargo(&["bench", "--workspace", "--benches"]),
         ["microbench", name] => cargo(&["bench", "--package", &format!("flamestore-{name}")]),
-        ["fuzz"] => fuzz::run(20),
+        ["fuzz"] => fuzz::run(600),
         ["fuzz", seconds] => match seconds.parse() {
             Ok(seconds) => fuzz::run(seconds),
             Err(_) => Err(Failure(format!("{seconds:?} is not a number of seconds"))),

@@ -12,7 +12,10 @@ fn hex(text: &str) -> u64 {
 
 #[test]
 fn each_stub_has_the_name_that_objdump_gives_it() {
-    for flags in ["", "-no-pie", "-Wl,-z,now", "-Wl,-z,ibtplt", LLD, &format!("{LLD} -Wl,-z,force-ibt")] {
+    // IBT belongs to x86. On arm64, lld then makes longer stubs than objdump 2.40 assumes.
+    let with_ibt = ["-Wl,-z,ibtplt", &format!("{LLD} -Wl,-z,force-ibt")];
+    let with_ibt = if cfg!(target_arch = "x86_64") { &with_ibt[..] } else { &[] };
+    for flags in [&["", "-no-pie", "-Wl,-z,now", LLD][..], with_ibt].concat() {
         let folder = Folder::with_program(flags);
         let table = Table::of(&folder.read("shop")).unwrap();
         let stubs = folder.run(r"objdump -d shop | sed -n 's/^\(.*\) <\([a-z_]*@plt\)>:$/\1 \2/p'");
