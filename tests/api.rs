@@ -7,6 +7,8 @@ mod answers;
 pub(crate) mod arrow;
 mod bombs;
 mod clock;
+#[cfg(target_os = "linux")]
+mod connections;
 mod debuginfo;
 mod derived_labels;
 mod dotnet;

@@ -14,7 +14,7 @@ work=$(mktemp -d)
 mkdir "$work/networks"
 cat >"$work/containers.conf" <<CONF
 [containers]
-default_ulimits = ["nofile=20000:20000", "nproc=32768:32768"]
+default_ulimits = ["nofile=1024:20000", "nproc=32768:32768"]
 [network]
 network_backend = "netavark"
 network_config_dir = "$work/networks"

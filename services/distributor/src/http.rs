@@ -10,10 +10,9 @@ use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_limits::Limits;
 use flamestore_model::{Fault, Kind, TenantId};
-use flamestore_rpc::{Access, HttpRoutes, Tenants, fault_in, plain_response, request_budget};
+use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_raw_body, request_budget};
 use http::HeaderMap;
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
-use http_body_util::{BodyExt, LengthLimitError, Limited};
 
 use crate::content_id::IdempotencyKey;
 use crate::push::Distributor;
@@ -58,7 +57,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     let pairs = form_urlencoded::parse(request.uri().query().unwrap_or("").as_bytes());
     let params = IngestParams::from_pairs(pairs);
     let (parts, body) = request.into_parts();
-    let body = read_body(body, &limits, &tenant, distributor).await?;
+    let body = read_body(&parts.headers, body, &limits, &tenant, distributor).await?;
     let caps = caps(&limits);
     let bytes = body.len();
     let key = IdempotencyKey::of(&parts.headers).map(|key| key.with(parts.uri.query().unwrap_or("").as_bytes()));
@@ -119,21 +118,20 @@ impl Upload {
 
 /// Reads the whole body. Refuses bodies over the tenant's limit.
 pub(crate) async fn read_body(
+    headers: &HeaderMap,
     body: Body,
     limits: &Limits,
     tenant: &TenantId,
     distributor: &Distributor,
 ) -> Result<Bytes, Fault> {
     let max = limits.body_limit_bytes().unwrap_or(MAX_INFLATED_BYTES);
-    match Limited::new(body, max).collect().await {
-        Ok(body) => Ok(body.to_bytes()),
-        Err(e) if e.is::<LengthLimitError>() => {
+    match read_raw_body(headers, body, max).await {
+        Err(fault) if fault.kind == Kind::TooLarge => {
             let fault = too_large(max);
             distributor.count_refused(tenant, &fault, max);
             Err(fault)
         }
-        Err(e) => Err(fault_in(&*e)
-            .unwrap_or_else(|| Fault::new(Kind::TimedOut, "the request body could not be read").caused_by(e))),
+        read => read,
     }
 }
 

@@ -23,7 +23,8 @@ pub(crate) async fn import(State(distributor): State<Arc<Distributor>>, request:
 async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt, Fault> {
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
     let (limits, request_budget) = (distributor.overrides().of(&tenant), request_budget(request.extensions()));
-    let body = read_body(request.into_body(), &limits, &tenant, distributor).await?;
+    let (parts, body) = request.into_parts();
+    let body = read_body(&parts.headers, body, &limits, &tenant, distributor).await?;
     let message = push_message::read(body, &request_budget).await?;
     let uploads = push_message::uploads(message, Arrival::Import, of_import);
     distributor.import(&tenant, uploads, &request_budget).await

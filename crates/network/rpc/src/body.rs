@@ -66,12 +66,17 @@ pub fn request_budget(extensions: &Extensions) -> RequestBudget {
 pub async fn read_body(parts: &Parts, body: Body, cap: usize) -> Result<Bytes, Fault> {
     let (headers, request_budget) = (&parts.headers, &request_budget(&parts.extensions));
     let encoding = Encoding::of(headers)?;
-    let bytes = read_all(body, declared_size(headers), cap).await?;
+    let bytes = read_raw_body(headers, body, cap).await?;
     if encoding == Encoding::Identity {
         return Ok(bytes);
     }
     let target = Target { prefix_len: 0, cap, memory_per_byte: MESSAGE };
     Ok(encoding.inflate_in(request_budget, bytes, target, Ok).await?.into())
+}
+
+/// Like [`read_body`], but leaves the body as it was sent.
+pub async fn read_raw_body(headers: &HeaderMap, body: Body, cap: usize) -> Result<Bytes, Fault> {
+    read_all(body, declared_size(headers), cap).await
 }
 
 /// Returns the declared size and the bytes of the body of a [streamed](crate::HttpRoutes::streamed) route. The stream
@@ -111,7 +116,7 @@ pub(crate) async fn read_all(mut body: Body, size: Option<usize>, cap: usize) ->
 
 /// Returns the fault with which this server aborted a body, for example because of exhausted memory. Returns `None` if
 /// the client or the network aborted it.
-pub fn fault_in(error: &(dyn Error + 'static)) -> Option<Fault> {
+pub(crate) fn fault_in(error: &(dyn Error + 'static)) -> Option<Fault> {
     let mut cause = Some(error);
     while let Some(e) = cause {
         if let Some(fault) = e.downcast_ref::<Fault>() {

@@ -45,7 +45,7 @@ mod timeout;
 mod zstandard;
 
 pub use accept::Capabilities;
-pub use body::{fault_in, read_body, request_budget, stream_body};
+pub use body::{read_body, read_raw_body, request_budget, stream_body};
 pub use body_budget::BodyBudget;
 pub use caps::BodyCaps;
 pub use dispatch::ProcessService;

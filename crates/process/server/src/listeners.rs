@@ -2,6 +2,7 @@
 
 mod connection;
 mod handshake;
+mod slots;
 mod timeouts;
 mod write_timeout;
 
@@ -18,12 +19,12 @@ use flamestore_trust::{LogLimit, PortTls};
 use http::{Request, Response};
 use socket2::{Domain, Protocol, Socket, Type};
 use tokio::net::TcpListener;
-use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use tower::Service;
 
 use handshake::Port;
+use slots::{ActiveRequests, ConnectionSlots};
 
 /// Addresses and timeouts.
 #[derive(Debug, Clone)]
@@ -38,8 +39,10 @@ pub struct ListenerConfig {
     /// TLS of the public port and the additional ports.
     pub http_tls: Option<Arc<PortTls>>,
     pub grpc_tls: Option<Arc<PortTls>>,
-    /// Maximum number of concurrent connections on each port. Others wait until they are accepted.
+    /// Maximum number of concurrent connections on each port.
     pub max_connections: usize,
+    /// The limit of open files of the process. The ports get only a part of it.
+    pub max_open_files: Option<u64>,
     /// Timeout for the header of a request after its first byte, for the first byte of a connection, and for a TLS
     /// handshake.
     pub header_read: Duration,
@@ -90,7 +93,8 @@ impl Default for ListenerConfig {
             admin: None,
             http_tls: None,
             grpc_tls: None,
-            max_connections: 10_000,
+            max_connections: 25_000,
+            max_open_files: None,
             header_read: Duration::from_secs(10),
             body_idle: Duration::from_secs(30),
             write_timeout: Duration::from_secs(30),
@@ -98,6 +102,23 @@ impl Default for ListenerConfig {
             max_age: None,
             drain: Duration::from_secs(30),
         }
+    }
+}
+
+/// The files that are kept for the log, the bucket and calls of other members, but at most half of all.
+const RESERVED_FILES: u64 = 2048;
+/// The weights by which the ports share the other files.
+const PUBLIC_WEIGHT: u64 = 8;
+const OTHER_WEIGHT: u64 = 2;
+const ADMIN_WEIGHT: u64 = 1;
+
+impl ListenerConfig {
+    fn max_connections_of(&self, weight: u64) -> usize {
+        let Some(files) = self.max_open_files else { return self.max_connections };
+        let other_ports = (self.grpc.iter().len() + self.extra.len()) as u64;
+        let all_weights = PUBLIC_WEIGHT + other_ports * OTHER_WEIGHT + self.admin.map_or(0, |_| ADMIN_WEIGHT);
+        let share = (files - RESERVED_FILES.min(files / 2)) / all_weights * weight;
+        self.max_connections.min(usize::try_from(share).unwrap_or(usize::MAX))
     }
 }
 
@@ -217,19 +238,23 @@ impl Listeners {
         let abort = CancellationToken::new();
         let open = self.open;
         let ListenerConfig { http_tls, grpc_tls, max_age, .. } = &*self.config;
-        let port = |service, tls: &Option<_>, max_age| Port {
+        let port = |service, tls: &Option<_>, max_age, weight| Port {
             service,
             tls: tls.clone(),
             max_age,
             config: self.config.clone(),
+            slots: ConnectionSlots::new(self.config.max_connections_of(weight)),
             log_limit: LogLimit::default(),
         };
-        let mut ports = vec![(self.http, port(services.http, http_tls, *max_age), &open.http)];
-        ports.extend(self.grpc.map(|listener| (listener, port(services.grpc, grpc_tls, None), &open.grpc)));
+        let mut ports = vec![(self.http, port(services.http, http_tls, *max_age, PUBLIC_WEIGHT), &open.http)];
+        ports.extend(
+            self.grpc.map(|listener| (listener, port(services.grpc, grpc_tls, None, OTHER_WEIGHT), &open.grpc)),
+        );
         for listener in self.extra {
-            ports.push((listener, port(services.extra.clone(), http_tls, *max_age), &open.http));
+            ports.push((listener, port(services.extra.clone(), http_tls, *max_age, OTHER_WEIGHT), &open.http));
         }
-        ports.extend(self.admin.map(|listener| (listener, port(services.admin, &None, None), &open.http)));
+        ports
+            .extend(self.admin.map(|listener| (listener, port(services.admin, &None, None, ADMIN_WEIGHT), &open.http)));
         let accepting = ports.into_iter().map(|(listener, port, open)| {
             let port = Arc::new(port);
             let connections = connections.clone();
@@ -290,12 +315,9 @@ async fn accept<S>(
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone + Send + Sync + 'static,
     S::Future: Send + 'static,
 {
-    let permits = Arc::new(Semaphore::new(port.config.max_connections));
     loop {
         #[cfg(debug_assertions)]
         fail::fail_point!("accept");
-        // The semaphore is never closed, so this always returns a permit.
-        let permit = permits.clone().acquire_owned().await.ok();
         let (stream, peer) = match listener.accept().await {
             Ok(accepted) => accepted,
             Err(e) => {
@@ -304,22 +326,30 @@ async fn accept<S>(
                 continue;
             }
         };
+        let slot = port.slots.acquire().await;
         // Each response is written at once, so waiting for more data would only add latency.
         let _ = stream.set_nodelay(true);
         let port = port.clone();
-        let stop = stop.clone();
+        let close = stop.child_token();
         let abort = abort.clone();
         let counted = CountedConnection::new(open);
         connections.spawn(async move {
+            let requests = ActiveRequests::new(port.slots.clone());
+            let close_if_displaced = async {
+                requests.until_displaced().await;
+                close.cancel();
+                std::future::pending().await
+            };
             tokio::select! {
-                result = port.serve(stream, peer, &stop) => {
+                () = close_if_displaced => {}
+                result = port.serve(stream, peer, &requests, &close) => {
                     if let Err(e) = result {
                         tracing::debug!(%peer, err = %e, "connection ended");
                     }
                 }
                 () = abort.cancelled() => {}
             }
-            drop((permit, counted));
+            drop((slot, counted));
         });
     }
 }

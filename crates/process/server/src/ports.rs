@@ -35,6 +35,7 @@ pub(crate) fn config(config: &Config, trust: &Trust) -> Result<ListenerConfig, F
             0 => ListenerConfig::default().max_connections,
             n => usize::try_from(n).unwrap_or(usize::MAX),
         },
+        max_open_files: crate::system::open_file_limit(),
         header_read: match server.http_read_header_timeout {
             Duration::ZERO => ListenerConfig::default().header_read,
             timeout => timeout,

@@ -315,23 +315,60 @@ async fn refused_requests_get_no_100_continue() {
     assert!(read_response(&mut stream).await.starts_with("HTTP/1.1 415"));
 }
 
+async fn exchange(address: SocketAddr, request: &[u8]) -> (String, TcpStream) {
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    stream.write_all(request).await.unwrap();
+    (read_response(&mut stream).await, stream)
+}
+
 #[tokio::test]
-async fn connections_above_the_limit_wait_until_another_is_closed() {
-    let mut server = start(|c| c.max_connections = 1).await;
-    let mut first = TcpStream::connect(server.http).await.unwrap();
-    first.write_all(&post(&push(2).encode_to_vec())).await.unwrap();
-    read_response(&mut first).await;
-    let mut second = TcpStream::connect(server.http).await.unwrap();
-    second.write_all(&post(&push(3).encode_to_vec())).await.unwrap();
-    first.write_all(&post(&push(4).encode_to_vec())).await.unwrap();
-    read_response(&mut first).await;
-    drop(first);
-    read_response(&mut second).await;
-    let mut order = Vec::new();
-    for _ in 0..3 {
-        order.push(server.received.recv().await.unwrap());
+async fn senders_above_the_limit_are_served_and_told_to_close() {
+    let server = start(|config| config.max_connections = 20).await;
+    let mut kept = Vec::new();
+    for sender in 0..40 {
+        let (response, mut stream) = exchange(server.http, &post(&push(2).encode_to_vec())).await;
+        assert!(response.starts_with("HTTP/1.1 200"), "{response}");
+        assert_eq!(response.contains("connection: close"), sender >= 18, "{sender}");
+        if sender >= 18 {
+            assert_eq!(stream.read(&mut [0]).await.unwrap(), 0);
+        }
+        kept.push(stream);
     }
-    assert_eq!(order, [2, 4, 3]);
+}
+
+#[tokio::test]
+async fn silent_connections_make_room() {
+    let server = start(|config| {
+        config.max_connections = 20;
+        config.header_read = Duration::from_secs(3600);
+    })
+    .await;
+    let mut silent = Vec::new();
+    for _ in 0..30 {
+        silent.push(TcpStream::connect(server.http).await.unwrap());
+    }
+    assert!(exchange(server.http, &post(&push(2).encode_to_vec())).await.0.starts_with("HTTP/1.1 200"));
+}
+
+#[tokio::test]
+async fn busy_connections_leave_room_for_probes_and_for_a_refusal() {
+    // Half of the files are reserved, and a fifth of the rest is for the gRPC port.
+    let mut server = start(|config| config.max_open_files = Some(60)).await;
+    let mut busy = Vec::new();
+    for _ in 0..22 {
+        let mut stream = TcpStream::connect(server.http).await.unwrap();
+        stream.write_all(&post(&push(1).encode_to_vec())).await.unwrap();
+        server.received.recv().await.unwrap();
+        busy.push(stream);
+    }
+    let (refusal, _) = exchange(server.http, &post(&push(2).encode_to_vec())).await;
+    assert!(refusal.starts_with("HTTP/1.1 503") && refusal.contains("x-flamestore-error: overloaded"), "{refusal}");
+    let (ready, _) = exchange(server.http, b"GET /ready HTTP/1.1\r\nHost: x\r\n\r\n").await;
+    assert!(ready.starts_with("HTTP/1.1 200"), "{ready}");
+    server.respond.cancel();
+    for stream in &mut busy {
+        assert!(read_response(stream).await.starts_with("HTTP/1.1 200"));
+    }
 }
 
 #[tokio::test]

@@ -7,7 +7,9 @@ use std::pin::pin;
 use std::time::Duration;
 
 use axum::body::Body;
-use flamestore_rpc::{Connection, is_internal};
+use axum::response::IntoResponse;
+use flamestore_model::{Fault, FaultId};
+use flamestore_rpc::{Connection, is_internal, plain_response};
 use http::header::{CONNECTION, EXPECT, HeaderValue};
 use http::{Request, Response};
 use http_body_util::BodyExt;
@@ -21,7 +23,8 @@ use tokio_util::sync::CancellationToken;
 use tower::Service;
 
 use super::ListenerConfig;
-use super::timeouts::{ActiveRequests, HeaderTimeoutStream, MustClose, TimeoutBody};
+use super::slots::ActiveRequests;
+use super::timeouts::{HeaderTimeoutStream, MustClose, TimeoutBody};
 use super::write_timeout::WriteTimeoutStream;
 
 /// The HTTP/2 connection preface (RFC 9113 §3.4).
@@ -42,6 +45,7 @@ pub(crate) async fn serve<S>(
     service: S,
     config: &ListenerConfig,
     max_age: Option<Duration>,
+    requests: &ActiveRequests,
     stop: &CancellationToken,
 ) -> Result<(), hyper::Error>
 where
@@ -56,7 +60,6 @@ where
     let Ok(Ok((version, start))) = version else { return Ok(()) };
     let (reader, writer) = tokio::io::split(stream);
     let stream = tokio::io::join(io::Cursor::new(start).chain(reader), writer);
-    let requests = ActiveRequests::default();
     let body_idle = config.body_idle;
     let old_at = max_age.and_then(|age| Instant::now().checked_add(age));
     let answer = service_fn(|mut request: Request<Incoming>| {
@@ -76,12 +79,19 @@ where
             }
             Body::new(TimeoutBody::new(body, body_idle, body_must_close))
         });
-        let answer = service.clone().call(request);
+        let answer = match requests.slots.exceeded_limit() {
+            Some(limit) if !is_internal && !is_probe(request.uri().path()) => Err(too_many_connections(limit)),
+            _ => Ok(service.clone().call(request)),
+        };
         async move {
-            let mut response = answer.await;
+            let mut response = match answer {
+                Ok(answer) => answer.await,
+                Err(refusal) => Ok(plain_response(refusal).into_response()),
+            };
             // Closing an idle HTTP/1.1 connection would race with the next request, so a response announces the end.
-            let is_old = !is_http2 && old_at.is_some_and(|old_at| Instant::now() >= old_at);
-            if let (Ok(response), true) = (&mut response, must_close.is_set() || is_old) {
+            let is_old = old_at.is_some_and(|old_at| Instant::now() >= old_at);
+            let should_end = !is_http2 && (is_old || requests.slots.is_crowded());
+            if let (Ok(response), true) = (&mut response, must_close.is_set() || should_end) {
                 response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
             }
             // A member can pause a stream for long. That of a client keeps its connection open only while it moves.
@@ -149,6 +159,19 @@ where
             until_stopped!(builder.serve_connection(TokioIo::new(io), answer), idle, old)
         }
     }
+}
+
+/// The path can have a prefix.
+fn is_probe(path: &str) -> bool {
+    path.ends_with("/ready") || path.ends_with("/metrics")
+}
+
+fn too_many_connections(limit: usize) -> Fault {
+    let message = format!(
+        "{limit} connections of this port have a request in progress: try again, or raise the hard limit of open files and \
+         server.http_listen_conn_limit"
+    );
+    Fault::of(FaultId::Overloaded, message)
 }
 
 enum Version {

@@ -20,6 +20,7 @@ use tower::{Service, service_fn};
 
 use super::ListenerConfig;
 use super::connection;
+use super::slots::{ActiveRequests, ConnectionSlots};
 
 /// The first byte of a TLS handshake. No HTTP request begins with it.
 const HANDSHAKE_RECORD: u8 = 0x16;
@@ -32,6 +33,7 @@ pub(crate) struct Port<S> {
     pub(crate) tls: Option<Arc<PortTls>>,
     pub(crate) max_age: Option<Duration>,
     pub(crate) config: Arc<ListenerConfig>,
+    pub(crate) slots: Arc<ConnectionSlots>,
     pub(crate) log_limit: LogLimit,
 }
 
@@ -40,15 +42,16 @@ where
     S: Service<Request<Body>, Response = Response<Body>, Error = Infallible> + Clone,
     S::Future: Send + 'static,
 {
-    /// Serves a connection until it is closed. After `stop` it finishes the requests in progress.
+    /// Serves a connection until it is closed. After `close` it finishes the requests in progress.
     pub(crate) async fn serve(
         &self,
         stream: TcpStream,
         address: SocketAddr,
-        stop: &CancellationToken,
+        requests: &ActiveRequests,
+        close: &CancellationToken,
     ) -> Result<(), hyper::Error> {
         let handshake = tokio::time::timeout(self.config.header_read, handshake(stream, self.tls.as_deref()));
-        let (stream, certificate) = match stop.run_until_cancelled(handshake).await {
+        let (stream, certificate) = match close.run_until_cancelled(handshake).await {
             Some(Ok(Ok(started))) => started,
             // Other errors mean that the client has left, as TCP probes do.
             Some(Ok(Err(error))) if error.kind() == io::ErrorKind::InvalidData && self.log_limit.allows() => {
@@ -68,10 +71,9 @@ where
             tower::util::Either::Right(service_fn(refuse))
         };
         let peer = Connection { address, is_tls, certificate: certificate.as_ref().map(|leaf| leaf.der().into()) };
-        let close = stop.child_token();
         // Clients that have connected together must not return together. Their ports are as good as random.
         let max_age = self.max_age.map(|age| age.mul_f64(0.9 + f64::from(address.port() % 200) / 1000.0));
-        let mut serving = pin!(connection::serve(stream, peer, service, &self.config, max_age, &close));
+        let mut serving = pin!(connection::serve(stream, peer, service, &self.config, max_age, requests, close));
         if let Some(certificate) = certificate {
             tokio::select! {
                 served = &mut serving => return served,

@@ -4,7 +4,7 @@ use std::future::poll_fn;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -12,56 +12,9 @@ use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
 use hyper::body::Incoming;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
-use tokio::sync::Notify;
 use tokio::time::{Instant, Sleep, sleep, sleep_until, timeout};
 
-/// Counts the requests in progress on one connection.
-#[derive(Debug, Clone, Default)]
-pub(crate) struct ActiveRequests(Arc<RequestCount>);
-
-#[derive(Debug, Default)]
-struct RequestCount {
-    active: AtomicUsize,
-    /// Notified when a request begins or ends.
-    changed: Notify,
-}
-
-impl ActiveRequests {
-    /// Counts a request until the result is dropped.
-    pub(crate) fn start(&self) -> ActiveRequest {
-        self.0.active.fetch_add(1, Ordering::Relaxed);
-        self.0.changed.notify_one();
-        ActiveRequest(self.clone())
-    }
-
-    /// Returns when no request has been in progress for `max_idle`. Only one task may wait at a time.
-    pub(crate) async fn idle_for(&self, max_idle: Duration) {
-        loop {
-            let changed = self.0.changed.notified();
-            if self.is_active() {
-                changed.await;
-            } else if timeout(max_idle, changed).await.is_err() {
-                return;
-            }
-        }
-    }
-
-    fn is_active(&self) -> bool {
-        self.0.active.load(Ordering::Relaxed) > 0
-    }
-}
-
-/// A request in progress. Drop it after the response.
-#[derive(Debug)]
-pub(crate) struct ActiveRequest(ActiveRequests);
-
-impl Drop for ActiveRequest {
-    fn drop(&mut self) {
-        let requests = &self.0.0;
-        requests.active.fetch_sub(1, Ordering::Relaxed);
-        requests.changed.notify_one();
-    }
-}
+use super::slots::ActiveRequests;
 
 /// An HTTP/1.1 connection that fails if the header of a request does not arrive in time.
 pub(crate) struct HeaderTimeoutStream<T> {

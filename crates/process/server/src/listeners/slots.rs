@@ -1,0 +1,125 @@
+//! Limits the open connections of a port, so that clients can take neither the files of the log nor the way to `/ready`.
+//!
+//! The last tenth of the slots is kept in motion: a connection there ends with its response, and gets no work if all others
+//! are busy. If even that tenth is taken, the connection that has been idle for the longest time is closed.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::time::Duration;
+
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{sleep, timeout};
+
+/// A new connection has this long to send its request.
+const MIN_IDLE: Duration = Duration::from_millis(500);
+/// A connection that was asked to close may still have data to send. After this time, another one is asked.
+const CLOSE_WAIT: Duration = Duration::from_millis(10);
+
+#[derive(Debug)]
+pub(crate) struct ConnectionSlots {
+    free: Arc<Semaphore>,
+    max: usize,
+    spare: usize,
+    /// The connections with a request in progress.
+    busy: AtomicUsize,
+    /// Idle connections wait for this, the oldest first.
+    is_wanted: Notify,
+}
+
+impl ConnectionSlots {
+    pub(crate) fn new(max: usize) -> Arc<Self> {
+        let max = max.clamp(1, Semaphore::MAX_PERMITS);
+        let free = Arc::new(Semaphore::new(max));
+        Arc::new(ConnectionSlots { free, max, spare: max / 10, busy: 0.into(), is_wanted: Notify::new() })
+    }
+
+    /// Closes idle connections until a slot is free.
+    pub(crate) async fn acquire(&self) -> OwnedSemaphorePermit {
+        loop {
+            if self.free.available_permits() == 0 {
+                self.is_wanted.notify_one();
+            }
+            if let Ok(Ok(permit)) = timeout(CLOSE_WAIT, self.free.clone().acquire_owned()).await {
+                return permit;
+            }
+        }
+    }
+
+    /// Whether connections should end with their next response.
+    pub(crate) fn is_crowded(&self) -> bool {
+        self.free.available_permits() < self.spare
+    }
+
+    /// Returns the limit of busy connections if it is exceeded.
+    pub(crate) fn exceeded_limit(&self) -> Option<usize> {
+        let limit = self.max - self.spare;
+        (self.busy.load(Ordering::Relaxed) > limit).then_some(limit)
+    }
+}
+
+/// Counts the requests in progress on one connection.
+#[derive(Debug, Clone)]
+pub(crate) struct ActiveRequests {
+    count: watch::Sender<usize>,
+    pub(crate) slots: Arc<ConnectionSlots>,
+}
+
+impl ActiveRequests {
+    pub(crate) fn new(slots: Arc<ConnectionSlots>) -> Self {
+        ActiveRequests { count: watch::Sender::new(0), slots }
+    }
+
+    /// Counts a request until the result is dropped.
+    pub(crate) fn start(&self) -> ActiveRequest {
+        self.count.send_modify(|count| {
+            self.slots.busy.fetch_add(usize::from(*count == 0), Ordering::Relaxed);
+            *count += 1;
+        });
+        ActiveRequest(self.clone())
+    }
+
+    pub(crate) fn is_active(&self) -> bool {
+        *self.count.borrow() > 0
+    }
+
+    /// Returns when no request has been in progress for `max_idle`.
+    pub(crate) async fn idle_for(&self, max_idle: Duration) {
+        self.idle_during(|| sleep(max_idle)).await;
+    }
+
+    /// Returns when the connection is idle, and a new one needs its slot.
+    pub(crate) async fn until_displaced(&self) {
+        let wanted = || async {
+            sleep(MIN_IDLE).await;
+            self.slots.is_wanted.notified().await;
+        };
+        self.idle_during(wanted).await;
+    }
+
+    /// Starts `wait` again after each request, and returns when it ends.
+    async fn idle_during<F: Future<Output = ()>>(&self, wait: impl Fn() -> F) {
+        let mut count = self.count.subscribe();
+        loop {
+            let is_idle = *count.borrow_and_update() == 0;
+            tokio::select! {
+                biased;
+                _ = count.changed() => {}
+                () = wait(), if is_idle => return,
+            }
+        }
+    }
+}
+
+/// A request in progress. Drop it after the response.
+#[derive(Debug)]
+pub(crate) struct ActiveRequest(ActiveRequests);
+
+impl Drop for ActiveRequest {
+    fn drop(&mut self) {
+        let ActiveRequests { count, slots } = &self.0;
+        count.send_modify(|count| {
+            *count -= 1;
+            slots.busy.fetch_sub(usize::from(*count == 0), Ordering::Relaxed);
+        });
+    }
+}
