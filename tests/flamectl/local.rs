@@ -328,6 +328,23 @@ fn an_output_file_has_the_format_of_its_ending() {
 }
 
 #[test]
+fn the_private_server_serves_only_the_files_that_a_profile_names() {
+    let desk = Desk::new();
+    desk.write("run.folded", b"main (shop.py:2) 300\n");
+    for name in ["shop.py", "other.py", ".env"] {
+        desk.write(name, b"def main():\n    pass\n");
+    }
+    let (mut flamectl, link) = desk.open("run.folded");
+    let token = link.split_once("#token=").expect("a token").1;
+    let client = Client::new(link.split_once("/explore").expect("the page of a graph").0).bearer(token);
+    let is_served = |file: &str| client.get(&format!("/api/v1/source?file={file}")).unwrap().contains("def main");
+    let served = ["shop.py", "other.py", ".env"].map(is_served);
+    signal(flamectl.id(), "INT");
+    flamectl.wait().unwrap();
+    assert_eq!(served, [true, false, false]);
+}
+
+#[test]
 fn only_this_user_can_read_the_private_server_and_ctrl_c_removes_it() {
     let desk = Desk::new();
     let (mut flamectl, link) = desk.open("after.pb.gz");

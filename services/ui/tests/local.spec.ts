@@ -44,6 +44,15 @@ test('the link to a file logs in, and a function has the source text of the fold
   await expect(page.getByText('return sum(range(1000))')).toBeVisible();
 });
 
+test('no other port can get the token, and a further tab works', async ({ page, context }) => {
+  await page.goto(await open('after.folded'));
+  await loaded(page);
+  expect(await context.cookies()).toEqual([]);
+  const tab = await context.newPage();
+  await tab.goto(page.url());
+  await expect(tab.locator('.sum')).toHaveText('16 s in total');
+});
+
 test('two files open their comparison', async ({ page }) => {
   await page.goto(await open('before.folded', 'after.folded'));
   await expect(page.locator('.verdict')).toContainText(/\+60\s%.*price/);

@@ -1,6 +1,7 @@
 //! Handles `/api/v1/lines`: the cost of each source line of a function, for each build. See docs/using/lines.md.
 
 mod builds;
+mod files;
 
 use std::cmp::Reverse;
 
@@ -15,6 +16,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::select::CheckedSelect;
 use crate::session::Session;
+pub use files::NamesFileRequest;
 
 pub(crate) const REPOSITORY: &str = "service_repository";
 pub(crate) const GIT_REF: &str = "service_git_ref";

@@ -29,7 +29,7 @@ use crate::endpoints::EndpointsRequest;
 use crate::heatmap::HeatmapRequest;
 use crate::history::ExpiredRequest;
 use crate::limits::QueryLimits;
-use crate::lines::LinesRequest;
+use crate::lines::{LinesRequest, NamesFileRequest};
 use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::MissingNamesRequest;
 use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
@@ -115,6 +115,7 @@ requests! {
     Endpoints(EndpointsRequest) -> EndpointReport = endpoints;
     Growth(GrowthRequest) -> GrowthReport = growth;
     Lines(LinesRequest) -> LineReport = lines;
+    NamesFile(NamesFileRequest) -> bool = names_file;
     MissingNames(MissingNamesRequest) -> MissingNames = missing_names;
     Examine(ExamineRequest) -> RegressionReport = examine;
     Deploys(DeploysRequest) -> Vec<DeployMark> = deploys;

@@ -103,7 +103,7 @@ impl PrivateServer {
         let temporary = format!("the folder for temporary files, {} (TMPDIR)", env::temp_dir().display());
         let (folder, lock) = create_folder(&token).map_err(|error| Failure::file(&temporary, &error))?;
         let path = folder.path().to_owned();
-        // Cookies ignore the port, so only a path keeps the session apart from those of other servers on this machine.
+        // Under such a path, the web UI keeps the token for this port. A cookie would go to all ports of the machine.
         let prefix = format!("/local-{}", std::process::id());
         let mut command = Command::new(&program);
         command.args(FLAGS).args([format!("-server.path-prefix={prefix}"), format!("-api.base-url={prefix}")]);

@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use axum::extract::{RawQuery, State};
 use axum::response::Response;
+use flamestore_analysis::lines::NamesFileRequest;
 use flamestore_model::Fault;
 use flamestore_report::commits::CommitReport;
 use flamestore_report::regressions::QueryWindow;
-use flamestore_source::Wanted;
+use flamestore_source::{AbsenceReason, SourceAnswer, Wanted};
 
 use super::{FromCaller, Parameters, json, refused};
 use crate::frontend::Frontend;
@@ -22,6 +23,12 @@ pub(super) async fn source(
 ) -> Response {
     let answer = async {
         let wanted = wanted(query)?;
+        // The folder of `flamectl open` is wherever it was started, and may hold secrets.
+        if frontend.context.config.server.attached
+            && !caller.run(NamesFileRequest { file: wanted.file.clone() }).await?
+        {
+            return json(&SourceAnswer::Absent(AbsenceReason::NotFound.because("no profile names this file")));
+        }
         let tenants: Vec<_> = caller.limits.tenants().iter().map(|id| frontend.context.overrides.of(id)).collect();
         json(&frontend.sources.find(&tenants, &wanted).await)
     };

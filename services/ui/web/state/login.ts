@@ -6,19 +6,11 @@ import { fields } from '../api/decode';
 import { Sessions, UNRESTRICTED } from '../api/session';
 import { dropAnalysis } from './analysis';
 import { base, location, set } from './location';
+import { isPrivateServer, keepPrivateToken } from './private-token';
 import { loginProblem, returnedFromProvider } from './provider';
-import {
-  askLogin,
-  forgetUser,
-  identity,
-  preferences,
-  proxyAuthorization,
-  refusal,
-  setPreferences,
-  tenant,
-} from './session';
+import { askLogin, authorization, forgetUser, identity, preferences, refusal, setPreferences, tenant } from './session';
 
-const sessions = new Sessions(new Client(base, () => ({ authorization: proxyAuthorization.value })));
+const sessions = new Sessions(new Client(base, () => ({ authorization: authorization() })));
 /** All tabs share the cookie, so each tells the others of a login or logout. */
 const tabs = new BroadcastChannel('flamestore-session');
 
@@ -55,18 +47,17 @@ function check(): Promise<void> {
   return checking;
 }
 
-/** The link of `flamectl open` has the token of its private server. No link can log in with another credential. */
-async function logInByLink() {
+/** The link of `flamectl open` has the token of its private server. No link can log in to another server. */
+function logInByLink() {
   const token = /^#token=(.+)$/.exec(window.location.hash)?.[1];
   if (!token) return;
   history.replaceState(history.state, '', window.location.pathname + window.location.search);
-  // After a refusal, the page asks for a login.
-  await sessions.logIn('local', token).catch(() => undefined);
+  if (isPrivateServer) keepPrivateToken(token);
 }
 
 /** Asks the server for the identity, and follows its changes. */
 export async function startSession() {
-  await logInByLink();
+  logInByLink();
   await loadIdentity();
   if (sessionEnded) history.replaceState(null, '');
   askLogin.value = (sessionEnded || loginProblem !== '') && identity.value.authEnabled && !identity.value.method;
@@ -91,13 +82,15 @@ export async function startSession() {
 
 /** The address stays, so the user arrives where the link pointed. */
 export async function logIn(name: string, secret: string) {
-  await sessions.logIn(name, secret);
+  if (isPrivateServer) keepPrivateToken(secret.trim());
+  else await sessions.logIn(name, secret);
   leaving = true;
   tabs.postMessage('login');
   window.location.reload();
 }
 
 export async function logOut() {
+  if (isPrivateServer) keepPrivateToken('');
   await sessions.logOut();
   leaving = true;
   forgetUser();

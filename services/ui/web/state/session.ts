@@ -1,4 +1,4 @@
-/** The state that no address has: identity and preferences. The tenant is in both. No secret is stored. */
+/** The state that no address has: identity and preferences. The tenant is in both. It stores no secret. */
 
 import { computed, signal } from '@preact/signals';
 import { Client } from '../api/client';
@@ -7,6 +7,7 @@ import { Regressions } from '../api/regressions';
 import { chooseTenant, hasTenant, type Role, UNRESTRICTED } from '../api/session';
 import type { Scheme } from '../flame/colors';
 import { base, location, type Page, set } from './location';
+import { privateAuthorization } from './private-token';
 
 export type Theme = 'auto' | 'light' | 'dark';
 
@@ -120,12 +121,14 @@ export const askLogin = signal(false);
 /** The `Authorization` header for a proxy in front of the server. It ends with the page. */
 export const proxyAuthorization = signal('');
 
+export const authorization = () => proxyAuthorization.value || privateAuthorization();
+
 /** The last 401 or 403. */
 export const refusal = signal<{ status: number } | undefined>(undefined);
 
 export const client = new Client(
   base,
-  () => ({ tenant: tenant.value, authorization: proxyAuthorization.value }),
+  () => ({ tenant: tenant.value, authorization: authorization() }),
   (status) => {
     refusal.value = { status };
   },

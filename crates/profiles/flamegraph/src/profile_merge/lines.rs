@@ -77,6 +77,11 @@ struct Keys<Detail, Parts> {
 type FileKeys = Keys<i64, BTreeMap<i64, usize>>;
 
 impl ProfileMerge {
+    /// Returns whether the lines of any function would be in this file.
+    pub fn names_file(&self, file: &str) -> bool {
+        self.tables.functions.iter().any(|function| source_file(&self.tables, function) == file)
+    }
+
     /// Returns the lines of a function for each build id, the most expensive first.
     ///
     /// Some profilers [write the line into the name](NamedPosition). Then `name` can be the function alone, or the name
@@ -179,10 +184,16 @@ fn position<'a>(
     {
         return None;
     }
-    let file = match named {
+    let file = source_file(tables, function);
+    Some(Position { file, line: named.map_or(0, |named| named.line), start_line: function.start_line })
+}
+
+fn source_file<'a>(tables: &'a Tables, function: &Function) -> Cow<'a, str> {
+    let name = tables.strings.get(function.name);
+    let file = tables.strings.get(function.filename);
+    match NamedPosition::parse(name) {
         _ if !file.is_empty() => file.into(),
         Some(named) if !named.file.is_empty() => named.file.into(),
-        _ => java_file(named.map_or(name, |named| named.function)).unwrap_or_default().into(),
-    };
-    Some(Position { file, line: named.map_or(0, |named| named.line), start_line: function.start_line })
+        named => java_file(named.map_or(name, |named| named.function)).unwrap_or_default().into(),
+    }
 }
