@@ -591,7 +591,7 @@ paths:
     get:
       operationId: listLosses
       tags: [blocks]
-      summary: List the times of lost blocks and logs
+      summary: List the times of lost blocks and logs, and the holes in summaries
       description: Queries that overlap a loss are partial.
       responses:
         "200":
@@ -1854,8 +1854,9 @@ components:
             type: object
             required: [kind, name, fromMs, untilMs]
             properties:
-              kind: { type: string, enum: [block, log] }
-              name: { type: string, description: "The ULID of the block, or the name of the ingester." }
+              kind: { type: string, enum: [block, log, hole] }
+              name: { type: string, description: "The ULID of the block, the name of the ingester, or the cause of the hole." }
+              services: { type: array, items: { type: string }, description: "Absent if any service may be affected." }
               fromMs: { type: integer }
               untilMs: { type: integer }
       example: { losses: [{ kind: log, name: ingester-0-5f3a9c1e, fromMs: 1798890000000, untilMs: 1798891000000 }] }

@@ -11,20 +11,19 @@ fn a_cut_off_ingester_is_not_ready_and_takes_nobody_over() {
     let own = ["-ingester.log-copy=async", "-ingester.heartbeat-period=500ms", "-ring.heartbeat-timeout=6s"];
     let flags = [shared_directory(dir.path()), own.map(String::from).to_vec()].concat();
     let mut members = start_with_ingesters(3, &flags);
-    let front = members[3].server.client();
     let seed = [members[3].gossip()];
     members[0].server.kill();
     // The others then ignore its gossip.
     members[0].add_flags(&["-memberlist.cluster-label=cut-off".into()]);
     members[0].start_again(&seed);
-    until("the withdrawal", || {
-        push(&front, "api", 1);
-        match members[0].server.client().try_get("/ready")? {
-            (503, text) if text.contains("whose ingesters still write to the bucket") => Ok(()),
-            other => Err(format!("{other:?}")),
-        }
+    // The others are idle, so their logs gain no records.
+    until("the withdrawal", || match members[0].server.client().try_get("/ready")? {
+        (503, text) if text.contains("whose ingesters still write to the bucket") => Ok(()),
+        other => Err(format!("{other:?}")),
     });
-    assert!(!members[0].server.log().contains("took over the log"));
+    assert!(members.iter().all(|member| !member.server.log().contains("took over the log")));
+    let listed = crate::flamectl::run(&members[0].server, &["members"]).text().to_owned();
+    assert!(listed.lines().any(|line| line.starts_with("ingester-0") && line.contains(" withdrawn ")), "{listed}");
     assert!(members[1..].iter().all(|member| member.server.client().get("/ready").is_ok()));
 }
 

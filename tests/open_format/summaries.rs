@@ -241,6 +241,31 @@ fn a_dry_run_names_the_history_of_a_deletion_and_deletes_nothing() {
 }
 
 #[test]
+fn a_hole_is_listed_and_accepted_like_any_loss() {
+    let bucket = bucket("1-only");
+    let flags = [EXPIRE, KEEP_SUMMARIES, "-compactor.cleanup-interval=200ms"];
+    std::fs::remove_dir_all(bucket.path().join("anonymous/summaries/hour")).unwrap();
+    let mut server = start(&bucket, &flags);
+    let listed = until("the hole", || {
+        let ran = run(&server, &["losses", "-o", "json"]);
+        if ran.code == Some(9) { Ok(ran) } else { Err(format!("{ran:?}")) }
+    });
+    let hole = json!({"kind": "hole", "name": "lost", "fromMs": START * 1000, "untilMs": END * 1000 - 1});
+    assert_eq!(serde_json::from_slice::<Value>(&listed.out).unwrap(), json!({"losses": [hole]}));
+    let is_partial = |server: &Server| {
+        let response = server.client().fetch(&format!("/api/v1/costs?by=service&from={START}&until={END}")).unwrap();
+        response.headers().contains_key("x-flamestore-partial")
+    };
+    assert!(is_partial(&server));
+    assert!(run(&server, &["losses", "--accept"]).text().contains("hole"));
+    assert!(!is_partial(&server));
+    server.stop();
+    server.start_again();
+    assert_eq!(run(&server, &["losses"]).text(), "no losses\n");
+    assert!(!is_partial(&server));
+}
+
+#[test]
 fn damaged_and_missing_summaries_fail_the_verification() {
     let bucket = bucket("1-only");
     let verify = || run_at("", &["blocks", "verify", &shared_directory(bucket.path())[0].replacen('-', "--", 1)], b"");

@@ -14,7 +14,6 @@ use flamestore_remote::CompactorHandler;
 use flamestore_scan::{ReadConfig, ReadContext};
 use flamestore_server::{Component, Context, Endpoints, RoleSpec};
 use flamestore_telemetry::Metrics;
-use futures::FutureExt;
 use tokio_util::sync::CancellationToken;
 
 use crate::debug_info::SweepMetrics;
@@ -24,7 +23,7 @@ use crate::{Compactor, CompactorConfig, CompactorParts, FileSystem, debug_info};
 /// Time after its start in which a process may not know all members.
 const GOSSIP_TIME: Duration = Duration::from_secs(60);
 
-const WITHDRAWAL_CHECK: std::time::Duration = std::time::Duration::from_secs(5);
+const PAUSE_CHECK: Duration = Duration::from_secs(1);
 
 pub const ROLE: RoleSpec = RoleSpec {
     role: Role::Compactor,
@@ -96,27 +95,48 @@ impl Component for CompactorRole {
     }
 
     async fn run(&self, stop: CancellationToken) -> Result<(), Fault> {
-        let sweeps = stop.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
-        let compactions = async {
-            while stop.run_until_cancelled(self.until_replaced(false)).await.is_some() {
-                self.compactor.run(stop.run_until_cancelled(self.until_replaced(true)).map(drop)).await;
-            }
+        let compact = async || {
+            let end = stop.child_token();
+            let watch = async {
+                stop.run_until_cancelled(self.until_pause()).await;
+                end.cancel();
+            };
+            let sweeps = end.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
+            tokio::join!(watch, sweeps, self.compactor.run(end.cancelled()));
         };
-        tokio::join!(compactions, sweeps);
+        while !stop.is_cancelled() {
+            if let Some(reason) = self.reason_to_pause() {
+                tracing::warn!(target: "compactor", "compactor: nothing is compacted, marked or deleted here while {reason}");
+                stop.run_until_cancelled(self.until_resumption()).await;
+            } else {
+                compact().await;
+            }
+        }
         Ok(())
     }
 }
 
 impl CompactorRole {
-    /// Waits until this process has withdrawn and another compactor does its work, or until that has ended. With a wrong clock,
-    /// it would mark the blocks that the other one restores.
-    async fn until_replaced(&self, wanted: bool) {
-        let is_replaced = || {
-            let me = self.context.me();
-            me.is_withdrawn && self.context.cluster.ring(Role::Compactor).members().all(|member| member.id != me.id)
-        };
-        while is_replaced() != wanted {
-            tokio::time::sleep(WITHDRAWAL_CHECK).await;
+    /// With a wrong clock, the retention would take recent blocks.
+    fn reason_to_pause(&self) -> Option<&'static str> {
+        let me = self.context.me();
+        let is_in_ring = self.context.cluster.ring(Role::Compactor).members().any(|member| member.id == me.id);
+        if self.context.clock_error_ms().is_some() {
+            Some("the clock of this process differs from those of the others")
+        } else {
+            (me.is_withdrawn && !is_in_ring).then_some("this process has withdrawn")
+        }
+    }
+
+    async fn until_pause(&self) {
+        while self.reason_to_pause().is_none() {
+            tokio::time::sleep(PAUSE_CHECK).await;
+        }
+    }
+
+    async fn until_resumption(&self) {
+        while self.reason_to_pause().is_some() {
+            tokio::time::sleep(PAUSE_CHECK).await;
         }
     }
 }

@@ -403,7 +403,12 @@ impl Compactor {
             losses: view.snapshot.losses.len(),
             suddenly_expired: self.suddenly_expired(tenant, &view.snapshot),
             incomplete_summaries: view.snapshot.summaries.iter().filter(is_incomplete).count(),
-            holes: view.snapshot.holes.iter().filter(|hole| hole.cause != HoleCause::Deletion).count(),
+            holes: view
+                .snapshot
+                .holes
+                .iter()
+                .filter(|hole| hole.cause != HoleCause::Deletion && !hole.is_accepted)
+                .count(),
             oldest_uncompacted: self.age(oldest),
             index_seq: view.snapshot.seq,
             index_bytes: view.bytes,

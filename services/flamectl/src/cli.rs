@@ -6,8 +6,9 @@ use std::time::Duration;
 use clap::{Args, ColorChoice, Parser, Subcommand};
 
 use crate::{
-    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login, man,
-    open, pgo, push, query, record, regressions, series, spans, targets, times, token, top, types, watch,
+    advice, blocks, calls, completions, debuginfo, delete, diff, endpoints, growth, import, labels, lines, login,
+    losses, man, members, open, pgo, push, query, record, regressions, series, spans, targets, times, token, top,
+    types, watch,
 };
 
 /// Record, open, push, query and compare profiles.
@@ -103,6 +104,8 @@ pub(crate) enum Command {
     Delete(delete::Delete),
     RemoveTenant(delete::RemoveTenant),
     Targets(targets::Targets),
+    Members(members::Members),
+    Losses(losses::Losses),
     Login(login::Login),
     /// Delete the token that `flamectl login` has kept for this URL.
     Logout,

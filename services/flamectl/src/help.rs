@@ -18,6 +18,8 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "ready",
             "version",
             "targets",
+            "members",
+            "losses",
             "blocks",
             "delete",
             "remove-tenant",

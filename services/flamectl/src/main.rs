@@ -27,8 +27,10 @@ mod lines;
 mod links;
 mod local;
 mod login;
+mod losses;
 mod man;
 mod mcp;
+mod members;
 mod merged;
 mod open;
 mod output;
@@ -117,6 +119,8 @@ fn run(cli: Cli) -> Result<Exit, Failure> {
         Command::Labels(ref args) => read(&client()?, |client| labels::run(client, args)),
         Command::Types(ref args) => read(&client()?, |client| types::run(client, args)),
         Command::Targets(ref args) => targets::run(&client()?, args),
+        Command::Members(ref args) => members::run(&client()?, args),
+        Command::Losses(ref args) => losses::run(&client()?, args),
         Command::Watch(ref args) => read(&client()?, |client| watch::run(client, args, color)),
         Command::Delete(ref args) => delete::run(&client()?, args),
         Command::RemoveTenant(ref args) => delete::remove_tenant(&cli.connection, args),
@@ -152,7 +156,13 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     if missing.is_complete() {
         return ended;
     }
-    let advice = if missing.lacks(&Missing::Block) { " (see `flamectl blocks list`)" } else { "" };
+    let advice = if missing.lacks(&Missing::Block) {
+        " (see `flamectl blocks list`)"
+    } else if [Missing::LostBlock, Missing::LostDisk, Missing::History].iter().any(|kind| missing.lacks(kind)) {
+        " (see `flamectl losses`)"
+    } else {
+        ""
+    };
     let partial = format!("the answer is partial: the server cannot read {missing}{advice}");
     match ended {
         Ok(_) => Err(Failure::new(Exit::Partial, partial)),

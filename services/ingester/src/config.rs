@@ -94,5 +94,13 @@ pub(crate) fn recovery(context: &Context, bucket: &Bucket, others: Arc<dyn Other
         zone: me.zone,
         ..WriterRecord::default()
     };
-    Recovery { mode, copy_interval, process, others, disk: context.shared::<Arc<dyn LogDisk>>(|| Arc::new(SystemDisk)) }
+    let life_interval = flamestore_recovery::life_interval(context.config.ring.heartbeat_timeout);
+    Recovery {
+        mode,
+        copy_interval,
+        life_interval,
+        process,
+        others,
+        disk: context.shared::<Arc<dyn LogDisk>>(|| Arc::new(SystemDisk)),
+    }
 }

@@ -4,9 +4,7 @@
 //! |---|---|---|
 //! | its log is fenced, because it was forgotten or a takeover was interrupted | at once | at once |
 //! | this process has replaced it: same name and data folder, but another disk | at once | when it is unhealthy |
-//! | otherwise | when it is unhealthy | never: its disk may come back |
-//!
-//! The last case also needs [`Context::may_take_over`], so that an ingester that is cut off leaves the others alone.
+//! | otherwise | when it is unhealthy, and its log shows [no sign of life](LogWatch) | never: its disk may come back |
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -16,7 +14,7 @@ use flamestore_engine::{Engine, TakenOver};
 use flamestore_model::Fault;
 use flamestore_model::time_text::rfc3339;
 use flamestore_objstore::Bucket;
-use flamestore_recovery::{LogFolder, WriterRecord};
+use flamestore_recovery::{LogFolder, LogWatch, WriterRecord, life_interval};
 use flamestore_remote::LOSSES_SINCE;
 use flamestore_ring::{Member, Role, key};
 use flamestore_server::{Context, LossMetrics};
@@ -25,14 +23,12 @@ use crate::lookups::Lookups;
 use crate::metrics::WalMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Delay before an ingester is considered again that this one may not or cannot take over.
+/// Maximum delay before an ingester is considered again that this one may not or cannot take over.
 const RECHECK: Duration = Duration::from_secs(10);
 /// Delay of each further successor after the first one in the ring, which may itself be unable to work.
 const BACKUP_DELAY: Duration = Duration::from_secs(20);
 /// Interval at which a single process looks for a cluster on its bucket.
 const CLUSTER_CHECK_INTERVAL: Duration = Duration::from_secs(60);
-/// A running ingester adds to its log within this time, because agents push every 10 or 15 s.
-const MAX_LOG_PAUSE: Duration = Duration::from_secs(20);
 
 pub(crate) struct Successor {
     pub(crate) context: Arc<Context>,
@@ -47,6 +43,7 @@ pub(crate) struct Successor {
 struct Candidate {
     since_nanos: u64,
     checked_nanos: Option<u64>,
+    log: LogWatch,
 }
 
 impl Successor {
@@ -66,28 +63,27 @@ impl Successor {
         Ok(has_cluster)
     }
 
-    /// Returns whether the log of any ingester of a cluster grows. Waits if one was written recently.
+    /// Waits until any ingester of a cluster is known to be alive, or all to be dead.
     async fn is_cluster_running(&self, writers: &[WriterRecord]) -> Result<bool, Fault> {
-        let last_write_ms = async || {
-            let mut last_ms = None;
-            for writer in writers.iter().filter(|writer| writer.has_copy && !writer.is_standalone) {
-                last_ms = last_ms.max(self.copied_until_ms(writer).await?);
-            }
-            Ok::<_, Fault>(last_ms)
-        };
-        let Some(first_ms) = last_write_ms().await? else { return Ok(false) };
-        let age_ms = u64::try_from(self.context.clock.now_millis() - first_ms).unwrap_or(0);
-        for _ in age_ms / 1000..MAX_LOG_PAUSE.as_secs() {
-            tokio::time::sleep(Duration::from_secs(1)).await;
-            if last_write_ms().await? > Some(first_ms) {
-                return Ok(true);
-            }
+        let Context { clock, config, .. } = &*self.context;
+        let of_cluster = writers.iter().filter(|writer| writer.has_copy && !writer.is_standalone);
+        let mut logs = Vec::from_iter(of_cluster.map(|writer| (writer, LogWatch::new(config.ring.heartbeat_timeout))));
+        if !logs.is_empty() {
+            tracing::info!("the bucket has logs of a cluster: waiting to see whether its ingesters still run");
         }
-        Ok(false)
-    }
-
-    async fn copied_until_ms(&self, writer: &WriterRecord) -> Result<Option<i64>, Fault> {
-        LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).copied_until_ms().await
+        loop {
+            for (writer, log) in &mut logs {
+                log.look(&self.bucket, writer, &**clock).await?;
+                if log.is_alive() {
+                    return Ok(true);
+                }
+            }
+            logs.retain(|(_, log)| !log.is_fenced() && log.dead_for().is_none());
+            if logs.is_empty() {
+                return Ok(false);
+            }
+            tokio::time::sleep(INTERVAL).await;
+        }
     }
 
     /// Looks for ingesters of a cluster on the bucket of a single process, until the future is dropped. `has_cluster` is
@@ -119,7 +115,9 @@ impl Successor {
 
     /// Watches the other ingesters of a cluster until the future is dropped.
     pub(crate) async fn run(&self) {
-        let Context { cluster, clock, .. } = &*self.context;
+        let Context { cluster, clock, config, .. } = &*self.context;
+        let timeout = config.ring.heartbeat_timeout;
+        let recheck = RECHECK.min(life_interval(timeout));
         let (mut changes, mut candidates) = (cluster.gossip().changed(), HashMap::<String, Candidate>::new());
         let (mut recorded, started_ms) = (None, self.context.me().started_ms);
         loop {
@@ -129,37 +127,43 @@ impl Successor {
             }
             let members = cluster.members();
             let member = |name: &str| members.iter().find(|member| member.id == name);
-            let is_silent = |member: &Member| !cluster.is_healthy(member) || member.heartbeat_ms < started_ms;
+            // A log is watched early enough to know at the timeout whether its ingester is dead.
+            let is_silent =
+                |member: &Member| cluster.silence(member) >= timeout / 3 || member.heartbeat_ms < started_ms;
             let silent = members.iter().filter(|member| member.has(Role::Ingester) && is_silent(member));
             let unknown = recorded.iter().flatten().filter(|name| member(name).is_none());
             let names: Vec<String> = silent.map(|member| &member.id).chain(unknown).cloned().collect();
             candidates.retain(|name, _| names.contains(name));
             for name in names.into_iter().filter(|name| *name != self.me.name) {
                 let now = clock.monotonic_nanos();
-                let candidate =
-                    candidates.entry(name.clone()).or_insert(Candidate { since_nanos: now, checked_nanos: None });
-                if candidate.checked_nanos.is_some_and(|checked| clock.since(checked) < RECHECK) {
+                let new = || Candidate { since_nanos: now, checked_nanos: None, log: LogWatch::new(timeout) };
+                let candidate = candidates.entry(name.clone()).or_insert_with(new);
+                if candidate.checked_nanos.is_some_and(|checked| clock.since(checked) < recheck) {
                     continue;
                 }
                 candidate.checked_nanos = Some(now);
-                match self.consider(&name, member(&name), clock.since(candidate.since_nanos)).await {
+                match self.consider(&name, member(&name), candidate).await {
                     Ok(true) => {}
                     Ok(false) => recorded.iter_mut().for_each(|recorded| recorded.retain(|other| *other != name)),
-                    Err(fault) => tracing::warn!(ingester = name, %fault, "cannot take over an ingester; will retry"),
+                    Err(fault) => {
+                        candidate.log.interrupt();
+                        tracing::warn!(ingester = name, %fault, "cannot watch or take over a silent ingester; will retry");
+                    }
                 }
             }
             tokio::time::sleep(INTERVAL).await;
         }
     }
 
-    /// Takes over an ingester if that is due. `watched` is the time for which this process has missed it. Returns
-    /// whether the ingester still has a record.
-    async fn consider(&self, name: &str, member: Option<&Member>, watched: Duration) -> Result<bool, Fault> {
-        let Context { cluster, config, peers, .. } = &*self.context;
+    /// Takes over an ingester if that is due. Returns whether the ingester still has a record.
+    async fn consider(&self, name: &str, member: Option<&Member>, candidate: &mut Candidate) -> Result<bool, Fault> {
+        let Context { clock, cluster, config, peers, .. } = &*self.context;
         let Some(writer) = WriterRecord::read(&self.bucket, name).await? else {
             self.forget_if_unhealthy(name).await;
             return Ok(false);
         };
+        candidate.log.look(&self.bucket, &writer, &**clock).await?;
+        let watched = clock.since(candidate.since_nanos);
         let heard = member.filter(|member| member.heartbeat_ms > 0);
         let overdue =
             heard.map_or(watched, |member| cluster.silence(member)).checked_sub(config.ring.heartbeat_timeout);
@@ -173,13 +177,14 @@ impl Successor {
             (true, true) => true,
             (true, false) => overdue.is_some(),
             (false, false) => false,
-            (false, true) => overdue.is_some_and(|overdue| overdue >= delay) && self.context.may_take_over(),
-        };
-        if !is_due {
-            let folder = LogFolder::new(self.bucket.clone(), name, writer.generation);
-            if watched < delay || !folder.last().await?.1.is_fence {
-                return Ok(true);
+            (false, true) => {
+                let is_dead = overdue.is_some() && candidate.log.dead_for().is_some_and(|time| time >= delay);
+                is_dead && !self.context.me().is_withdrawn
             }
+        };
+        let is_left_unfinished = candidate.log.is_fenced() && watched >= delay;
+        if !is_due && !is_left_unfinished {
+            return Ok(true);
         }
         // Gossip may fail while calls work. A member that responds to them is left alone.
         if let Some(member) = heard
@@ -205,11 +210,12 @@ impl Successor {
     async fn take_over(&self, writer: &WriterRecord) -> Result<(), Fault> {
         let Context { clock, cluster, metrics, .. } = &*self.context;
         let started = clock.monotonic_nanos();
-        let copied_until_ms = self.copied_until_ms(writer).await?;
+        let folder = LogFolder::new(self.bucket.clone(), &writer.name, writer.generation);
+        let copied_until_ms = folder.copied_until_ms().await?;
         // Gossip also knows of profiles that have arrived during an outage of the bucket.
         let copied_lsn = match cluster.member(&writer.name).filter(|member| member.heartbeat_ms > 0) {
             Some(heard) => heard.copied_lsn,
-            None => LogFolder::new(self.bucket.clone(), &writer.name, writer.generation).idle_lsn().await?,
+            None => folder.idle_lsn().await?,
         };
         let TakenOver { profiles, has_whole_copy } = Box::pin(self.engine.take_over(writer, copied_lsn)).await?;
         self.lookups.reload_absent();

@@ -1,3 +1,5 @@
+import { cpSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test, watch } from './fixtures';
 import { type Server, start } from './server';
 
@@ -35,4 +37,27 @@ test('members of a cluster are shown, and one that is gone is forgotten after a 
   expect(problems).toEqual([]);
   await context.close();
   await one.stop();
+});
+
+test('a loss is listed until it is accepted', async ({ browser }) => {
+  const bucket = test.info().outputPath('bucket');
+  cpSync(new URL('../../../tests/golden/summaries/1-only', import.meta.url), bucket, { recursive: true });
+  rmSync(join(bucket, 'anonymous/summaries/hour'), { recursive: true });
+  const server = await start([
+    `-storage.filesystem.dir=${bucket}`,
+    '-compactor.blocks-retention-period=1d',
+    '-compactor.summary-retention-period=36500d',
+    '-compactor.cleanup-interval=200ms',
+  ]);
+  await expect.poll(async () => (await fetch(`${server.url}/api/v1/losses`)).text()).toContain('hole');
+  const context = await browser.newContext({ baseURL: server.url });
+  const page = await context.newPage();
+  await page.goto('status?utc=1');
+  const losses = page.getByRole('region', { name: 'Losses' });
+  await expect(losses.locator('tbody tr')).toHaveText([/A damaged or missing summary.*2025-11-21 00:00/]);
+  await losses.getByRole('button', { name: 'Accept all losses' }).click();
+  await losses.getByRole('button', { name: 'Accept', exact: true }).click();
+  await expect(losses).toHaveCount(0);
+  await context.close();
+  await server.stop();
 });

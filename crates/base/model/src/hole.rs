@@ -17,6 +17,9 @@ pub struct Hole {
     /// That of a lost summary. An older one does not close the hole.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub generation: Option<u32>,
+    /// An operator has accepted the loss, so queries are not marked. The compactor still needs to know the hole.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_accepted: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -32,6 +35,17 @@ pub enum HoleCause {
     Lost,
 }
 
+impl HoleCause {
+    pub const fn as_str(self) -> &'static str {
+        match self {
+            HoleCause::Unsummarised => "unsummarised",
+            HoleCause::Late => "late",
+            HoleCause::Deletion => "deletion",
+            HoleCause::Lost => "lost",
+        }
+    }
+}
+
 impl Hole {
     /// A hole with more services names none.
     const MAX_SERVICES: usize = 16;
@@ -40,7 +54,7 @@ impl Hole {
         if services.len() > Self::MAX_SERVICES {
             services.clear();
         }
-        Hole { range, cause, services, generation: None }
+        Hole { range, cause, services, generation: None, is_accepted: false }
     }
 
     pub fn of_any_service(range: TimeRange, cause: HoleCause) -> Self {
@@ -51,12 +65,17 @@ impl Hole {
     pub fn widen(&mut self, other: &Hole) {
         let are_known = !self.services.is_empty() && !other.services.is_empty();
         let services = if are_known { &self.services | &other.services } else { BTreeSet::new() };
-        *self =
-            Hole { generation: self.generation.max(other.generation), ..Hole::new(self.range, self.cause, services) };
+        *self = Hole {
+            generation: self.generation.max(other.generation),
+            is_accepted: self.is_accepted && other.is_accepted,
+            ..Hole::new(self.range, self.cause, services)
+        };
     }
 
     pub fn concerns(&self, selector: &Selector, range: TimeRange) -> bool {
         let is_selected = |service: &String| selector.admits(SERVICE_NAME, service);
-        self.range.overlaps(range) && (self.services.is_empty() || self.services.iter().any(is_selected))
+        !self.is_accepted
+            && self.range.overlaps(range)
+            && (self.services.is_empty() || self.services.iter().any(is_selected))
     }
 }

@@ -111,10 +111,13 @@ impl Cluster {
         is_minority(&heard, &lost)
     }
 
-    /// The id of the bucket that most healthy members use. The oldest member decides a tie.
+    /// The id of the bucket of the running members. If all are starting, most decide, and the oldest one in a tie.
     pub fn bucket(&self) -> Option<String> {
         let mut votes: BTreeMap<String, (usize, Reverse<i64>)> = BTreeMap::new();
         for member in self.members().into_iter().filter(|m| !m.bucket.is_empty() && self.is_healthy(m)) {
+            if member.running_bucket().is_some() {
+                return Some(member.bucket);
+            }
             let (count, oldest) = votes.entry(member.bucket).or_insert((0, Reverse(i64::MAX)));
             *count += 1;
             *oldest = Reverse(member.started_ms).max(*oldest);
@@ -127,7 +130,7 @@ impl Cluster {
         self.gossip.members().into_iter().filter(|m| m.has(role) && self.is_healthy(m)).collect()
     }
 
-    /// Returns the ring of the members that get new work: the active and healthy ones with the right bucket. If none is healthy,
+    /// Returns the ring of the members that get new work: the active and healthy ones. If none is healthy,
     /// the ring contains all active members, because it is more likely that this process is partitioned than that all
     /// others failed. Members that have withdrawn or cannot use the bucket are left out in the same way.
     ///
@@ -151,9 +154,6 @@ impl Cluster {
         let mut active = self.gossip.members();
         let excluded = |m: &Member| role == Role::Ingester && self.excluded_zones.contains(&m.zone);
         active.retain(|m| m.has(role) && m.state == MemberState::Active && !excluded(m));
-        if let Some(bucket) = self.bucket() {
-            active.retain(|m| m.bucket.is_empty() || m.bucket == bucket);
-        }
         if active.iter().any(|m| self.is_healthy(m)) {
             active.retain(|m| self.is_healthy(m));
         }

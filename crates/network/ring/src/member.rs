@@ -42,7 +42,8 @@ impl fmt::Display for MemberState {
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
 /// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
 /// to other distributors, it sends its heartbeats to every member, and its findings know workloads and locks.
-/// 7: it reads version 2 of blocks, and keeps the losses in an index. 8: it keeps the mark of a detailed day in an index.
+/// 7: it reads version 2 of blocks, and keeps the losses in an index. 8: it keeps the mark of a detailed day in an index, and
+/// shows in the bucket that it is alive.
 pub const PROTOCOL: u32 = 8;
 
 /// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the
@@ -102,6 +103,11 @@ pub struct Member {
 impl Member {
     pub fn has(&self, role: Role) -> bool {
         self.roles.contains(&role)
+    }
+
+    /// Returns the id of its bucket, unless it has none or is still starting.
+    pub fn running_bucket(&self) -> Option<&str> {
+        (self.state != MemberState::Joining && !self.bucket.is_empty()).then_some(&self.bucket)
     }
 
     /// Whether two records of a member are equal except for the heartbeat.

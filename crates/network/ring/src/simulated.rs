@@ -28,11 +28,13 @@ struct Node {
 pub struct Partition {
     pub is_deaf: bool,
     pub is_mute: bool,
+    /// Only nodes on the same side hear each other.
+    pub side: u8,
 }
 
 impl Partition {
     fn both(is_partitioned: bool) -> Self {
-        Partition { is_deaf: is_partitioned, is_mute: is_partitioned }
+        Partition { is_deaf: is_partitioned, is_mute: is_partitioned, side: 0 }
     }
 }
 
@@ -83,9 +85,10 @@ impl SimulatedNetwork {
     fn exchange(&self) {
         let nodes = self.nodes.lock();
         let heard = nodes.iter().filter(|node| !node.partition.lock().is_mute);
-        let entries: Vec<_> = heard.flat_map(|node| node.table.entries()).collect();
+        let tables: Vec<_> = heard.map(|node| (node.partition.lock().side, node.table.entries())).collect();
         for node in nodes.iter().filter(|node| !node.partition.lock().is_deaf) {
-            for entry in &entries {
+            let own_side = node.partition.lock().side;
+            for entry in tables.iter().filter(|(side, _)| *side == own_side).flat_map(|(_, entries)| entries) {
                 node.table.merge(entry.clone());
             }
         }

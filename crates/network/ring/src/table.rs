@@ -39,6 +39,9 @@ pub(crate) struct Entry {
     /// The member's clock at the heartbeat, if `heartbeat_ms` is later because the clock was set back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     clock_ms: Option<i64>,
+    /// The bucket of the running members that the sender knows. It tells the cluster of a member that has no bucket or starts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    cluster_bucket: Option<String>,
 }
 
 /// A record in the table.
@@ -67,6 +70,10 @@ impl Entry {
     pub(crate) fn is_gone(&self) -> bool {
         self.gone_ms.is_some()
     }
+
+    fn bucket(&self) -> Option<&str> {
+        self.member.running_bucket().or(self.cluster_bucket.as_deref())
+    }
 }
 
 #[derive(Debug)]
@@ -76,15 +83,27 @@ pub(crate) struct Table {
     /// Id and start time of this process, after its first heartbeat.
     own: Mutex<Option<(String, i64)>>,
     changes: watch::Sender<u64>,
+    /// The other bucket of the last warning.
+    foreign_bucket: Mutex<String>,
 }
 
 impl Table {
     pub(crate) fn new(clock: Arc<dyn Clock>) -> Self {
-        Table { clock, entries: Mutex::default(), own: Mutex::default(), changes: watch::Sender::default() }
+        Table {
+            clock,
+            entries: Mutex::default(),
+            own: Mutex::default(),
+            changes: watch::Sender::default(),
+            foreign_bucket: Mutex::default(),
+        }
     }
 
     /// Merges a record, if it is newer than the present one.
     pub(crate) fn merge(&self, entry: Entry) -> Merged {
+        let mut entries = self.entries.lock();
+        if self.is_foreign(&entries, &entry) {
+            return Merged::Old;
+        }
         let member = &entry.member;
         // A start in the future is that of an earlier process with a wrong clock.
         let is_later = |started: i64| started < member.started_ms && member.started_ms <= self.clock.now_millis();
@@ -95,7 +114,26 @@ impl Table {
                 "two processes have the same id: give each its own name and data folder"
             );
         }
-        self.merge_into(&mut self.entries.lock(), entry)
+        self.merge_into(&mut entries, entry)
+    }
+
+    /// The running members of a table have one bucket. A starting process prefers those that have its own.
+    fn is_foreign(&self, entries: &BTreeMap<String, Known>, entry: &Entry) -> bool {
+        let Some(theirs) = entry.bucket() else { return false };
+        let me = self.own.lock().as_ref().and_then(|(id, _)| entries.get(id)).map(|known| &known.entry.member);
+        let ours = me.and_then(Member::running_bucket).or_else(|| bucket_of_others(entries, &entry.member.id));
+        if ours.is_none_or(|ours| ours == theirs) || me.is_some_and(|me| me.bucket == theirs) {
+            return false;
+        }
+        if !entry.is_gone() && std::mem::replace(&mut *self.foreign_bucket.lock(), theirs.to_owned()) != theirs {
+            tracing::warn!(
+                member = entry.member.id,
+                address = entry.gossip_address,
+                "ignoring members that use another bucket or prefix: correct their storage settings, or give each cluster its own \
+                 memberlist.cluster_label"
+            );
+        }
+        true
     }
 
     fn merge_into(&self, entries: &mut BTreeMap<String, Known>, mut entry: Entry) -> Merged {
@@ -111,9 +149,15 @@ impl Table {
             Some(before) => before.is_gone() == entry.is_gone() && before.member.equals_except_heartbeat(&entry.member),
             None => entry.is_gone(),
         };
-        let now_ms = self.clock.now_millis();
         // A record without an age is new if it follows another heartbeat. Otherwise only its time tells.
         let is_news = before.is_some_and(|before| before.member.heartbeat_ms > 0);
+        if !same && let Some(bucket) = entry.member.running_bucket().filter(|_| !entry.is_gone()) {
+            // A process that starts at a former address of another cluster may have heard of that one first.
+            let own = self.own.lock();
+            let is_me = |id: &String| own.as_ref().is_some_and(|(own, _)| own == id);
+            entries.retain(|id, known| is_me(id) || known.entry.bucket().is_none_or(|other| other == bucket));
+        }
+        let now_ms = self.clock.now_millis();
         let by_time = now_ms.saturating_sub(entry.gone_ms.unwrap_or(entry.member.heartbeat_ms));
         let age_ms = *entry.age_ms.get_or_insert(if is_news { 0 } else { by_time.try_into().unwrap_or(0) });
         let their_now_ms = entry.clock_ms.unwrap_or(entry.member.heartbeat_ms).saturating_add_unsigned(age_ms);
@@ -134,7 +178,11 @@ impl Table {
         let last = entries.get(&me.id).map_or(i64::MIN, |known| known.entry.member.heartbeat_ms);
         me.heartbeat_ms = now_ms.max(last.saturating_add(1));
         let clock_ms = (me.heartbeat_ms != now_ms).then_some(now_ms);
-        let entry = Entry { member: me, gossip_address, gone_ms: None, age_ms: Some(0), clock_ms };
+        let cluster_bucket = match me.running_bucket() {
+            Some(_) => None,
+            None => bucket_of_others(&entries, &me.id).map(str::to_owned),
+        };
+        let entry = Entry { member: me, gossip_address, gone_ms: None, age_ms: Some(0), clock_ms, cluster_bucket };
         self.merge_into(&mut entries, entry.clone());
         entry
     }
@@ -142,8 +190,17 @@ impl Table {
     /// Adds a member with a record that is older than any other one. Returns the record to broadcast if it is new.
     pub(crate) fn recall(&self, silent: Member) -> Option<Entry> {
         let member = Member { heartbeat_ms: 0, ..silent };
-        let entry = Entry { member, gossip_address: String::new(), gone_ms: None, age_ms: None, clock_ms: None };
-        (self.merge_into(&mut self.entries.lock(), entry.clone()) != Merged::Old).then_some(entry)
+        let mut entries = self.entries.lock();
+        let cluster_bucket = bucket_of_others(&entries, &member.id).map(str::to_owned);
+        let entry = Entry {
+            member,
+            gossip_address: String::new(),
+            gone_ms: None,
+            age_ms: None,
+            clock_ms: None,
+            cluster_bucket,
+        };
+        (self.merge_into(&mut entries, entry.clone()) != Merged::Old).then_some(entry)
     }
 
     /// Marks a member as removed, and returns the record to broadcast.
@@ -214,6 +271,12 @@ impl Table {
     pub(crate) fn changed(&self) -> watch::Receiver<u64> {
         self.changes.subscribe()
     }
+}
+
+/// Returns the bucket of the running members, apart from one whose record is being replaced.
+fn bucket_of_others<'a>(entries: &'a BTreeMap<String, Known>, id: &str) -> Option<&'a str> {
+    let mut others = entries.values().map(|known| &known.entry).filter(|it| !it.is_gone() && it.member.id != id);
+    others.find_map(|other| other.member.running_bucket())
 }
 
 fn millis(duration: Duration) -> u64 {
@@ -325,5 +388,52 @@ mod tests {
             receiver.merge(Entry { age_ms: None, clock_ms: None, ..beat(&sender, ingester("a")) });
             assert_eq!(seen(&receiver), expected);
         }
+    }
+
+    fn in_bucket(id: &str, bucket: &str) -> Member {
+        Member { bucket: bucket.into(), ..ingester(id) }
+    }
+
+    /// Returns the tables of a member with a bucket, and of one without.
+    fn cluster(name: &str) -> [Table; 2] {
+        let [with, without] = [table().0, table().0];
+        without.merge(with.record_heartbeat(in_bucket(&format!("{name}-ingester"), name), String::new()));
+        with.merge(without.record_heartbeat(in_bucket(&format!("{name}-distributor"), ""), String::new()));
+        [with, without]
+    }
+
+    fn send(from: &Table, to: &Table) {
+        from.entries().into_iter().for_each(|entry| _ = to.merge(entry));
+    }
+
+    #[test]
+    fn running_members_with_different_buckets_stay_apart() {
+        let others = cluster("b");
+        for table in &cluster("a") {
+            others.iter().for_each(|other| send(other, table));
+            assert_eq!(ids(table), ["a-distributor", "a-ingester"]);
+        }
+    }
+
+    #[test]
+    fn a_starting_member_prefers_the_cluster_with_its_bucket() {
+        let starting = table().0;
+        starting
+            .record_heartbeat(Member { state: crate::MemberState::Joining, ..in_bucket("new", "a") }, String::new());
+        send(&cluster("b")[0], &starting);
+        assert_eq!(ids(&starting), ["b-distributor", "b-ingester", "new"]);
+        for name in ["a", "b"] {
+            send(&cluster(name)[0], &starting);
+            assert_eq!(ids(&starting), ["a-distributor", "a-ingester", "new"]);
+        }
+    }
+
+    #[test]
+    fn a_member_without_a_bucket_follows_its_only_ingester_to_another_one() {
+        let [ingester, distributor] = cluster("a");
+        distributor.merge(ingester.record_heartbeat(in_bucket("a-ingester", "b"), String::new()));
+        ingester.merge(distributor.record_heartbeat(in_bucket("a-distributor", ""), String::new()));
+        assert_eq!(ids(&ingester), ["a-distributor", "a-ingester"]);
+        assert_eq!(distributor.members()[1].bucket, "b");
     }
 }

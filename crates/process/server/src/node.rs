@@ -104,11 +104,11 @@ impl Node {
             biased;
             () = stop.cancelled() => {}
             Err(fault) = join(&mut running) => return Err(fault),
-            fault = self.watch() => return Err(fault),
+            () = self.watch() => {}
             () = absent_writers::run(&self.context) => {}
             () = Periodic::pausing(TICK).run(|| async { peers.check(&cluster.members()).await }) => {}
             () = bucket_health::run(&self.context) => {}
-            () = same_bucket::keep_id(&self.context) => {}
+            fault = same_bucket::keep_id(&self.context) => return Err(fault),
             () = withdrawal::run(&self.context) => {}
             () = Periodic::pausing(RING_TICK).run(|| async { ring.update(cluster, &me) }) => {}
         }
@@ -136,13 +136,10 @@ impl Node {
         stopped
     }
 
-    /// Updates `/ready` and the gauges periodically. Returns if the process must stop.
-    async fn watch(&self) -> Fault {
+    /// Updates `/ready` and the gauges periodically.
+    async fn watch(&self) {
         let Context { metrics, memory, clock, .. } = &*self.context;
         loop {
-            if let Err(fault) = same_bucket::check(&self.context).await {
-                return fault;
-            }
             self.components.iter().for_each(|component| component.update_metrics());
             metrics.get::<ProcessMetrics>().update(memory);
             metrics.forget_idle_tenants((clock.now_millis() / 1000).unsigned_abs());

@@ -1,4 +1,4 @@
-//! Stops a process that uses another bucket or prefix than its cluster. Its profiles would be missing from answers, or
+//! Refuses the start of a process that uses another bucket or prefix than its cluster. Its profiles would be missing from answers, or
 //! its answers would lack those of the others.
 
 use std::time::Duration;
@@ -64,9 +64,9 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
 }
 
 /// Writes the id again if it is gone, as after a lifecycle rule or a restore, or if a process that has not found the cluster has
-/// written another one in its place. Works until the future is dropped.
-pub(crate) async fn keep_id(context: &Context) {
-    let Member { bucket: id, roles, .. } = context.me();
+/// written another one in its place. That process finds itself alone with its id, and gets the error.
+pub(crate) async fn keep_id(context: &Context) -> Fault {
+    let Member { id: name, bucket: id, roles, .. } = context.me();
     let Some(bucket) = shared_bucket(context).filter(|_| !id.is_empty()) else { return std::future::pending().await };
     let mut checked = context.clock.monotonic_nanos();
     loop {
@@ -74,17 +74,24 @@ pub(crate) async fn keep_id(context: &Context) {
         let is_asking = |member: &Member| {
             member.state == MemberState::Joining && member.bucket.is_empty() && context.cluster.is_heard(member)
         };
-        let is_due = roles.contains(&Role::Ingester) && context.clock.since(checked) >= KEEP_INTERVAL;
-        if !is_due && !context.cluster.members().iter().any(is_asking) {
+        let members = context.cluster.members();
+        let is_alone = members.iter().all(|member| member.id == name || member.running_bucket().is_none());
+        let is_due = (is_alone || roles.contains(&Role::Ingester)) && context.clock.since(checked) >= KEEP_INTERVAL;
+        if !is_due && !members.iter().any(is_asking) {
             continue;
         }
         checked = context.clock.monotonic_nanos();
         // After a failure, the next check tries again.
-        let is_wrong = bucket_id(bucket).await.is_ok_and(|stored| stored.as_ref() != Some(&id));
-        if is_wrong
-            && context.cluster.bucket().as_ref() == Some(&id)
-            && restore_bucket_id(bucket, id.clone()).await.is_ok()
-        {
+        let Ok(stored) = bucket_id(bucket).await else { continue };
+        if stored.as_ref() == Some(&id) {
+            continue;
+        }
+        if is_alone && stored.is_some() {
+            return Fault::unavailable(
+                "the bucket has got another id since this process started: start it again, so that it joins the processes that use the bucket",
+            );
+        }
+        if restore_bucket_id(bucket, id.clone()).await.is_ok() {
             tracing::warn!(
                 "restored the id of the bucket, which was deleted: check that no lifecycle rule expires its objects"
             );
@@ -109,7 +116,7 @@ pub(crate) async fn check_late(context: &Context) -> Result<bool, Fault> {
 }
 
 /// Returns when the cluster uses the bucket of this process. Fails if that takes too long.
-pub(crate) async fn check(context: &Context) -> Result<(), Fault> {
+async fn check(context: &Context) -> Result<(), Fault> {
     let (own, started) = (context.me().bucket, context.clock.monotonic_nanos());
     while let Some(other) = context.cluster.bucket().filter(|id| !own.is_empty() && *id != own) {
         if context.clock.since(started) >= VOTE_WAIT {

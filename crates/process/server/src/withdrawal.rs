@@ -23,28 +23,20 @@ const SKEW_PATIENCE: Duration = Duration::from_secs(30);
 /// Time in which the peers announce a fault that all of them have.
 const READY_PATIENCE: Duration = Duration::from_secs(3);
 
-/// The result of the last check.
+/// The reason why the process is not ready, by the last check.
 #[derive(Default)]
-pub(crate) struct Standing(Mutex<Verdict>);
-
-#[derive(Default, Clone)]
-struct Verdict {
-    /// The reason why the process is not ready.
-    unready: Option<String>,
-    /// The process is in the minority, and the others have shown no sign of life for a long time.
-    is_survivor: bool,
-}
+pub(crate) struct Standing(Mutex<Option<String>>);
 
 impl Standing {
     pub(crate) fn ready(&self) -> Result<(), Fault> {
-        self.0.lock().unready.clone().map_or(Ok(()), |reason| Err(Fault::unavailable(reason)))
+        self.0.lock().clone().map_or(Ok(()), |reason| Err(Fault::unavailable(reason)))
     }
 }
 
 impl Context {
-    /// Returns whether this process may take the silence of a member for its death.
-    pub fn may_take_over(&self) -> bool {
-        !self.me().is_withdrawn && (!self.cluster.is_in_minority() || self.standing.0.lock().is_survivor)
+    /// Returns the difference between the clock of this process and those of the others, if it is too large.
+    pub fn clock_error_ms(&self) -> Option<i64> {
+        Some(self.cluster.clock_skew_ms(&self.me().id)).filter(|skew_ms| skew_ms.abs() > MAX_SKEW_MS)
     }
 }
 
@@ -73,10 +65,12 @@ pub(crate) async fn run(context: &Context) {
         let me = context.me();
         let cut_off = minority.check(context).await;
         let failing_calls = calls.check(context, &me).await;
-        let skew_ms = context.cluster.clock_skew_ms(&me.id);
-        let wrong_clock = skewed.update(context, skew_ms.abs() > MAX_SKEW_MS).filter(|time| *time >= SKEW_PATIENCE);
-        let wrong_clock =
-            wrong_clock.map(|_| format!("its clock differs from those of the others by {} s", skew_ms / 1000));
+        let error_ms = context.clock_error_ms();
+        let is_lasting = skewed.update(context, error_ms.is_some()).is_some_and(|time| time >= SKEW_PATIENCE);
+        let wrong_clock = match error_ms {
+            Some(ms) if is_lasting => Some(format!("its clock differs from those of the others by {} s", ms / 1000)),
+            _ => None,
+        };
         let is_cut_off = cut_off.is_some();
         let reason = cut_off.or(failing_calls).or(wrong_clock);
         if reason.is_some() != me.is_withdrawn {
@@ -92,10 +86,7 @@ pub(crate) async fn run(context: &Context) {
         let unready = reason.map(|reason| format!("this process has withdrawn: {reason}"));
         let unready =
             unready.filter(|_| is_known || calls.has_never_worked()).or_else(|| calls.failure_at_start(context));
-        *context.standing.0.lock() = Verdict {
-            unready: unready.filter(|_| is_cut_off || is_replaceable(context, &me)),
-            is_survivor: minority.is_survivor(context),
-        };
+        *context.standing.0.lock() = unready.filter(|_| is_cut_off || is_replaceable(context, &me));
         tokio::time::sleep(INTERVAL).await;
     }
 }

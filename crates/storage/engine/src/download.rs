@@ -16,7 +16,20 @@ use crate::small_file;
 /// Number of objects that are downloaded concurrently, if they fit into the memory.
 const PARALLEL_DOWNLOADS: usize = 32;
 
-/// Saves the objects up to the last one that have unflushed records as segments. Returns whether all were intact.
+/// The result of downloading one object.
+enum Downloaded {
+    /// It has no unflushed record, and follows none.
+    Flushed,
+    /// The LSN is absent if it has no records.
+    Needed {
+        number: u64,
+        first_lsn: Option<u64>,
+    },
+    Damaged,
+}
+
+/// Saves the objects up to the last one that have unflushed records as segments. Returns false if one was damaged, or if the
+/// first of them are missing. The replay finds later gaps.
 pub(crate) async fn download(
     folder: &LogFolder,
     (last_number, last): (u64, CopyHeader),
@@ -29,22 +42,42 @@ pub(crate) async fn download(
     let save = |(number, bytes): (u64, u64)| async move {
         // An object is in memory twice while its pieces are joined.
         let _memory = memory.reserve((2 * bytes as usize).min(max_bytes), Duration::MAX).await;
-        let Some(object) = folder.read(number).await? else { return Ok(true) };
+        let Some(object) = folder.read(number).await? else { return Ok(Downloaded::Flushed) };
         let dir = dir.to_owned();
-        let saved = blocking(move || match CopyHeader::decode(&object)? {
-            header if header.last_lsn < last.needed_lsn || object.len() == CopyHeader::BYTES => Ok(()),
-            _ => Segment::save(&dir, &object[CopyHeader::BYTES..]),
+        let saved = blocking(move || {
+            if CopyHeader::decode(&object)?.last_lsn < last.needed_lsn {
+                return Ok(Downloaded::Flushed);
+            }
+            let excerpt = &object[CopyHeader::BYTES..];
+            let first_lsn = if excerpt.is_empty() { None } else { Some(Segment::save(&dir, excerpt)?) };
+            Ok::<_, Fault>(Downloaded::Needed { number, first_lsn })
         });
         match saved.await? {
             Err(fault) if fault.kind == Kind::Corrupt => {
                 tracing::error!(%fault, number, "acknowledged profiles in the copy of a log cannot be read back");
-                Ok(false)
+                Ok(Downloaded::Damaged)
             }
-            saved => saved.map(|()| true),
+            saved => saved,
         }
     };
-    let saving = futures::stream::iter(sizes).map(save).buffer_unordered(PARALLEL_DOWNLOADS);
-    saving.try_fold(true, async |all, is_intact| Ok(all && is_intact)).await
+    let mut saving = futures::stream::iter(sizes.clone()).map(save).buffer_unordered(PARALLEL_DOWNLOADS);
+    let mut is_intact = true;
+    let mut first_needed = None;
+    while let Some(object) = saving.try_next().await? {
+        match object {
+            Downloaded::Flushed => {}
+            Downloaded::Needed { number, first_lsn } => {
+                first_needed = first_needed.into_iter().chain([(number, first_lsn)]).min();
+            }
+            Downloaded::Damaged => is_intact = false,
+        }
+    }
+    let Some((number, first_lsn)) = first_needed else { return Ok(is_intact) };
+    // A failed record leaves its LSN unused, so a later first LSN alone proves no loss.
+    let has_start = first_lsn.is_some_and(|lsn| lsn <= last.needed_lsn)
+        || sizes.contains_key(&number.saturating_sub(1))
+        || folder.starts_at(number).await?;
+    Ok(is_intact && has_start)
 }
 
 /// An empty folder that is deleted at the end.

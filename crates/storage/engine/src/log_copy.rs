@@ -53,6 +53,9 @@ pub(crate) struct LogCopier {
     pub(crate) record: WriterRecord,
     mode: CopyMode,
     interval: Duration,
+    life_interval: Duration,
+    /// The copy is deleted, and must get no further sign of life.
+    is_released: tokio::sync::Mutex<bool>,
     max_object_bytes: usize,
     bucket: Bucket,
     folder: LogFolder,
@@ -111,6 +114,8 @@ impl LogCopier {
             record,
             mode: recovery.mode,
             interval: recovery.copy_interval,
+            life_interval: recovery.life_interval,
+            is_released: false.into(),
             max_object_bytes: (config.max_head_bytes / OBJECT_SHARE).clamp(256 << 10, MAX_OBJECT_BYTES),
             bucket: bucket.clone(),
             folder,
@@ -143,6 +148,7 @@ impl LogCopier {
             never = self.keep_uploading(), if self.record.has_copy => never,
             never = self.keep_deleting(), if self.record.has_copy => never,
             never = self.keep_checking(), if !self.record.is_standalone => never,
+            never = self.keep_showing_life(), if self.record.has_copy && !self.record.is_standalone => never,
         }
     }
 
@@ -258,6 +264,8 @@ impl LogCopier {
         self.check().await?;
         if self.record.has_copy {
             self.catch_up().await?;
+            *self.is_released.lock().await = true;
+            self.bucket.delete(&self.folder.alive_key()).await?;
             let mut numbers = self.folder.numbers().await?;
             // The last object says that the others are flushed.
             let last = numbers.pop();
@@ -342,6 +350,25 @@ impl LogCopier {
                     tokio::time::sleep(DELETE_RETRY_DELAY).await;
                 }
             }
+        }
+    }
+
+    /// Others take over an ingester whose folder shows no change. See [`flamestore_recovery::LogWatch`].
+    async fn keep_showing_life(&self) -> Evicted {
+        let uploaded_lsn = || self.objects.lock().back().map_or(0, |(_, last_lsn)| *last_lsn);
+        let mut shown_lsn = uploaded_lsn();
+        loop {
+            let lsn = uploaded_lsn();
+            let is_idle = std::mem::replace(&mut shown_lsn, lsn) == lsn;
+            let show = async {
+                let is_released = self.is_released.lock().await;
+                if is_idle && !*is_released {
+                    let text = format!("{} {}", self.record.session, self.clock.monotonic_nanos());
+                    // The check of the log reports a failing bucket.
+                    drop(self.bucket.put(&self.folder.alive_key(), text.into()).await);
+                }
+            };
+            tokio::join!(show, tokio::time::sleep(self.life_interval));
         }
     }
 

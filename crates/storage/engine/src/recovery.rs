@@ -25,6 +25,8 @@ pub struct Recovery {
     pub mode: CopyMode,
     /// Minimum time between the starts of two uploads.
     pub copy_interval: Duration,
+    /// Interval at which an idle ingester of a cluster shows in the bucket that it is alive.
+    pub life_interval: Duration,
     /// Describes the process. The store sets name, generation, session and `has_copy`.
     pub process: WriterRecord,
     pub others: Arc<dyn OtherIngesters>,
@@ -37,6 +39,7 @@ impl Default for Recovery {
         Recovery {
             mode: CopyMode::None,
             copy_interval: Duration::from_secs(1),
+            life_interval: Duration::from_secs(10),
             process: WriterRecord { is_standalone: true, ..WriterRecord::default() },
             others: Arc::new(NoOtherIngesters),
             disk: Arc::new(SystemDisk),

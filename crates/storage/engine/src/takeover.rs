@@ -56,12 +56,16 @@ impl Engine {
         if !fence.is_flushed() {
             let dir = TemporaryFolder::create(self.parts.config.data_dir.join(FOLDER))?;
             let is_intact = download(&folder, (number, fence), &dir.0, self.takeover_bytes()).await?;
-            if !is_intact {
-                is_complete = false;
-                self.parts.observer.log_damaged();
-            }
             // Another successor deletes objects only after it has marked the fence.
             if !folder.last().await.map(|(last, header)| last != number || header.is_flushed())? {
+                if !is_intact {
+                    tracing::error!(
+                        ingester = writer.name,
+                        "objects of the copy of a log are damaged or missing, with their profiles"
+                    );
+                    is_complete = false;
+                    self.parts.observer.log_damaged();
+                }
                 let has_damage;
                 (profiles, has_damage) = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
                 is_complete &= !has_damage;

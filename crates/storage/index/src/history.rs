@@ -95,7 +95,8 @@ impl Snapshot {
                 summary.backfilled.clear();
             }
         }
-        self.remove_holes(HoleCause::Unsummarised, restored);
+        // The summaries of these hours are written again from their blocks.
+        self.holes.retain(|hole| !hole.range.overlaps(restored));
     }
 
     /// Records that the summaries of a range are the only copy of some profiles.

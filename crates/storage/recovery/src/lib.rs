@@ -4,12 +4,14 @@
 mod bucket_id;
 mod id_files;
 mod log_folder;
+mod log_watch;
 mod recent_ids;
 mod writer;
 
 pub use bucket_id::{bucket_id, create_bucket_id, probe_bucket, restore_bucket_id};
 pub use id_files::IdFiles;
 pub use log_folder::{CopyHeader, LogFolder};
+pub use log_watch::{LogWatch, life_interval};
 pub use recent_ids::RecentIds;
 pub use writer::WriterRecord;
 

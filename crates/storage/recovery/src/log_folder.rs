@@ -114,6 +114,26 @@ impl LogFolder {
         format!("{}/idle", self.folder)
     }
 
+    /// The key of a text that an ingester of a cluster keeps changing while it uploads no records.
+    pub fn alive_key(&self) -> String {
+        format!("{}/alive", self.folder)
+    }
+
+    pub(crate) async fn alive_text(&self) -> Result<Option<Vec<u8>>, Fault> {
+        Ok(existing(self.bucket.get(&self.alive_key()).await)?.map(Vec::from))
+    }
+
+    /// Returns the number in [`LogFolder::trimmed_key`].
+    async fn trimmed(&self) -> Result<Option<u64>, Fault> {
+        let text = existing(self.bucket.get(&self.trimmed_key()).await)?;
+        Ok(text.and_then(|text| str::from_utf8(&text).ok()?.parse().ok()))
+    }
+
+    /// Returns whether the reader needs no object before this one: there is none, it knows them, or the owner has deleted them.
+    pub async fn starts_at(&self, number: u64) -> Result<bool, Fault> {
+        Ok(number <= self.first.max(1) || self.trimmed().await? == Some(number - 1))
+    }
+
     /// Returns the LSN in [`LogFolder::idle_key`]. `None` after a fence, because others may have known a later state.
     pub async fn idle_lsn(&self) -> Result<Option<u64>, Fault> {
         if self.last().await?.1.is_fence {
@@ -136,8 +156,7 @@ impl LogFolder {
         if self.first > 1 {
             return self.sizes_after(Some(&self.key(self.first - 1))).await;
         }
-        let trimmed = existing(self.bucket.get(&self.trimmed_key()).await)?;
-        if let Some(trimmed) = trimmed.and_then(|text| str::from_utf8(&text).ok()?.parse::<u64>().ok()) {
+        if let Some(trimmed) = self.trimmed().await? {
             let sizes = self.sizes_after(Some(&self.key(trimmed.saturating_sub(1)))).await?;
             if sizes.first_key_value().is_some_and(|(first, _)| *first > trimmed) {
                 return Ok(sizes);
@@ -209,6 +228,7 @@ impl LogFolder {
     /// The fence stays, so that the owner finds it whenever it returns. So does the key before it, which the owner may
     /// create again if it has missed a response.
     pub async fn finish(&self, number: u64, fence: CopyHeader) -> Result<(), Fault> {
+        self.bucket.delete(&self.alive_key()).await?;
         if fence.last_lsn == 0 {
             return Ok(());
         }

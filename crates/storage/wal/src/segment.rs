@@ -36,12 +36,13 @@ impl Segment {
         Records::open(self)
     }
 
-    /// Saves an excerpt as a segment in a folder, without a sync.
-    pub fn save(dir: &Path, excerpt: &[u8]) -> Result<(), Fault> {
+    /// Saves an excerpt as a segment in a folder, without a sync. Returns its first LSN.
+    pub fn save(dir: &Path, excerpt: &[u8]) -> Result<u64, Fault> {
         let header = excerpt.first_chunk().and_then(|bytes| Header::decode(bytes).ok());
         let header = header.ok_or_else(|| Fault::corrupt("an excerpt of a log has no valid header"))?;
         let path = dir.join(file_name(header.first_lsn));
         std::fs::write(&path, excerpt)
+            .map(|()| header.first_lsn)
             .map_err(|e| Fault::unavailable(format!("cannot write {}: check the disk", path.display())).caused_by(e))
     }
 }

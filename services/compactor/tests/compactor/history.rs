@@ -323,6 +323,28 @@ fn a_deletion_names_the_history_that_it_takes() {
 }
 
 #[test]
+fn the_hole_of_a_deletion_ends_when_the_blocks_are_back() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(12, |config| config.admin.deletion_delay = Duration::from_secs(12 * 3600)).await;
+        tenant.send([0; 4], 0..2).await;
+        tenant.pass(40).await;
+        tenant.keep("1h");
+        tenant.pass(40).await;
+        assert_eq!(live(&tenant.world, 0).await, []);
+        tenant.delete("{service_name=\"svc-0\",pod=\"p1\"}", 0..1).await;
+        tenant.pass(40).await;
+        tenant.assert_lacks("svc-0").await;
+        tenant.keep("30d");
+        for _ in 0..3 {
+            tenant.pass(40).await;
+        }
+        assert_eq!(tenant.index().await.holes, []);
+        let (found, missing) = tenant.found("{}").await;
+        assert!(missing.is_complete() && (1..tenant.sent["svc-0"]).contains(&found["svc-0"]), "{found:?} {missing}");
+    });
+}
+
+#[test]
 fn a_deleted_value_is_not_listed_by_the_next_hour() {
     runtime().block_on(async {
         let mut tenant = Tenant::start(11, usual).await;

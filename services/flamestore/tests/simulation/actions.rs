@@ -31,10 +31,14 @@ pub(crate) enum Action {
     SecondInstallation,
     WrongClock,
     RetryBesidePause,
+    EvenPartition,
+    LossOfMost,
+    CompactorAhead,
 }
 
 impl Action {
-    pub(crate) const ALL: [Action; 9] = [
+    /// A change of this list changes the steps of all seeds.
+    const USUAL: [Action; 9] = [
         Action::OldDisk,
         Action::SlowSuccessor,
         Action::RemoveTenant,
@@ -48,6 +52,14 @@ impl Action {
 }
 
 impl Scenario {
+    pub(crate) fn random_action(&self) -> Action {
+        match self.world.seed % 13 {
+            4 => Action::EvenPartition,
+            7 => Action::LossOfMost,
+            _ => Action::USUAL[self.random(Action::USUAL.len() as u64) as usize],
+        }
+    }
+
     pub(crate) async fn act(&mut self, action: Action) -> Result<(), String> {
         self.note(format!("{action:?}"));
         for tenant in 0..TENANTS {
@@ -65,6 +77,9 @@ impl Scenario {
             Action::SecondInstallation => self.start_second_installation().await,
             Action::WrongClock => self.set_clock().await,
             Action::RetryBesidePause => self.retry_beside_pause().await,
+            Action::EvenPartition => self.partition_evenly().await,
+            Action::CompactorAhead => self.start_compactor_ahead().await,
+            Action::LossOfMost => self.lose_most_members().await,
         }
     }
 
@@ -331,8 +346,7 @@ impl Scenario {
             processes.push(started.map_err(|fault| format!("the second installation does not start: {fault}"))?);
         }
         let client = Client::of(&processes[1]);
-        // Its two processes are a minority beside the three ingesters of the copy, so they wait for ten timeouts.
-        let deadline = self.world.elapsed() + 13 * HEARTBEAT_TIMEOUT;
+        let deadline = self.world.elapsed() + 3 * HEARTBEAT_TIMEOUT;
         loop {
             self.load(Duration::from_secs(10), 3).await?;
             let mut problem = None;
@@ -376,6 +390,27 @@ impl Scenario {
         self.note("the clock is corrected".into());
         clock.ahead_secs.store(0, Ordering::Relaxed);
         Ok(())
+    }
+
+    /// By the clock of a further compactor, all blocks have expired.
+    async fn start_compactor_ahead(&mut self) -> Result<(), String> {
+        self.flush().await?;
+        let at = self.add_pod("compactor");
+        self.runs += 1;
+        let started = Process::start(&self.world, &self.pods[at].0, &self.flags, self.runs).await;
+        let process = started.map_err(|fault| format!("the compactor does not start: {fault}"))?;
+        process.machine.clock.ahead_secs.store(40 * 86_400, Ordering::Relaxed);
+        // A process measures its clock when it hears the others.
+        self.world.gossip.heartbeat();
+        let runs = process.context.metrics.get::<flamestore_compactor::CompactorMetrics>().runs_started_total.clone();
+        self.load(ROUND, 6).await?;
+        let while_ahead = runs.get();
+        process.machine.clock.ahead_secs.store(0, Ordering::Relaxed);
+        sleep(ROUND).await;
+        if while_ahead > 0 || runs.get() == 0 {
+            return Err(format!("the compactor had {while_ahead} runs with a wrong clock, and {} in all", runs.get()));
+        }
+        self.stop(at, process).await
     }
 
     /// Clients retry stored pushes while an ingester is silent for less than the heartbeat timeout.

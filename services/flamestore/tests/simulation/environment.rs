@@ -127,6 +127,8 @@ pub(crate) struct Condition {
     /// Packets to it, and packets from it, are lost.
     pub(crate) is_deaf: bool,
     pub(crate) is_mute: bool,
+    /// Packets and gossip reach only processes on the same side.
+    pub(crate) side: u8,
     /// The share of its requests and responses that are lost, in percent.
     pub(crate) loss: u64,
     pub(crate) extra_delay: Duration,
@@ -181,7 +183,8 @@ impl Machine {
         self.running().await;
         let from_state = self.now();
         let to_state = to.now();
-        if from_state.is_mute || to_state.is_deaf || self.random(to.number, 100) < from_state.loss.max(to_state.loss) {
+        let is_cut = from_state.is_mute || to_state.is_deaf || from_state.side != to_state.side;
+        if is_cut || self.random(to.number, 100) < from_state.loss.max(to_state.loss) {
             return std::future::pending().await;
         }
         sleep(Duration::from_millis(1 + self.random(!to.number, 8)) + from_state.extra_delay + to_state.extra_delay)

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use flamestore_ingester::WalMetrics;
 use tokio::time::sleep;
 
 use crate::environment::Condition;
@@ -240,14 +239,17 @@ impl Scenario {
             self.model.lock().begin_losing_messages();
         }
         self.model.lock().may_time_out = condition.loss > 0 || !condition.extra_delay.is_zero();
-        let takeovers = self.process(at).context.metrics.get::<WalMetrics>().takeovers_total.clone();
-        let before = takeovers.get();
+        let can_write = !condition.is_paused && condition.bucket_errors == (0, 0);
+        let is_running = |other: &usize| self.pods[*other].1.is_some() && (*other != at || can_write);
+        let writers = self.records_of(&Vec::from_iter((0..self.pods.len()).filter(is_running))).await;
         self.process(at).set(condition, is_isolated);
         self.last().await?;
         self.process(at).set(healthy, false);
-        match takeovers.get() == before {
-            true => Ok(()),
-            false => Err("P11: the process with the fault has taken over a member of the majority".into()),
+        let taken_over = self.taken_over(&writers).await;
+        if taken_over.is_empty() {
+            Ok(())
+        } else {
+            Err(format!("P11: {taken_over:?} could write, and were taken over"))
         }
     }
 }

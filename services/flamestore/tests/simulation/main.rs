@@ -13,6 +13,7 @@ mod actions;
 mod client;
 mod environment;
 mod faults;
+mod liveness;
 mod model;
 mod process;
 mod scenario;
@@ -42,28 +43,28 @@ fn a_few_seeds_keep_the_promises() {
 
 #[test]
 fn deletions_apply_to_an_ingester_that_has_lost_its_name_to_a_copy() {
-    run(2012..2013);
+    run_reaching(2012, "copy the volume");
 }
 
 #[test]
 fn a_retry_at_the_end_of_a_partition_counts_once() {
-    run(5754..5755);
+    run_reaching(5754, "is_deaf: true, is_mute: true");
 }
 
 #[test]
 fn a_retry_during_the_takeover_of_a_forgotten_ingester_counts_once() {
-    run(5736..5737);
+    run_reaching(5736, "forget ingester");
     run_plan(0..1, Plan::Only(Action::SlowSuccessor));
 }
 
 #[test]
 fn a_retry_counts_once_if_its_first_ingester_restarts_while_the_second_stores_it() {
-    run(831..832);
+    run_reaching(831, "kill ingester");
 }
 
 #[test]
 fn an_ingester_that_is_forgotten_during_a_flush_recognises_retries() {
-    run(785..786);
+    run_reaching(785, "forget ingester");
 }
 
 #[test]
@@ -88,19 +89,19 @@ fn a_bucket_passes_between_a_cluster_and_a_single_process() {
 
 #[test]
 fn answers_are_whole_or_marked_while_an_ingester_starts_on_the_disk_of_a_killed_single_process() {
-    run(807..808);
+    run_reaching(807, "SingleProcess");
 }
 
 #[test]
 fn a_single_process_leaves_a_running_cluster_alone() {
     run_plan(0..1, Plan::Only(Action::StrayProcess));
-    run(1371..1372);
+    run_reaching(1371, "StrayProcess");
 }
 
 #[test]
 fn profiles_are_visible_after_a_restore_under_running_processes() {
     run_plan(0..1, Plan::Only(Action::Restore));
-    run(658..659);
+    run_reaching(658, "restore the bucket");
 }
 
 #[test]
@@ -114,9 +115,26 @@ fn a_wrong_clock_neither_restores_nor_loses_profiles() {
 }
 
 #[test]
+fn a_compactor_that_starts_with_a_wrong_clock_does_nothing_until_that_is_corrected() {
+    run_plan(0..1, Plan::Only(Action::CompactorAhead));
+}
+
+#[test]
+fn nobody_is_taken_over_in_an_even_partition() {
+    run_plan(0..2, Plan::Only(Action::EvenPartition));
+}
+
+#[test]
+fn the_survivors_of_most_members_stay_ready_and_take_the_others_over() {
+    run_plan(0..2, Plan::Only(Action::LossOfMost));
+}
+
+#[test]
 #[ignore = "long: repeats tests with other seeds"]
 fn actions_keep_the_promises_with_more_seeds() {
-    for action in [Action::SingleProcess, Action::StrayProcess, Action::Restore] {
+    for action in
+        [Action::SingleProcess, Action::StrayProcess, Action::Restore, Action::EvenPartition, Action::LossOfMost]
+    {
         run_plan(1..3, Plan::Only(action));
     }
 }
@@ -131,6 +149,10 @@ fn many_seeds_keep_the_promises() {
 
 fn run(seeds: Range<u64>) {
     run_plan(seeds, Plan::Random);
+}
+
+fn run_reaching(seed: u64, step: &'static str) {
+    run_plan(seed..seed + 1, Plan::Reaching(step));
 }
 
 fn run_plan(seeds: Range<u64>, plan: Plan) {

@@ -114,11 +114,12 @@ impl Process {
         if !self.has_ended() {
             self.machine.is_impaired.store(true, Ordering::Relaxed);
             self.machine.condition.send_replace(condition);
-            let Condition { is_deaf, is_mute, .. } = condition;
+            let Condition { is_deaf, is_mute, side, .. } = condition;
             let is_both_ways = is_deaf == is_mute;
             self.gossip.set_partition(flamestore_ring::Partition {
                 is_deaf: is_isolated && (is_both_ways || is_deaf),
                 is_mute: is_isolated && (is_both_ways || is_mute),
+                side,
             });
         }
     }

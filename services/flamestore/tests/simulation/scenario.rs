@@ -58,12 +58,19 @@ pub(crate) struct Scenario {
 pub(crate) enum Plan {
     /// The seed chooses them.
     Random,
+    /// The same, for a seed that has found a fault. The run fails unless a step has this text.
+    Reaching(&'static str),
     Only(Action),
 }
 
 pub(crate) async fn run(seed: u64, plan: Plan, dir: &Path) -> Result<(), String> {
     let mut scenario = Scenario::new(seed, dir);
-    let result = scenario.run(plan).await;
+    let mut result = scenario.run(plan).await;
+    if let Plan::Reaching(text) = plan
+        && !scenario.history.iter().any(|step| step.contains(text))
+    {
+        result = result.and(Err(format!("the seed no longer leads to {text:?}")));
+    }
     result.map_err(|why| {
         format!("{why}\n  at {:?}, after\n  {}", scenario.world.elapsed(), scenario.history.join("\n  "))
     })
@@ -127,13 +134,13 @@ impl Scenario {
         sleep(Duration::from_secs(2)).await;
         let action = match plan {
             Plan::Only(action) => action,
-            Plan::Random => {
+            Plan::Random | Plan::Reaching(_) => {
                 self.survive_fault().await?;
                 // The remainder of the first division selects the mode.
                 if (self.world.seed / 3).is_multiple_of(2) {
                     return self.survive_fault().await;
                 }
-                Action::ALL[self.random(Action::ALL.len() as u64) as usize]
+                self.random_action()
             }
         };
         self.load(Duration::from_secs(3), 8).await?;

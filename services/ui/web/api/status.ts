@@ -49,6 +49,8 @@ export interface Member {
   id: string;
   state: string;
   healthy: boolean;
+  /** It has a fault of its own, and leaves its work to the others. */
+  withdrawn: boolean;
   address: string;
   /** With the share of the keys, where the role has a ring. */
   roles: { name: string; share?: number }[];
@@ -56,6 +58,15 @@ export interface Member {
   version: string;
   startedAt: number;
   heartbeatAt: number;
+}
+
+export interface Loss {
+  kind: string;
+  name: string;
+  from: number;
+  until: number;
+  /** Empty if any service may be affected. */
+  services: string[];
 }
 
 export interface Target {
@@ -165,6 +176,21 @@ export class Status {
     };
   }
 
+  async losses(signal?: AbortSignal): Promise<Loss[]> {
+    const answer = fields((await optional(this.client.json('api/v1/losses', signal))) ?? {});
+    return list(answer.losses, fields).map((loss) => ({
+      kind: string(loss.kind),
+      name: string(loss.name),
+      from: number(loss.fromMs),
+      until: number(loss.untilMs),
+      services: list(loss.services, string),
+    }));
+  }
+
+  async acceptLosses(): Promise<void> {
+    await this.client.fetch('api/v1/losses/accept', { method: 'POST' });
+  }
+
   async targets(signal?: AbortSignal): Promise<{ targets: Target[]; notes: string[] }> {
     const answer = fields((await optional(this.client.json('api/v1/status/targets', signal))) ?? {});
     const targets = list(answer.targets, fields).map((t) => ({
@@ -194,6 +220,7 @@ export class Status {
         id,
         state: string(m.member_state),
         healthy: m.healthy === true,
+        withdrawn: m.withdrawn === true,
         address: string(m.address),
         roles: list(m.roles, string).map((name) => {
           const share = byRole.get(name)?.get(id);

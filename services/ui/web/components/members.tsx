@@ -14,6 +14,19 @@ function consequences({ id, healthy, roles }: Member): string {
   }`;
 }
 
+function State({ member }: { member: Member }) {
+  if (!member.healthy) return <span class="badge bad">unhealthy</span>;
+  if (!member.withdrawn) return <span class="badge good">{member.state.toLowerCase()}</span>;
+  return (
+    <span
+      class="badge bad"
+      title="It is cut off, cannot call the others, or has a wrong clock. Its log has the reason."
+    >
+      withdrawn
+    </span>
+  );
+}
+
 /** The processes of the cluster with their health and their shares of the rings. */
 export function Members({ status }: { status: Status }) {
   const found = useLoad('members', (signal) => status.members(signal));
@@ -34,9 +47,7 @@ export function Members({ status }: { status: Status }) {
                 <span key="id" class="wrap">
                   <strong>{member.id}</strong> <span class="quiet">{member.address}</span>
                 </span>,
-                <span key="state" class={`badge ${member.healthy ? 'good' : 'bad'}`}>
-                  {member.healthy ? member.state.toLowerCase() : 'unhealthy'}
-                </span>,
+                <State key="state" member={member} />,
                 <span key="roles" class="wrap">
                   {member.roles
                     .map(({ name, share }) => (share === undefined ? name : `${name} ${formatShare(share, 1)}`))

@@ -2,6 +2,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { has, type Sample } from '../api/metrics';
 import { type Block, type Going, type Retention, Status } from '../api/status';
 import { Card, Facts, Table } from '../components/facts';
+import { Losses } from '../components/losses';
 import { Members } from '../components/members';
 import { Answer } from '../components/notices';
 import { buildFacts, Compaction, Queries, Refused, ServerFacts } from '../components/server-facts';
@@ -170,6 +171,7 @@ export function StatusPage() {
           ))}
         </p>
       </Card>
+      {reader && <Losses status={status} />}
       {monitor && (
         <>
           <Card title="Refused or dropped since the start">

@@ -1,4 +1,4 @@
-//! Tests takeovers by stores with less memory than the lost one had.
+//! Tests takeovers: by stores with less memory than the lost one had, and from incomplete copies.
 
 use std::sync::atomic::Ordering::SeqCst;
 use std::time::Duration;
@@ -43,6 +43,43 @@ fn successors_with_any_memory_write_one_block_for_each_tenant_of_an_epoch() {
                 assert!(matches!(&live[..], [one] if one.level == 0 && one.origin.ingester == writer.name), "{live:?}");
             }
             assert!(!disk.data_dir().join("new/takeover").exists());
+        });
+    }
+}
+
+#[test]
+fn a_copy_that_lacks_its_first_unflushed_object_leaves_a_loss() {
+    let _shared = shared_fail_points();
+    for (flushes, missing) in [(0, 0), (0, 1), (1, 0), (1, 1)] {
+        runtime().block_on(async {
+            let (disk, mut model) = (Disk::in_memory(), Model::default());
+            let lost = disk.copying("lost", |_| {});
+            lost.start().await.unwrap();
+            let push = async {
+                for _ in 0..flushes {
+                    model.push(&lost, Spec::simple(1)).await.unwrap();
+                    lost.flush().await.unwrap();
+                }
+                for second in 2..5 {
+                    model.push(&lost, Spec::simple(second)).await.unwrap();
+                }
+            };
+            tokio::select! {
+                () = push => {}
+                _ = lost.run(std::future::pending()) => unreachable!(),
+            }
+            let writer = WriterRecord::read(&disk.bucket, &lost.name().unwrap()).await.unwrap().unwrap();
+            let folder = LogFolder::new(disk.bucket.clone(), &writer.name, writer.generation);
+            // Each of the last three pushes has an object.
+            let numbers = folder.numbers().await.unwrap();
+            folder.delete(numbers[numbers.len() - 3..][..missing].to_vec()).await.unwrap();
+            let taken_over = disk.copying("new", |_| {}).take_over(&writer, None).await.unwrap();
+            let view = Index::new(disk.bucket.clone(), tenant(0), disk.clock.clone()).view(1).await.unwrap();
+            assert_eq!(
+                (taken_over.profiles, view.snapshot.losses.len()),
+                (3 - missing as u64, missing),
+                "after {flushes} flushes"
+            );
         });
     }
 }
