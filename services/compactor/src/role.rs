@@ -1,6 +1,7 @@
 //! The compactor as a role of a process.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -55,7 +56,7 @@ fn build(context: &Arc<Context>) -> Result<Arc<dyn Component>, Fault> {
     };
     let compactor = Arc::new(Compactor::new(CompactorConfig::of(&context.config), Admin::of(context)?, parts));
     context.peers.local.compactor.set(compactor.clone());
-    Ok(Arc::new(CompactorRole { context: context.clone(), compactor }))
+    Ok(Arc::new(CompactorRole { context: context.clone(), compactor, has_wrong_clock: false.into() }))
 }
 
 /// Creates caches of its own, because summaries must not evict the data of queries.
@@ -79,6 +80,8 @@ fn reads(context: &Context, memory: &Budget) -> Result<Arc<ReadContext>, Fault> 
 struct CompactorRole {
     context: Arc<Context>,
     compactor: Arc<Compactor>,
+    /// The result of the last comparison with other members.
+    has_wrong_clock: AtomicBool,
 }
 
 #[async_trait]
@@ -104,6 +107,7 @@ impl Component for CompactorRole {
             let sweeps = end.run_until_cancelled(debug_info::sweep_periodically(&self.context, &self.compactor.admin));
             tokio::join!(watch, sweeps, self.compactor.run(end.cancelled()));
         };
+        stop.run_until_cancelled(self.await_peer()).await;
         while !stop.is_cancelled() {
             if let Some(reason) = self.reason_to_pause() {
                 tracing::warn!(target: "compactor", "compactor: nothing is compacted, marked or deleted here while {reason}");
@@ -117,11 +121,29 @@ impl Component for CompactorRole {
 }
 
 impl CompactorRole {
+    fn has_peer(&self) -> bool {
+        let Context { cluster, .. } = &*self.context;
+        let me = self.context.me().id;
+        cluster.members().iter().any(|member| member.id != me && cluster.is_healthy(member))
+    }
+
+    /// Only another member can show that the clock is wrong.
+    async fn await_peer(&self) {
+        let Context { clock, config, .. } = &*self.context;
+        let started = clock.monotonic_nanos();
+        while !config.memberlist.join_members.is_empty() && !self.has_peer() && clock.since(started) < GOSSIP_TIME {
+            tokio::time::sleep(PAUSE_CHECK).await;
+        }
+    }
+
     /// With a wrong clock, the retention would take recent blocks.
     fn reason_to_pause(&self) -> Option<&'static str> {
         let me = self.context.me();
         let is_in_ring = self.context.cluster.ring(Role::Compactor).members().any(|member| member.id == me.id);
-        if self.context.clock_error_ms().is_some() {
+        if self.has_peer() {
+            self.has_wrong_clock.store(self.context.clock_error_ms().is_some(), Ordering::Relaxed);
+        }
+        if self.has_wrong_clock.load(Ordering::Relaxed) {
             Some("the clock of this process differs from those of the others")
         } else {
             (me.is_withdrawn && !is_in_ring).then_some("this process has withdrawn")

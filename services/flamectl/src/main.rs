@@ -159,7 +159,7 @@ fn read(client: &Client, run: impl FnOnce(&Client) -> Result<Exit, Failure>) -> 
     let advice = if missing.lacks(&Missing::Block) {
         " (see `flamectl blocks list`)"
     } else if [Missing::LostBlock, Missing::LostDisk, Missing::History].iter().any(|kind| missing.lacks(kind)) {
-        " (see `flamectl losses`)"
+        " (`flamectl losses` lists what is gone)"
     } else {
         ""
     };

@@ -23,11 +23,10 @@ use crate::lookups::Lookups;
 use crate::metrics::WalMetrics;
 
 const INTERVAL: Duration = Duration::from_secs(1);
-/// Maximum delay before an ingester is considered again that this one may not or cannot take over.
-const RECHECK: Duration = Duration::from_secs(10);
 /// Delay of each further successor after the first one in the ring, which may itself be unable to work.
 const BACKUP_DELAY: Duration = Duration::from_secs(20);
-/// Interval at which a single process looks for a cluster on its bucket.
+/// Intervals at which a single process looks for a cluster on its bucket: if it has found one, and if not.
+const RECHECK: Duration = Duration::from_secs(10);
 const CLUSTER_CHECK_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) struct Successor {
@@ -117,7 +116,7 @@ impl Successor {
     pub(crate) async fn run(&self) {
         let Context { cluster, clock, config, .. } = &*self.context;
         let timeout = config.ring.heartbeat_timeout;
-        let recheck = RECHECK.min(life_interval(timeout));
+        let recheck = life_interval(timeout);
         let (mut changes, mut candidates) = (cluster.gossip().changed(), HashMap::<String, Candidate>::new());
         let (mut recorded, started_ms) = (None, self.context.me().started_ms);
         loop {
@@ -147,7 +146,7 @@ impl Successor {
                     Ok(false) => recorded.iter_mut().for_each(|recorded| recorded.retain(|other| *other != name)),
                     Err(fault) => {
                         candidate.log.interrupt();
-                        tracing::warn!(ingester = name, %fault, "cannot watch or take over a silent ingester; will retry");
+                        tracing::warn!(ingester = name, %fault, "cannot take over a silent ingester, or read its log; will retry");
                     }
                 }
             }

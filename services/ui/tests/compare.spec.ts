@@ -43,8 +43,8 @@ test('the addresses of Pyroscope open the matching pages', async ({ page }) => {
   const { left, right } = (await diff) as unknown as Sides;
   expect(left.labelSelector).toContain('version="2.3.1"');
   expect(right.labelSelector).toContain('version="2.4.0"');
-  // The call includes the end of a range, so that a profile on the border would count twice.
-  expect(left.end).toBe(right.start - 1);
+  // A comparison leaves out the end of each side, so a profile on the border counts once.
+  expect(left.end).toBe(right.start);
   await page.goto(`comparison?${new URLSearchParams({ query: QUERY, ...times, against: '1d' })}`);
   await expect(page.getByRole('application')).toHaveCount(2);
   await page.goto(`tag-explorer?${new URLSearchParams({ query: QUERY, ...times })}`);

@@ -31,6 +31,11 @@ pub trait Gossip: Send + Sync {
     /// Removes this process from all member tables and stops its heartbeats.
     async fn leave(&self);
 
+    /// The id of another bucket, if members with it were ignored.
+    fn foreign_bucket(&self) -> Option<String> {
+        None
+    }
+
     /// 0 if this process answers probes in time, and higher if it is slow.
     fn health_score(&self) -> usize {
         0

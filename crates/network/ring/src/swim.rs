@@ -176,6 +176,10 @@ impl Gossip for SwimGossip {
         self.shared.table.changed()
     }
 
+    fn foreign_bucket(&self) -> Option<String> {
+        self.shared.table.foreign_bucket()
+    }
+
     fn health_score(&self) -> usize {
         self.shared.protocol.health_score()
     }

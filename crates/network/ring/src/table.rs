@@ -83,8 +83,8 @@ pub(crate) struct Table {
     /// Id and start time of this process, after its first heartbeat.
     own: Mutex<Option<(String, i64)>>,
     changes: watch::Sender<u64>,
-    /// The other bucket of the last warning.
-    foreign_bucket: Mutex<String>,
+    /// The bucket of the last member that was ignored.
+    foreign_bucket: Mutex<Option<String>>,
 }
 
 impl Table {
@@ -125,12 +125,12 @@ impl Table {
         if ours.is_none_or(|ours| ours == theirs) || me.is_some_and(|me| me.bucket == theirs) {
             return false;
         }
-        if !entry.is_gone() && std::mem::replace(&mut *self.foreign_bucket.lock(), theirs.to_owned()) != theirs {
+        if !entry.is_gone() && self.foreign_bucket.lock().replace(theirs.to_owned()).as_deref() != Some(theirs) {
             tracing::warn!(
                 member = entry.member.id,
                 address = entry.gossip_address,
                 "ignoring members that use another bucket or prefix: correct their storage settings, or give each cluster its own \
-                 memberlist.cluster_label"
+                 memberlist.cluster_label; if the cluster has moved to that bucket, restart this process"
             );
         }
         true
@@ -249,6 +249,10 @@ impl Table {
             Member { heartbeat_ms, silence, clock_skew_ms: known.clock_skew_ms, ..member }
         };
         self.entries.lock().values().filter(|known| !known.entry.is_gone()).map(member).collect()
+    }
+
+    pub(crate) fn foreign_bucket(&self) -> Option<String> {
+        self.foreign_bucket.lock().clone()
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -108,7 +108,7 @@ impl Node {
             () = absent_writers::run(&self.context) => {}
             () = Periodic::pausing(TICK).run(|| async { peers.check(&cluster.members()).await }) => {}
             () = bucket_health::run(&self.context) => {}
-            fault = same_bucket::keep_id(&self.context) => return Err(fault),
+            fault = same_bucket::watch(&self.context) => return Err(fault),
             () = withdrawal::run(&self.context) => {}
             () = Periodic::pausing(RING_TICK).run(|| async { ring.update(cluster, &me) }) => {}
         }

@@ -6,7 +6,7 @@ use std::time::Duration;
 use flamestore_model::Fault;
 use flamestore_objstore::{Bucket, is_disk_full};
 use flamestore_recovery::{bucket_id, create_bucket_id, restore_bucket_id};
-use flamestore_ring::{Member, MemberState, Role};
+use flamestore_ring::{Member, MemberState};
 
 use crate::context::Context;
 use crate::node::TICK;
@@ -18,7 +18,9 @@ const JOIN_WAIT: Duration = Duration::from_secs(1);
 const VOTE_WAIT: Duration = Duration::from_secs(10);
 /// Time in which the members restore a missing id.
 const RESTORE_WAIT: Duration = Duration::from_secs(5);
-/// Interval at which ingesters check that the id still exists.
+/// Time after its start in which a process may still find its cluster.
+const LATE_JOIN_WAIT: Duration = Duration::from_secs(60);
+/// Interval at which members check the stored id.
 const KEEP_INTERVAL: Duration = Duration::from_secs(60);
 
 pub(crate) fn shared_bucket(context: &Context) -> Option<&Bucket> {
@@ -54,7 +56,7 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
         identify(context).await?;
     }
     if context.me().bucket.is_empty() {
-        match create_bucket_id(bucket, &*context.rng).await {
+        match create_bucket_id(bucket, &*context.clock, &*context.rng).await {
             Err(fault) if is_disk_full(&fault) => {}
             id => context.membership.set_bucket(id?),
         }
@@ -63,38 +65,59 @@ pub(crate) async fn check_at_start(context: &Context) -> Result<(), Fault> {
     check(context).await
 }
 
-/// Writes the id again if it is gone, as after a lifecycle rule or a restore, or if a process that has not found the cluster has
-/// written another one in its place. That process finds itself alone with its id, and gets the error.
-pub(crate) async fn keep_id(context: &Context) -> Fault {
-    let Member { id: name, bucket: id, roles, .. } = context.me();
+/// Returns if this process must stop, because it has become ready with the wrong bucket or id.
+pub(crate) async fn watch(context: &Context) -> Fault {
+    let id = context.me().bucket;
     let Some(bucket) = shared_bucket(context).filter(|_| !id.is_empty()) else { return std::future::pending().await };
+    tokio::select! {
+        Some(fault) = await_late_cluster(context, &id) => fault,
+        fault = keep_id(context, bucket, &id) => fault,
+    }
+}
+
+/// Completes the check at the start for a process that has found no other member by then.
+async fn await_late_cluster(context: &Context, id: &str) -> Option<Fault> {
+    let name = context.me().id;
+    let started = context.clock.monotonic_nanos();
+    let is_alone = || context.cluster.members().iter().all(|it| it.id == name || it.running_bucket().is_none());
+    while !context.config.memberlist.join_members.is_empty()
+        && is_alone()
+        && context.clock.since(started) < LATE_JOIN_WAIT
+    {
+        if let Some(other) = context.cluster.gossip().foreign_bucket() {
+            return Some(wrong_bucket(id, &other, ""));
+        }
+        tokio::time::sleep(TICK).await;
+    }
+    None
+}
+
+/// Writes the id again if it is gone, as after a lifecycle rule or a restore. If a process that has not found the cluster has
+/// written another one in its place, the older id wins, and the processes with the other one get the error.
+async fn keep_id(context: &Context, bucket: &Bucket, id: &str) -> Fault {
     let mut checked = context.clock.monotonic_nanos();
     loop {
         tokio::time::sleep(TICK).await;
         let is_asking = |member: &Member| {
             member.state == MemberState::Joining && member.bucket.is_empty() && context.cluster.is_heard(member)
         };
-        let members = context.cluster.members();
-        let is_alone = members.iter().all(|member| member.id == name || member.running_bucket().is_none());
-        let is_due = (is_alone || roles.contains(&Role::Ingester)) && context.clock.since(checked) >= KEEP_INTERVAL;
-        if !is_due && !members.iter().any(is_asking) {
+        if context.clock.since(checked) < KEEP_INTERVAL && !context.cluster.members().iter().any(is_asking) {
             continue;
         }
         checked = context.clock.monotonic_nanos();
         // After a failure, the next check tries again.
         let Ok(stored) = bucket_id(bucket).await else { continue };
-        if stored.as_ref() == Some(&id) {
-            continue;
-        }
-        if is_alone && stored.is_some() {
-            return Fault::unavailable(
-                "the bucket has got another id since this process started: start it again, so that it joins the processes that use the bucket",
-            );
-        }
-        if restore_bucket_id(bucket, id.clone()).await.is_ok() {
-            tracing::warn!(
+        match stored.as_deref() {
+            Some(stored) if stored == id => {}
+            Some(stored) if stored < id => {
+                return Fault::unavailable(
+                    "the bucket has got its former id back: start this process again, so that it joins the others that use it",
+                );
+            }
+            _ if restore_bucket_id(bucket, id.to_owned()).await.is_ok() => tracing::warn!(
                 "restored the id of the bucket, which was deleted: check that no lifecycle rule expires its objects"
-            );
+            ),
+            _ => {}
         }
     }
 }
@@ -121,13 +144,21 @@ async fn check(context: &Context) -> Result<(), Fault> {
     while let Some(other) = context.cluster.bucket().filter(|id| !own.is_empty() && *id != own) {
         if context.clock.since(started) >= VOTE_WAIT {
             let members = context.cluster.members();
-            let example = members.iter().find(|member| member.bucket == other).map_or("", |member| &member.id);
-            return Err(Fault::invalid(format!(
-                "storage.*: this process uses another bucket or prefix (id {own}) than the members of its cluster, such as \
-                 {example} (id {other}): correct the settings; to move to another bucket, copy all objects or stop all processes"
-            )));
+            let example = members.iter().find(|member| member.bucket == other);
+            return Err(wrong_bucket(
+                &own,
+                &other,
+                &example.map_or(String::new(), |it| format!(", such as {}", it.id)),
+            ));
         }
         tokio::time::sleep(CHECK_INTERVAL).await;
     }
     Ok(())
+}
+
+fn wrong_bucket(own: &str, other: &str, example: &str) -> Fault {
+    Fault::invalid(format!(
+        "storage.*: this process uses another bucket or prefix (id {own}) than the members of its cluster{example} (id {other}): \
+         correct the settings; to move to another bucket, copy all objects or stop all processes"
+    ))
 }

@@ -18,9 +18,9 @@ const PARALLEL_DOWNLOADS: usize = 32;
 
 /// The result of downloading one object.
 enum Downloaded {
-    /// It has no unflushed record, and follows none.
-    Flushed,
-    /// The LSN is absent if it has no records.
+    /// The log is flushed up to its end, or it has just been deleted.
+    Skipped,
+    /// `first_lsn` is absent if it has no records.
     Needed {
         number: u64,
         first_lsn: Option<u64>,
@@ -42,11 +42,11 @@ pub(crate) async fn download(
     let save = |(number, bytes): (u64, u64)| async move {
         // An object is in memory twice while its pieces are joined.
         let _memory = memory.reserve((2 * bytes as usize).min(max_bytes), Duration::MAX).await;
-        let Some(object) = folder.read(number).await? else { return Ok(Downloaded::Flushed) };
+        let Some(object) = folder.read(number).await? else { return Ok(Downloaded::Skipped) };
         let dir = dir.to_owned();
         let saved = blocking(move || {
             if CopyHeader::decode(&object)?.last_lsn < last.needed_lsn {
-                return Ok(Downloaded::Flushed);
+                return Ok(Downloaded::Skipped);
             }
             let excerpt = &object[CopyHeader::BYTES..];
             let first_lsn = if excerpt.is_empty() { None } else { Some(Segment::save(&dir, excerpt)?) };
@@ -65,7 +65,7 @@ pub(crate) async fn download(
     let mut first_needed = None;
     while let Some(object) = saving.try_next().await? {
         match object {
-            Downloaded::Flushed => {}
+            Downloaded::Skipped => {}
             Downloaded::Needed { number, first_lsn } => {
                 first_needed = first_needed.into_iter().chain([(number, first_lsn)]).min();
             }

@@ -52,7 +52,7 @@ impl Engine {
         let (number, fence) = folder.fence().await?;
         let mut profiles = 0;
         let has_whole_copy = writer.is_sync || copied_lsn == Some(fence.last_lsn);
-        let mut is_complete = has_whole_copy;
+        let is_complete = || async { Ok::<_, Fault>(has_whole_copy && !folder.is_incomplete().await?) };
         if !fence.is_flushed() {
             let dir = TemporaryFolder::create(self.parts.config.data_dir.join(FOLDER))?;
             let is_intact = download(&folder, (number, fence), &dir.0, self.takeover_bytes()).await?;
@@ -63,15 +63,16 @@ impl Engine {
                         ingester = writer.name,
                         "objects of the copy of a log are damaged or missing, with their profiles"
                     );
-                    is_complete = false;
                     self.parts.observer.log_damaged();
                 }
                 let has_damage;
                 (profiles, has_damage) = Box::pin(self.write_blocks(writer, &folder, fence, &dir.0)).await?;
-                is_complete &= !has_damage;
+                if has_damage || !is_intact {
+                    folder.mark_incomplete().await?;
+                }
             }
             // A single process is a writer in no index, so any tenant may have lost profiles.
-            if writer.is_standalone && !is_complete {
+            if writer.is_standalone && !is_complete().await? {
                 let tenants = catalog::load(self.catalog_source(&writer.name), Blocks::new()).await?.blocks.into_keys();
                 let part = LostPart::Log(writer.name.clone());
                 self.record_loss(&part, fence.flushed_below.max(writer.session), tenants.collect()).await?;
@@ -81,7 +82,7 @@ impl Engine {
         // The record is read after the entries. If it is still current, they are not those of a later generation.
         let registrations = registrations(bucket, clock, &writer.name).await?;
         if writer.is_current(bucket).await? {
-            retire(registrations, is_complete).await?;
+            retire(registrations, is_complete().await?).await?;
             writer.delete(bucket).await?;
         }
         Ok(TakenOver { profiles, has_whole_copy })

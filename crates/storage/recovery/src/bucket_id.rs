@@ -1,12 +1,12 @@
-//! A random id of the bucket, with which the processes of a cluster check that they use the same one.
+//! An id of the bucket, with which the processes of a cluster check that they use the same one.
 
-use flamestore_clock::Rng;
+use flamestore_clock::{Clock, Rng};
 use flamestore_model::{Fault, Kind};
 use flamestore_objstore::Bucket;
 
 use crate::FOLDER;
 
-const DIGITS: usize = 16;
+const LENGTH: usize = 16;
 
 fn key() -> String {
     format!("{FOLDER}/bucket-id")
@@ -21,13 +21,15 @@ pub async fn probe_bucket(bucket: &Bucket) -> Result<(), Fault> {
 pub async fn bucket_id(bucket: &Bucket) -> Result<Option<String>, Fault> {
     match bucket.get(&key()).await {
         Err(fault) if fault.kind == Kind::NotFound => Ok(None),
-        read => Ok(Some(String::from_utf8_lossy(&read?).chars().take(DIGITS).collect())),
+        read => Ok(Some(String::from_utf8_lossy(&read?).chars().take(LENGTH).collect())),
     }
 }
 
-/// Gives the bucket a random id unless it has one. Returns the id that it then has.
-pub async fn create_bucket_id(bucket: &Bucket, rng: &dyn Rng) -> Result<String, Fault> {
-    let id = format!("{:0DIGITS$x}", rng.next_u64());
+/// Gives the bucket an id unless it has one. Returns the id that it then has.
+///
+/// Ids sort by their age, after those of versions up to 0.6, which are random hexadecimal digits.
+pub async fn create_bucket_id(bucket: &Bucket, clock: &dyn Clock, rng: &dyn Rng) -> Result<String, Fault> {
+    let id = format!("t{:011x}{:04x}", clock.now_millis().clamp(0, (1 << 44) - 1), rng.next_u64() as u16);
     bucket.put_create(&key(), id.clone().into()).await?;
     Ok(bucket_id(bucket).await?.unwrap_or(id))
 }

@@ -223,6 +223,19 @@ impl LogFolder {
         Err(Fault::unavailable(format!("{} cannot be fenced, because its ingester keeps writing", self.folder)))
     }
 
+    /// Records that a successor has found records missing. After [`LogFolder::finish`], nothing else shows that.
+    pub async fn mark_incomplete(&self) -> Result<(), Fault> {
+        self.bucket.put(&self.incomplete_key(), Bytes::from_static(b"1")).await
+    }
+
+    pub async fn is_incomplete(&self) -> Result<bool, Fault> {
+        Ok(self.bucket.head(&self.incomplete_key()).await?.is_some())
+    }
+
+    fn incomplete_key(&self) -> String {
+        format!("{}/incomplete", self.folder)
+    }
+
     /// Marks a fenced log as flushed and deletes its records.
     ///
     /// The fence stays, so that the owner finds it whenever it returns. So does the key before it, which the owner may

@@ -12,12 +12,14 @@ use crate::{LogFolder, WriterRecord};
 const INTERVALS_OF_TIMEOUT: u32 = 6;
 /// Some stores allow only one write a second to one object.
 const MIN_INTERVAL: Duration = Duration::from_secs(1);
+/// A single process on the bucket of a cluster does not know its timeout, and assumes this interval.
+const MAX_INTERVAL: Duration = Duration::from_secs(10);
 /// A running ingester gives a sign of life at least in every second interval. After this many without one, it is dead.
 const STILL_INTERVALS: u32 = 4;
 
 /// Returns the interval at which an idle ingester writes its [`LogFolder::alive_key`], and at which others look at it.
 pub fn life_interval(heartbeat_timeout: Duration) -> Duration {
-    (heartbeat_timeout / INTERVALS_OF_TIMEOUT).max(MIN_INTERVAL)
+    (heartbeat_timeout / INTERVALS_OF_TIMEOUT).clamp(MIN_INTERVAL, MAX_INTERVAL)
 }
 
 /// The results of looking at the log of one ingester repeatedly.

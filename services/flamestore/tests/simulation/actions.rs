@@ -404,6 +404,10 @@ impl Scenario {
         self.world.gossip.heartbeat();
         let runs = process.context.metrics.get::<flamestore_compactor::CompactorMetrics>().runs_started_total.clone();
         self.load(ROUND, 6).await?;
+        // It must not resume just because it no longer hears the others.
+        process.set(Condition::default(), true);
+        sleep(ROUND).await;
+        process.set(Condition::default(), false);
         let while_ahead = runs.get();
         process.machine.clock.ahead_secs.store(0, Ordering::Relaxed);
         sleep(ROUND).await;

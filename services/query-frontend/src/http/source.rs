@@ -27,7 +27,9 @@ pub(super) async fn source(
         if frontend.context.config.server.attached
             && !caller.run(NamesFileRequest { file: wanted.file.clone() }).await?
         {
-            return json(&SourceAnswer::Absent(AbsenceReason::NotFound.because("no profile names this file")));
+            return json(&SourceAnswer::Absent(
+                AbsenceReason::NotFound.because("no profile that flamectl has opened names this file"),
+            ));
         }
         let tenants: Vec<_> = caller.limits.tenants().iter().map(|id| frontend.context.overrides.of(id)).collect();
         json(&frontend.sources.find(&tenants, &wanted).await)

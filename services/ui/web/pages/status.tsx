@@ -11,6 +11,7 @@ import { diskFacts } from '../query/disk';
 import { formatDuration, formatMoment, zoneName } from '../query/time';
 import { formatBytes, formatCount } from '../query/units';
 import { type Loaded, useLoad } from '../state/load';
+import { isPrivateServer } from '../state/private-token';
 import { client, may, tenant, tenantAllowed, utc } from '../state/session';
 import { refresh } from '../state/time';
 
@@ -164,7 +165,8 @@ export function StatusPage() {
           </p>
         )}
         <p class="links">
-          {links.map(([path, title]) => (
+          {/* A link cannot send the token of a private server. */}
+          {(isPrivateServer ? [] : links).map(([path, title]) => (
             <a key={path} href={client.base + path}>
               {title}
             </a>

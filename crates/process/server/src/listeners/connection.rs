@@ -163,7 +163,7 @@ where
 
 /// The path can have a prefix.
 fn is_probe(path: &str) -> bool {
-    path.ends_with("/ready") || path.ends_with("/metrics")
+    ["/ready", "/metrics", "/healthz", "/grpc.health.v1.Health/Check"].iter().any(|probe| path.ends_with(probe))
 }
 
 fn too_many_connections(limit: usize) -> Fault {

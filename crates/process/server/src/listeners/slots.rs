@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
+use flamestore_trust::LogLimit;
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
@@ -24,17 +25,33 @@ pub(crate) struct ConnectionSlots {
     busy: AtomicUsize,
     /// Idle connections wait for this, the oldest first.
     is_wanted: Notify,
+    log_limit: LogLimit,
 }
 
 impl ConnectionSlots {
     pub(crate) fn new(max: usize) -> Arc<Self> {
         let max = max.clamp(1, Semaphore::MAX_PERMITS);
         let free = Arc::new(Semaphore::new(max));
-        Arc::new(ConnectionSlots { free, max, spare: max / 10, busy: 0.into(), is_wanted: Notify::new() })
+        Arc::new(ConnectionSlots {
+            free,
+            max,
+            spare: max / 10,
+            busy: 0.into(),
+            is_wanted: Notify::new(),
+            log_limit: LogLimit::default(),
+        })
     }
 
     /// Closes idle connections until a slot is free.
     pub(crate) async fn acquire(&self) -> OwnedSemaphorePermit {
+        if self.is_crowded() && self.log_limit.allows() {
+            tracing::warn!(
+                limit = self.max,
+                busy = self.busy.load(Ordering::Relaxed),
+                "a port is near its limit of connections, so it closes them early and may refuse requests: raise the hard limit \
+                 of open files and server.http_listen_conn_limit, or add distributors"
+            );
+        }
         loop {
             if self.free.available_permits() == 0 {
                 self.is_wanted.notify_one();

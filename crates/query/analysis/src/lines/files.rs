@@ -1,7 +1,8 @@
 //! Tells whether a source file is one that stored profiles name.
 
 use flamestore_contract::Query;
-use flamestore_model::{Fault, Select, TimeRange, TreeQuery};
+use flamestore_model::labels::names::PROFILE_TYPE;
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, ProfileType, Select, TimeRange, TreeQuery, value_of};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
@@ -15,8 +16,17 @@ pub struct NamesFileRequest {
 
 impl Session {
     pub(crate) async fn names_file(&self, NamesFileRequest { file }: NamesFileRequest) -> Result<bool, Fault> {
-        let all = TreeQuery::whole(Select::everything(TimeRange::ALL));
-        let profile = self.read(Query::Profile(all)).await?.profile()?.value;
-        blocking(move || profile.names_file(&file)).await
+        let all = Select::everything(TimeRange::ALL);
+        let wanted = LabelsWanted::Of(vec![PROFILE_TYPE.to_owned()]);
+        for labels in self.labels(LabelQuery { select: all.clone(), wanted }).await? {
+            let Some(Ok(profile_type)) = value_of(&labels, PROFILE_TYPE).map(ProfileType::parse) else { continue };
+            let of_type = TreeQuery::whole(Select { profile_type: Some(profile_type), ..all.clone() });
+            let profile = self.read(Query::Profile(of_type)).await?.profile()?.value;
+            let file = file.clone();
+            if blocking(move || profile.names_file(&file)).await? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 }
