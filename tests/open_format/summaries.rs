@@ -251,7 +251,7 @@ fn a_hole_is_listed_and_accepted_like_any_loss() {
         if ran.code == Some(9) { Ok(ran) } else { Err(format!("{ran:?}")) }
     });
     let hole = json!({"kind": "hole", "name": "lost", "fromMs": START * 1000, "untilMs": END * 1000 - 1});
-    assert_eq!(serde_json::from_slice::<Value>(&listed.out).unwrap(), json!({"losses": [hole]}));
+    assert_eq!(serde_json::from_slice::<Value>(&listed.out).unwrap(), json!([hole]));
     let is_partial = |server: &Server| {
         let response = server.client().fetch(&format!("/api/v1/costs?by=service&from={START}&until={END}")).unwrap();
         response.headers().contains_key("x-flamestore-partial")

@@ -29,11 +29,6 @@ pub(crate) struct Losses {
 }
 
 #[derive(Deserialize)]
-struct Answer {
-    losses: Vec<Loss>,
-}
-
-#[derive(Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct Loss {
     kind: String,
@@ -46,10 +41,11 @@ struct Loss {
 
 pub(crate) fn run(client: &Client, args: &Losses) -> Result<Exit, Failure> {
     let response = if args.accept { client.request(&format!("{PATH}/accept"))? } else { client.get(PATH)? };
-    let Answer { losses } = serde_json::from_str(&response).map_err(Failure::bad_answer)?;
+    let response: serde_json::Value = serde_json::from_str(&response).map_err(Failure::bad_answer)?;
+    let losses = Vec::<Loss>::deserialize(&response["losses"]).map_err(Failure::bad_answer)?;
     let mut out = Output::open(None)?;
     match args.output {
-        Listing::Json => writeln!(out, "{}", columns::escaped(&response, &[]))?,
+        Listing::Json => writeln!(out, "{}", columns::escaped(&response["losses"].to_string(), &[]))?,
         Listing::Text if losses.is_empty() => writeln!(out, "no losses")?,
         Listing::Text => {
             let titles = ["FROM", "UNTIL", "KIND", "NAME", "SERVICES"];
@@ -57,10 +53,17 @@ pub(crate) fn run(client: &Client, args: &Losses) -> Result<Exit, Failure> {
         }
     }
     out.finish()?;
-    if args.accept && !losses.is_empty() {
-        eprintln!("flamectl: these losses are accepted: answers now lack their profiles without a warning");
+    if losses.is_empty() {
+        return Ok(Exit::Done);
     }
-    Ok(if args.accept || losses.is_empty() { Exit::Done } else { Exit::Partial })
+    if args.accept {
+        eprintln!("flamectl: these losses are accepted: answers now lack their profiles without a warning");
+        return Ok(Exit::Done);
+    }
+    eprintln!(
+        "flamectl: a loss ends when its disk, block or summary is restored; if that is not possible, use --accept"
+    );
+    Ok(Exit::Partial)
 }
 
 fn cells(loss: &Loss) -> [String; 5] {

@@ -44,7 +44,7 @@ pub(crate) fn run(client: &Client, args: &Members) -> Result<Exit, Failure> {
     let (response, Answer { shards: members }) = fetch(client, "/memberlist?format=json")?;
     let mut out = Output::open(None)?;
     match args.output {
-        Listing::Json => writeln!(out, "{}", columns::escaped(&response.to_string(), &[]))?,
+        Listing::Json => writeln!(out, "{}", columns::escaped(&response["shards"].to_string(), &[]))?,
         Listing::Text => {
             let titles = ["MEMBER", "STATE", "ADDRESS", "ZONE", "VERSION", "ROLES"];
             columns::write(&mut out, titles, &Vec::from_iter(members.iter().map(cells)))?;

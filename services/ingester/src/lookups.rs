@@ -157,6 +157,19 @@ impl Lookups {
 
 #[async_trait]
 impl OtherIngesters for Lookups {
+    /// Needs all ingesters, and most members, because a new ingester learns from any of them.
+    async fn are_reachable(&self) -> bool {
+        let Context { cluster, peers, .. } = &*self.context;
+        let mut members = cluster.members();
+        // A member that only the bucket knows has heard no claim.
+        members.retain(|member| member.heartbeat_ms > 0);
+        let responds = async |member: &Member| member.id == self.me || peers.of(member).probe(false).await.is_ok();
+        let responses = join_all(members.iter().map(responds)).await;
+        let silent = Vec::from_iter(members.iter().zip(responses).filter(|(_, responds)| !responds));
+        silent.is_empty()
+            || (2 * silent.len() < members.len() && !silent.iter().any(|(member, _)| member.has(Role::Ingester)))
+    }
+
     async fn find(&self, ids: &[ProfileId]) -> Vec<Presence> {
         let mut found = vec![Presence::Absent; ids.len()];
         if ids.iter().all(|id| id.series().is_none()) {

@@ -161,7 +161,14 @@ impl Successor {
             self.forget_if_unhealthy(name).await;
             return Ok(false);
         };
+        let was_alive = candidate.log.is_alive();
         candidate.log.look(&self.bucket, &writer, &**clock).await?;
+        if candidate.log.is_alive() && !was_alive {
+            tracing::warn!(
+                ingester = name,
+                "an ingester sends no heartbeats but writes to the bucket, so it is not taken over: check its network"
+            );
+        }
         let watched = clock.since(candidate.since_nanos);
         let heard = member.filter(|member| member.heartbeat_ms > 0);
         let overdue =

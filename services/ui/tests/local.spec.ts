@@ -62,9 +62,12 @@ test('two files open their comparison', async ({ page }) => {
 });
 
 test('without the token, the page asks for a login', async ({ page }) => {
-  await page.goto((await open('after.folded')).replace(/#.*/, ''));
+  const link = await open('after.folded');
+  await page.goto(link.replace(/#.*/, ''));
   await expect(page.getByRole('heading', { name: 'Log in' })).toBeVisible();
   await expect(page.getByText('price')).toHaveCount(0);
+  await page.goto(link);
+  await expect(page.locator('.sum')).toHaveText('16 s in total');
 });
 
 test('a file has its seconds, and nothing that only a fleet has', async ({ page }) => {

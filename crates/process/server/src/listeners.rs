@@ -327,6 +327,7 @@ async fn accept<S>(
             }
         };
         let slot = port.slots.acquire().await;
+        let has_spare_slot = port.slots.is_crowded();
         // Each response is written at once, so waiting for more data would only add latency.
         let _ = stream.set_nodelay(true);
         let port = port.clone();
@@ -336,11 +337,13 @@ async fn accept<S>(
         connections.spawn(async move {
             let requests = ActiveRequests::new(port.slots.clone());
             let close_if_displaced = async {
-                requests.until_displaced().await;
+                requests.until_displaced(has_spare_slot).await;
                 close.cancel();
                 std::future::pending().await
             };
             tokio::select! {
+                // It must be polled first, to see the first request.
+                biased;
                 () = close_if_displaced => {}
                 result = port.serve(stream, peer, &requests, &close) => {
                     if let Err(e) = result {

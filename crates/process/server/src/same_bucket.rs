@@ -159,6 +159,6 @@ async fn check(context: &Context) -> Result<(), Fault> {
 fn wrong_bucket(own: &str, other: &str, example: &str) -> Fault {
     Fault::invalid(format!(
         "storage.*: this process uses another bucket or prefix (id {own}) than the members of its cluster{example} (id {other}): \
-         correct the settings; to move to another bucket, copy all objects or stop all processes"
+         correct its settings, or theirs if these are right; to move to another bucket, copy all objects or stop all processes"
     ))
 }

@@ -20,7 +20,7 @@ use tokio::sync::{Notify, watch};
 
 use crate::cuts::Cuts;
 use crate::engine::EngineParts;
-use crate::recovery::{CopyMode, Recovery};
+use crate::recovery::{CopyMode, OtherIngesters, Recovery};
 
 /// Maximum size of an object, as a share of the memory for heads and absolutely.
 const OBJECT_SHARE: usize = 16;
@@ -31,7 +31,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 const DELETE_RETRY_DELAY: Duration = Duration::from_secs(60);
 /// The bucket counts as failing if a check or an upload takes this much longer than its interval.
 const MAX_DELAY: Duration = Duration::from_secs(10);
-/// Time after the last [`LogCopier::claim`] by which the other members have heard of its end.
+/// Time after the last [`LogCopier::claim`] by which the members that can be reached have heard of its end.
 const CLAIM_LIFETIME: Duration = Duration::from_millis(1500);
 
 /// The reason why a store must stop using its log.
@@ -79,6 +79,8 @@ pub(crate) struct LogCopier {
     claimed: Mutex<Option<(u64, u64)>>,
     /// The LSN of the last claim that may be in the bucket, also from an earlier process.
     stored_claim: AtomicU64,
+    claim_end: Mutex<ClaimEnd>,
+    others: Arc<dyn OtherIngesters>,
     checked_nanos: AtomicU64,
     /// The last request to the bucket failed.
     has_failed: AtomicBool,
@@ -86,6 +88,14 @@ pub(crate) struct LogCopier {
     evicted: watch::Sender<Option<Evicted>>,
     wake_uploader: Notify,
     wake_deleter: Notify,
+}
+
+/// Whether the other members know that a claim has ended, although the copy still ends with its LSN.
+#[derive(Clone, Copy, PartialEq)]
+enum ClaimEnd {
+    Unchecked,
+    Heard { lsn: u64 },
+    Unheard { lsn: u64, checked_nanos: u64 },
 }
 
 struct Uploader {
@@ -130,6 +140,8 @@ impl LogCopier {
             is_idle: false.into(),
             claimed: Mutex::default(),
             stored_claim: header.last_lsn.into(),
+            claim_end: Mutex::new(ClaimEnd::Unchecked),
+            others: recovery.others.clone(),
             checked_nanos: clock.monotonic_nanos().into(),
             has_failed: false.into(),
             is_log_unreadable: false.into(),
@@ -180,6 +192,13 @@ impl LogCopier {
             let message = "the log cannot be copied to the bucket (ingester.log_copy is sync): try again later";
             return Err(Fault::of(FaultId::BucketFailing, message));
         }
+        if let ClaimEnd::Unheard { lsn, checked_nanos } = *self.claim_end.lock()
+            && lsn == *self.copied_lsn.borrow()
+            && self.clock.since(checked_nanos) < MAX_DELAY
+        {
+            let message = "this ingester reaches neither the bucket nor all of its cluster: try again later";
+            return Err(Fault::of(FaultId::BucketFailing, message));
+        }
         Ok(())
     }
 
@@ -220,25 +239,33 @@ impl LogCopier {
     /// Waits until a successor would no longer believe the last claim: the copy has passed its LSN, or its end is known.
     async fn until_claim_is_void(&self) {
         let Some((lsn, nanos)) = self.last_claim() else { return };
-        let left = CLAIM_LIFETIME.saturating_sub(self.clock.since(nanos));
-        if !left.is_zero() {
-            drop(tokio::time::timeout(left, self.copied_lsn.subscribe().wait_for(|copied| *copied > lsn)).await);
+        if *self.claim_end.lock() == (ClaimEnd::Heard { lsn }) {
+            return;
+        }
+        let mut copied = self.copied_lsn.subscribe();
+        let end_is_heard = async {
+            tokio::time::sleep(CLAIM_LIFETIME.saturating_sub(self.clock.since(nanos))).await;
+            while !self.others.are_reachable().await {
+                *self.claim_end.lock() = ClaimEnd::Unheard { lsn, checked_nanos: self.clock.monotonic_nanos() };
+                tokio::time::sleep(RETRY_DELAY).await;
+            }
+            *self.claim_end.lock() = ClaimEnd::Heard { lsn };
+        };
+        tokio::select! {
+            biased;
+            _ = copied.wait_for(|copied| *copied > lsn) => {}
+            () = end_is_heard => {}
         }
     }
 
     /// Waits until the records up to an LSN may be acknowledged. Fails if the store is evicted first.
     pub(crate) async fn until_durable(&self, lsn: u64) -> Result<(), Fault> {
-        if self.mode != CopyMode::Sync {
-            if lsn > *self.copied_lsn.borrow() {
-                self.until_claim_is_void().await;
-            }
-            return Ok(());
-        }
         let mut copied = self.copied_lsn.subscribe();
         let mut evicted = self.evicted.subscribe();
         tokio::select! {
             biased;
             _ = copied.wait_for(|copied| *copied >= lsn) => Ok(()),
+            () = self.until_claim_is_void(), if self.mode != CopyMode::Sync => Ok(()),
             _ = evicted.wait_for(Option::is_some) => Err(not_copied()),
         }
     }
@@ -485,7 +512,7 @@ impl LogCopier {
 }
 
 pub(crate) fn not_copied() -> Fault {
-    let message = "the profile is in the log, but not in the bucket yet (ingester.log_copy is sync): send it again";
+    let message = "the profile is in the log, but not in the bucket yet: send it again";
     Fault::of(FaultId::PushPending, message)
 }
 

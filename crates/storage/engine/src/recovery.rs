@@ -58,6 +58,9 @@ pub trait OtherIngesters: Send + Sync {
 
     /// Returns the state of profiles of `writer` in all further ingesters. Unlike the other calls, it changes nothing there.
     async fn find_copies(&self, writer: &str, ids: &[ProfileId]) -> Vec<Presence>;
+
+    /// Returns whether the members that could take this store over respond, and so hear what it announces.
+    async fn are_reachable(&self) -> bool;
 }
 
 struct NoOtherIngesters;
@@ -74,5 +77,9 @@ impl OtherIngesters for NoOtherIngesters {
 
     async fn find_copies(&self, _: &str, ids: &[ProfileId]) -> Vec<Presence> {
         self.find(ids).await
+    }
+
+    async fn are_reachable(&self) -> bool {
+        true
     }
 }

@@ -32,6 +32,7 @@ pub(crate) enum Action {
     WrongClock,
     RetryBesidePause,
     EvenPartition,
+    PartitionWithoutBucket,
     LossOfMost,
     CompactorAhead,
 }
@@ -55,6 +56,7 @@ impl Scenario {
     pub(crate) fn random_action(&self) -> Action {
         match self.world.seed % 13 {
             4 => Action::EvenPartition,
+            9 => Action::PartitionWithoutBucket,
             7 => Action::LossOfMost,
             _ => Action::USUAL[self.random(Action::USUAL.len() as u64) as usize],
         }
@@ -77,7 +79,8 @@ impl Scenario {
             Action::SecondInstallation => self.start_second_installation().await,
             Action::WrongClock => self.set_clock().await,
             Action::RetryBesidePause => self.retry_beside_pause().await,
-            Action::EvenPartition => self.partition_evenly().await,
+            Action::EvenPartition => self.partition_evenly(true).await,
+            Action::PartitionWithoutBucket => self.partition_evenly(false).await,
             Action::CompactorAhead => self.start_compactor_ahead().await,
             Action::LossOfMost => self.lose_most_members().await,
         }

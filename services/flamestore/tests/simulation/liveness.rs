@@ -46,26 +46,34 @@ impl Scenario {
         self.load(HEARTBEAT_TIMEOUT, 6).await
     }
 
-    /// Three processes with one ingester are cut off from three with two. All keep the bucket.
-    pub(crate) async fn partition_evenly(&mut self) -> Result<(), String> {
+    /// Three processes with one ingester are cut off from three with two. The first side may lose the bucket too.
+    pub(crate) async fn partition_evenly(&mut self, keeps_bucket: bool) -> Result<(), String> {
         let added = self.add_pod(FRONT);
         self.start(added).await?;
-        sleep(Duration::from_secs(3)).await;
+        // Meanwhile, the ingesters announce that their copies are whole.
+        sleep(Duration::from_secs(4)).await;
         let ingesters = self.running(INGESTER);
         let fronts = self.running(FRONT);
-        let records = self.records_of(&ingesters).await;
-        let is_idle = self.random(2) == 0;
+        let writers = if keeps_bucket { &ingesters } else { &ingesters[1..] };
+        let records = self.records_of(writers).await;
+        let is_idle = keeps_bucket && self.random(2) == 0;
         self.note(format!("an even partition, without pushes: {is_idle}"));
         self.begin_fault();
         self.model.lock().begin_losing_messages();
         let cut_off = [ingesters[0], fronts[0], fronts[1]];
-        cut_off.iter().for_each(|at| self.process(*at).set(Condition { side: 1, ..Condition::default() }, false));
+        let condition =
+            Condition { side: 1, bucket_errors: (if keeps_bucket { 0 } else { 100 }, 0), ..Condition::default() };
+        cut_off.iter().for_each(|at| self.process(*at).set(condition, false));
+        if !keeps_bucket {
+            self.expect_takeover();
+            (0..6).for_each(|_| self.push_new());
+        }
         for _ in 0..SILENT_TIMEOUTS {
             self.pass_timeout(is_idle).await?;
         }
         let cluster = &self.process(ingesters[0]).context.cluster;
         let healthy = cluster.members().iter().filter(|member| cluster.is_healthy(member)).count();
-        if healthy != cut_off.len() || records.len() != ingesters.len() {
+        if healthy != cut_off.len() || records.len() != writers.len() {
             return Err(format!(
                 "the partition has not happened: {healthy} healthy members, {} records",
                 records.len()

@@ -125,6 +125,11 @@ fn nobody_is_taken_over_in_an_even_partition() {
 }
 
 #[test]
+fn an_ingester_that_loses_its_cluster_and_the_bucket_at_once_leaves_no_unmarked_gap() {
+    run_plan(1..2, Plan::Only(Action::PartitionWithoutBucket));
+}
+
+#[test]
 fn the_survivors_of_most_members_stay_ready_and_take_the_others_over() {
     run_plan(0..2, Plan::Only(Action::LossOfMost));
 }

@@ -1,6 +1,7 @@
 import { useEffect, useRef, useState } from 'preact/hooks';
 import { ApiError } from '../api/client';
 import { logIn, sessionEnded } from '../state/login';
+import { isPrivateServer } from '../state/private-token';
 import { leaveForProvider, loginProblem } from '../state/provider';
 import { askLogin, identity } from '../state/session';
 
@@ -41,6 +42,16 @@ export function LoginPage({ optional }: { optional: boolean }) {
       secret.current?.select();
     }
   };
+  if (isPrivateServer) {
+    return (
+      <div class="card login">
+        <h1>Log in</h1>
+        <p>
+          Open the whole address that <code>flamectl</code> has printed, with the token at its end.
+        </p>
+      </div>
+    );
+  }
   return (
     <form class="card login" method="post" aria-labelledby="login-title" onSubmit={submit}>
       <h1 id="login-title">Log in</h1>

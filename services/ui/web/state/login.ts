@@ -58,6 +58,10 @@ function logInByLink() {
 /** Asks the server for the identity, and follows its changes. */
 export async function startSession() {
   logInByLink();
+  // Pasting the link into the tab changes only the fragment.
+  window.addEventListener('hashchange', () => {
+    if (isPrivateServer && window.location.hash.startsWith('#token=')) window.location.reload();
+  });
   await loadIdentity();
   if (sessionEnded) history.replaceState(null, '');
   askLogin.value = (sessionEnded || loginProblem !== '') && identity.value.authEnabled && !identity.value.method;
@@ -82,15 +86,13 @@ export async function startSession() {
 
 /** The address stays, so the user arrives where the link pointed. */
 export async function logIn(name: string, secret: string) {
-  if (isPrivateServer) keepPrivateToken(secret.trim());
-  else await sessions.logIn(name, secret);
+  await sessions.logIn(name, secret);
   leaving = true;
   tabs.postMessage('login');
   window.location.reload();
 }
 
 export async function logOut() {
-  if (isPrivateServer) keepPrivateToken('');
   await sessions.logOut();
   leaving = true;
   forgetUser();

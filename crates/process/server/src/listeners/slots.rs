@@ -1,7 +1,8 @@
 //! Limits the open connections of a port, so that clients can take neither the files of the log nor the way to `/ready`.
 //!
 //! The last tenth of the slots is kept in motion: a connection there ends with its response, and gets no work if all others
-//! are busy. If even that tenth is taken, the connection that has been idle for the longest time is closed.
+//! are busy. If even that tenth is taken, idle connections are closed, but not those of established senders: that would race
+//! with their next push.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -12,7 +13,7 @@ use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{sleep, timeout};
 
 /// A new connection has this long to send its request.
-const MIN_IDLE: Duration = Duration::from_millis(500);
+const MIN_IDLE: Duration = Duration::from_secs(1);
 /// A connection that was asked to close may still have data to send. After this time, another one is asked.
 const CLOSE_WAIT: Duration = Duration::from_millis(10);
 
@@ -104,13 +105,21 @@ impl ActiveRequests {
         self.idle_during(|| sleep(max_idle)).await;
     }
 
-    /// Returns when the connection is idle, and a new one needs its slot.
-    pub(crate) async fn until_displaced(&self) {
+    /// Returns when the connection is idle, and a new one needs its slot. Unless that is a spare one, its first request secures it.
+    pub(crate) async fn until_displaced(&self, has_spare_slot: bool) {
         let wanted = || async {
             sleep(MIN_IDLE).await;
             self.slots.is_wanted.notified().await;
         };
-        self.idle_during(wanted).await;
+        if has_spare_slot {
+            return self.idle_during(wanted).await;
+        }
+        let mut count = self.count.subscribe();
+        tokio::select! {
+            biased;
+            _ = count.changed() => std::future::pending().await,
+            () = wanted() => {}
+        }
     }
 
     /// Starts `wait` again after each request, and returns when it ends.
