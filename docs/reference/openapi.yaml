@@ -1724,7 +1724,7 @@ components:
       headers:
         X-Flamestore-Profiles: { description: Number of stored profiles., schema: { type: integer } }
         X-Flamestore-Totals: { description: "From `/ingest`: the stored sum of each profile type, as `type=value,type=value`.", schema: { type: string } }
-        X-Flamestore-Assumed: { description: "From `/ingest`: those of `duration`, a rate such as `rate=100`, and `clock` that the server has guessed.", schema: { type: string } }
+        X-Flamestore-Assumed: { description: "From `/ingest`: those of `duration`, a rate such as `rate=100`, and `clock` that the server has guessed. For an inexact file, also the ids of its marks, and the CPU load that its process has measured, as in `measured-millicores=1500`.", schema: { type: string } }
         X-Flamestore-Left-Out: { description: Parts of the upload that were dropped., schema: { type: string } }
     Error:
       description: >-

@@ -121,6 +121,18 @@ fn push_fleet(scene: &Scene, [from, until]: [i64; 2]) {
     }
 }
 
+fn check_period(scene: &Scene) {
+    let request = json!({
+        "matchers": [r#"{__name__="process_cpu"}"#],
+        "labelNames": ["__sampling_period__", "service_name"],
+        "start": scene.start * 1000,
+        "end": (scene.start + 600) * 1000,
+    });
+    let labels = [["__sampling_period__", "10000000"], ["service_name", "shop"]];
+    let labels = labels.map(|[name, value]| json!({"name": name, "value": value}));
+    assert_eq!(scene.reader.call(&format!("{QUERIER}/Series"), &request)["labelsSet"], json!([{"labels": labels}]));
+}
+
 fn check_fleet(scene: &Scene) {
     // The plain series is cached first: its points have no durations.
     scene.reader.call(&format!("{QUERIER}/SelectSeries"), &scene.request(CPU, [-1800, 1700], &json!({"step": 7})));
@@ -160,9 +172,11 @@ fn a_constant_load_reads_the_same_from_heads_blocks_and_roll_ups() {
     flush(&mut scene);
     push_fleet(&scene, [240, 600]);
     check_fleet(&scene);
+    check_period(&scene);
     flush(&mut scene);
     until_compacted(&server);
     check_fleet(&scene);
+    check_period(&scene);
 }
 
 #[test]
@@ -373,8 +387,70 @@ fn a_graph_for_grafana_says_if_it_sums_a_gauge() {
     let root_of_diff = |client: &Client| {
         client.call(&format!("{QUERIER}/Diff"), &json!({"left": side, "right": side}))["flamegraph"]["names"][0].take()
     };
-    assert_eq!(root_of_diff(&declared), "total (sums of all snapshots: compare only the shares)");
-    assert_eq!(root_of_diff(&scene.reader), "total");
+    assert_eq!(root_of_diff(&undeclared), "total (sums of all snapshots: compare only the shares)");
+    assert_eq!([root_of_diff(&declared), root_of_diff(&scene.reader)], ["total", "total"]);
+}
+
+#[test]
+fn all_views_of_a_gauge_agree_for_grafana() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    push_fleet(&scene, [0, 600]);
+    let grafana = server.client().with_header("X-Flamestore-Client", "grafana");
+    let mib = |value: &Value| rounded(number(value) / MIB);
+    let ask = |more: Value| {
+        grafana.call(&format!("{QUERIER}/SelectMergeStacktraces"), &scene.request(MEMORY, [0, 600], &more))
+    };
+    let table = &ask(json!({"format": "PROFILE_FORMAT_FUNCTIONS"}))["functions"];
+    assert_eq!([mib(&table["total"]), mib(&table["functions"][0]["self"])], [300.0, 100.0]);
+    let sandwich = &ask(json!({"format": "PROFILE_FORMAT_SANDWICH", "sandwichFunction": "main"}))["sandwich"];
+    assert_eq!([mib(&sandwich["total"]), mib(&sandwich["callers"]["total"])], [300.0, 300.0]);
+    let callees = Vec::from_iter(list(&sandwich["callees"]["children"]).iter().map(|node| mib(&node["total"])));
+    assert_eq!(callees, [100.0, 100.0, 50.0, 50.0]);
+
+    let left = scene.request(MEMORY, [0, 600], &json!({}));
+    let right = scene.request(MEMORY, [0, 120], &json!({"labelSelector": r#"{pod="b"}"#}));
+    let diff = &grafana.call(&format!("{QUERIER}/Diff"), &json!({"left": left, "right": right}))["flamegraph"];
+    assert_eq!([mib(&diff["leftTicks"]), mib(&diff["rightTicks"])], [300.0, 100.0]);
+}
+
+#[test]
+fn a_range_within_a_profile_has_its_share_only_for_grafana() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    scene.cpu("", [0, 15], 15, "main;first", 1);
+    scene.cpu("", [15, 30], 15, "main;second", 2);
+    let grafana = server.client().with_header("X-Grafana-User", "admin");
+    let ask = |client: &Client, range, more: Value| {
+        client.call(&format!("{QUERIER}/SelectMergeStacktraces"), &scene.request(CPU, range, &more))
+    };
+    let within = &ask(&grafana, [20, 23], json!({}))["flamegraph"];
+    assert!(within["names"][0].as_str().unwrap().starts_with("total (estimate: "), "{within}");
+    assert_eq!(Flame::read(within).self_values["second"], 6_000_000_000);
+    let table = ask(&grafana, [20, 23], json!({"format": "PROFILE_FORMAT_FUNCTIONS"}));
+    assert_eq!(number(&table["functions"]["total"]), 6.0 * CORE);
+
+    let absent = json!({"format": "PROFILE_FORMAT_SANDWICH", "sandwichFunction": "first"});
+    assert_eq!(number(&ask(&grafana, [14, 17], absent)["sandwich"]["total"]), 0.0);
+    assert_eq!(ask(&grafana, [14, 17], json!({})), ask(&scene.reader, [14, 17], json!({})));
+    assert_eq!(ask(&grafana, [40, 43], json!({})), ask(&scene.reader, [40, 43], json!({})));
+    assert_eq!(number(&ask(&scene.reader, [20, 23], json!({}))["flamegraph"]["total"]), 0.0);
+}
+
+#[test]
+fn goroutines_are_compared_across_the_renaming_in_the_go_sdk() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    for (name, version, goroutines) in [("goroutines", 1, 1000), ("goroutine", 2, 3000)] {
+        let mut out = PprofWriter::new();
+        out.sample_type("goroutine", "count");
+        out.period("goroutine", "count", 1);
+        let frame = out.frame("main.parked");
+        out.sample(&[frame], &[goroutines], &[]);
+        scene.push(&format!("shop{{__name__={name},version={version}}}"), [0, 15], "pprof", &out.finish());
+    }
+    let diff = crate::flamectl::run(&server, &["diff", "--type=goroutines", "{version=\"1\"}", "{version=\"2\"}"]);
+    assert!(diff.text().contains("main.parked") && diff.text().contains("+200"), "{diff:?}");
 }
 
 #[test]

@@ -57,6 +57,14 @@ fn clients_that_read_no_headers_see_a_partial_answer_in_its_body() {
         let (status, text) = query(method, now() - 3600);
         assert!(status == 200 && text.contains(mark) && text.contains("30000000"), "{method}: {status} {text}");
     }
+    let grouped = json!({ "profileTypeID": CPU, "labelSelector": "{}", "start": (now() - 3600) * 1000, "end": (now() + 60) * 1000, "step": 15, "groupBy": ["service_name"] });
+    for (client, value) in
+        [(single.client(), "new"), (single.client().with_header("X-Grafana-User", "a"), "new (incomplete)")]
+    {
+        let path = "/querier.v1.QuerierService/SelectSeries";
+        let (_, text) = client.post(path, "application/json", &[], grouped.to_string().as_bytes()).unwrap();
+        assert!(text.contains(&format!("\"{value}\"")), "{text}");
+    }
     let (status, text) = query(methods[0], later);
     assert!(status == 200 && !text.contains("incomplete"), "a time without the block: {text}");
     let (flame, missing) = client.found_cpu("{}", now() - 3600, later).unwrap();

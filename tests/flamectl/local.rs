@@ -114,6 +114,29 @@ fn an_old_file_is_read_without_the_server_and_the_token_of_the_environment() {
     assert!(desk.run(&["calls", "after.pb.gz", "main.price"]).text().contains("main.main"));
 }
 
+#[test]
+fn a_query_adds_up_several_files_and_names_no_range() {
+    let desk = Desk::new();
+    let all = desk.run(&["query", "before.pb.gz", "after.pb.gz", "after.pb.gz", "-o", "json"]).json();
+    assert_eq!(all["total"], (10 + 16 + 16) * SECOND);
+    desk.write("long.pb.gz", &run_of(90));
+    let long = desk.run(&["query", "long.pb.gz"]);
+    assert!(!long.text().contains("range"), "{long:?}");
+    desk.run(&["query", "shop", "cart"]).failed(2, "give one selector in quotes, or files");
+}
+
+/// `jfr print` has 46 samples, of which 45 are cut, 45 sleeps, and after its first event a mean load of 9.17 % of two cores.
+#[test]
+fn a_recording_of_the_jdk_says_how_it_is_inexact() {
+    let desk = Desk::new();
+    desk.write("deep.jfr.gz", include_bytes!("../../crates/profiles/formats/tests/fixtures/jfr/jdk-17-deep.jfr.gz"));
+    let ran = desk.run(&["query", "deep.jfr.gz"]);
+    assert!(ran.text().contains("[Rough CPU time, Cut stacks]") && ran.text().contains("[truncated]"), "{ran:?}");
+    for note in ["measured 0.18 cores", "45 events without a profile type (jdk.ThreadSleep)", "stackdepth"] {
+        assert!(ran.err.contains(note), "{ran:?}");
+    }
+}
+
 /// Returns the pprof of a run in which two modules have a function `load`.
 fn run_with_namesakes(users_seconds: i64) -> Vec<u8> {
     let mut out = PprofWriter::new();

@@ -87,7 +87,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
             None => key.iter().for_each(|key| key.add_to(profile)),
         }
     }
-    let notes = ingested.notes;
+    let notes = ingested.notes.clone();
     let mut receipt = distributor.push_to(&destination, ingested.profiles, &request_budget).await?;
     receipt.left_out.notes.add(&notes);
     receipt.assumed = ingested.assumed;

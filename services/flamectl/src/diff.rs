@@ -176,7 +176,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     if wanted_left.type_word.is_some() {
         left = Selection::of(client, wanted_left, left.range).map_err(|e| e.at("left"))?;
     }
-    if left.profile_type != right.profile_type {
+    if !left.profile_type.is_comparable_with(&right.profile_type) {
         return Err(Failure::usage(format!("{} cannot be compared with {}", left.profile_type, right.profile_type)));
     }
     let is_swapped = is_same_but_earlier(&right, &left);

@@ -13,7 +13,7 @@ use crate::failure::{Exit, Failure};
 use crate::push::FileOptions;
 use crate::times::RangeArgs;
 
-pub(crate) use files::{Loaded, load};
+pub(crate) use files::{Layout, Loaded, load};
 pub(crate) use server::{PrivateServer, find_program};
 
 /// An argument with one of these endings, or with that of a format, is a file if it exists.
@@ -26,6 +26,10 @@ pub(crate) trait TakesFiles {
     /// Returns the number of requests of each file, if they are given.
     fn requests(&self) -> &[i64] {
         &[]
+    }
+
+    fn layout(&self) -> Layout {
+        Layout::Sides
     }
 
     /// Replaces the files by their selectors and times in the private server.
@@ -53,7 +57,13 @@ pub(crate) fn with_server<A: TakesFiles, T>(
     run: impl FnOnce(&Client, &A) -> Result<T, Failure>,
 ) -> Result<T, Failure> {
     let Subject { arguments, profile_type, options, has_times } = args.subject();
+    let layout = args.layout();
     let Some(file) = arguments.iter().find(|argument| is_file(argument)) else {
+        if let (Layout::Merged, [_, second, ..]) = (layout, &arguments[..]) {
+            return Err(Failure::usage(format!(
+                "unexpected argument {second:?}: give one selector in quotes, or files"
+            )));
+        }
         return run(&Client::new(connection)?, &args).map_err(|mut failure| {
             let hint = arguments.iter().copied().find_map(hint);
             if let (Some(hint), Exit::Unreachable | Exit::Nothing) = (hint, failure.exit) {
@@ -63,15 +73,16 @@ pub(crate) fn with_server<A: TakesFiles, T>(
         });
     };
     if let Some(other) = arguments.iter().find(|argument| !is_file(argument) && !Path::new(argument).is_file()) {
-        return Err(Failure::new(Exit::File, format!("there is no file {other}: compare {file} with a second file")));
+        let advice = if layout == Layout::Sides { "compare" } else { "merge" };
+        return Err(Failure::new(Exit::File, format!("there is no file {other}: {advice} {file} with a second file")));
     }
     if has_times {
         return Err(Failure::usage(format!("{file} is read as a whole: omit the options for times")));
     }
     let server = PrivateServer::start(None)?;
-    let loaded = load(&server, &arguments, profile_type, options, args.requests())?;
+    let loaded = load(&server, &arguments, layout, profile_type, options, args.requests())?;
     let mut client = server.client()?;
-    client.files.extend(loaded.iter().zip(arguments).map(|(one, name)| (one.selector.clone(), name.to_owned())));
+    client.files.extend(loaded.iter().map(|one| (one.selector.clone(), one.name.clone())));
     args.select(&loaded);
     run(&client, &args)
 }

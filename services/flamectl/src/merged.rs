@@ -104,6 +104,12 @@ impl Selection {
         Marks::from_iter(marks.iter().filter(|mark| self.file.is_none() || !is_for_senders(mark))).notes()
     }
 
+    /// The range of a file is not the user's, so its coverage says nothing.
+    fn quantity_in(&self, answer: &SelectMergeStacktracesResponse) -> Option<Quantity> {
+        let quantity = Quantity::of(answer.quantity.as_ref()?);
+        Some(if self.file.is_some() { Quantity { coverage: 1.0, ..quantity } } else { quantity })
+    }
+
     /// The type as requests name it.
     pub(crate) fn type_id(&self) -> String {
         self.short_type.clone().unwrap_or_else(|| self.profile_type.to_string())
@@ -130,7 +136,7 @@ impl Selection {
                 Err(failure) if failure.exit == Exit::Refused => break,
                 Err(failure) => return Err(failure),
             };
-            quantity = answer.quantity.as_ref().map(Quantity::of);
+            quantity = self.quantity_in(&answer);
             let Some(table) = answer.functions.map(table_of) else { break };
             if table.rows.len() >= table.functions {
                 return Ok(Functions { selection: self.clone(), table, quantity });
@@ -170,7 +176,7 @@ impl Selection {
 
     fn stacks_in(&self, answer: &SelectMergeStacktracesResponse) -> Result<Stacks, Failure> {
         let tree = Tree::from_bytes(&answer.tree).map_err(Failure::bad_answer)?;
-        Ok(Stacks { selection: self.clone(), tree, quantity: answer.quantity.as_ref().map(Quantity::of) })
+        Ok(Stacks { selection: self.clone(), tree, quantity: self.quantity_in(answer) })
     }
 
     /// Returns the call graph of the server in DOT.

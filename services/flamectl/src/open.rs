@@ -2,14 +2,14 @@
 
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, TcpListener, TcpStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::{env, thread};
 
 use clap::Args;
 
 use crate::client::Client;
 use crate::failure::{Exit, Failure};
-use crate::local::{self, Loaded, PrivateServer};
+use crate::local::{self, Layout, Loaded, PrivateServer};
 use crate::push::FileOptions;
 use crate::{browser, links, profile_type};
 
@@ -20,11 +20,9 @@ use crate::{browser, links, profile_type};
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:\n  flamectl open cpu.pb.gz\n  flamectl open before.jfr after.jfr")]
 pub(crate) struct Open {
-    /// The file. With a second one, it is the baseline.
-    file: String,
-
-    /// The file to compare with the first.
-    after: Option<String>,
+    /// One file, or a baseline and a file to compare with it. More files, and the threads of one Node.js process, are added up.
+    #[arg(value_name = "FILE", required = true)]
+    files: Vec<String>,
 
     /// Profile type to show. A file without types is read as this one. Default: cpu, or the most useful one.
     #[arg(long = "type", value_name = "TYPE")]
@@ -44,8 +42,8 @@ pub(crate) struct Open {
 
 pub(crate) fn run(args: &Open) -> Result<Exit, Failure> {
     let server = start_server(args.source.clone())?;
-    let names = Vec::from_iter([&args.file].into_iter().chain(&args.after).map(String::as_str));
-    let loaded = local::load(&server, &names, args.profile_type.as_deref(), &args.options, &[])?;
+    let names = Vec::from_iter(args.files.iter().map(String::as_str));
+    let loaded = local::load(&server, &names, layout_of(&names), args.profile_type.as_deref(), &args.options, &[])?;
     let client = server.client()?;
     let last = &loaded[loaded.len() - 1];
     let profile_type = shown_type(&client, last)?;
@@ -57,6 +55,28 @@ pub(crate) fn run(args: &Open) -> Result<Exit, Failure> {
         _ => links::to_graph(&server.url, None, &query(last), last.range.from_ms, Some(last.range.until_ms)),
     };
     Err(show(&server, &link, !args.no_browser))
+}
+
+fn layout_of(names: &[&str]) -> Layout {
+    let [first, second] = names else { return Layout::Merged };
+    match (node_thread(first), node_thread(second)) {
+        (Some(one), Some(other)) if one.process == other.process && one.thread != other.thread => Layout::Merged,
+        _ => Layout::Sides,
+    }
+}
+
+struct NodeThread<'a> {
+    /// The folder and the id of the process.
+    process: (Option<&'a Path>, &'a str),
+    thread: &'a str,
+}
+
+/// Reads the name that Node.js gives a profile, such as `CPU.20270105.101500.4711.0.001.cpuprofile`.
+fn node_thread(name: &str) -> Option<NodeThread<'_>> {
+    let path = Path::new(name);
+    let parts = Vec::from_iter(path.file_name()?.to_str()?.split('.'));
+    let ["CPU" | "Heap", _date, _time, process, thread, _number, _ending] = parts[..] else { return None };
+    Some(NodeThread { process: (path.parent(), process), thread })
 }
 
 /// Starts a server that has the source text of a folder, by default the current one.
@@ -101,4 +121,18 @@ fn redirect(mut stream: TcpStream, secret: &str, link: &str) -> Option<()> {
     }
     let head = "Cache-Control: no-store\r\nContent-Length: 0\r\nConnection: close";
     write!(stream, "HTTP/1.1 303 See Other\r\nLocation: {link}\r\n{head}\r\n\r\n").ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_files_are_compared_unless_they_are_threads_of_one_process() {
+        let main = "CPU.20270105.101500.4711.0.001.cpuprofile";
+        assert_eq!(layout_of(&[main, "CPU.20270105.101500.4711.1.002.cpuprofile"]), Layout::Merged);
+        assert_eq!(layout_of(&[main, "CPU.20270105.101600.4712.0.001.cpuprofile"]), Layout::Sides);
+        assert_eq!(layout_of(&["a.jfr", "b.jfr"]), Layout::Sides);
+        assert_eq!(layout_of(&["a.jfr", "b.jfr", "c.jfr"]), Layout::Merged);
+    }
 }

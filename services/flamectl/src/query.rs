@@ -11,7 +11,7 @@ use crate::answer::{Functions, Stacks};
 use crate::client::Client;
 use crate::ending::{self, Ending};
 use crate::failure::{Exit, Failure};
-use crate::local::{Loaded, Subject, TakesFiles};
+use crate::local::{Layout, Loaded, Subject, TakesFiles};
 use crate::merged::{Naming, Selection, Weights};
 use crate::output::Output;
 use crate::paint::Paint;
@@ -47,6 +47,10 @@ const EMPTY_PPROF_BYTES: usize = 5;
 pub(crate) struct Query {
     #[arg(help = selector::help_with_file())]
     selector: Option<String>,
+
+    /// Further files to add to the first, such as those of the workers of Node.js.
+    #[arg(value_name = "FILE")]
+    more_files: Vec<String>,
 
     #[arg(long = "type", value_name = "TYPE", help = profile_type::HELP)]
     profile_type: Option<String>,
@@ -107,13 +111,17 @@ enum Form {
 
 impl TakesFiles for Query {
     fn subject(&self) -> Subject<'_> {
-        let arguments = Vec::from_iter(self.selector.as_deref());
+        let arguments = Vec::from_iter(self.selector.iter().chain(&self.more_files).map(String::as_str));
         Subject {
             arguments,
             profile_type: self.profile_type.as_deref(),
             options: &self.file_options,
             has_times: self.range.is_given(),
         }
+    }
+
+    fn layout(&self) -> Layout {
+        Layout::Merged
     }
 
     fn select(&mut self, loaded: &[Loaded]) {

@@ -280,10 +280,11 @@ fn target(args: &Record) -> Result<Target, Failure> {
     };
     target.check().map_err(Failure::usage)?;
     if let (TargetSource::Url(_), Some(duration)) = (&target.source, args.duration) {
-        // A request cannot be cut short, so the intervals must fit.
+        // A request cannot be cut short, so the intervals must fit as well as whole seconds can.
         let seconds = duration.as_secs().max(1);
-        let fitting = (1..=args.interval.as_secs()).rfind(|interval| seconds.is_multiple_of(*interval));
-        target.interval = Duration::from_secs(fitting.unwrap_or(1));
+        let intervals = seconds.div_ceil(args.interval.as_secs().max(1));
+        let cpu_seconds = args.cpu_duration.map_or(0, |duration| duration.as_secs().min(seconds));
+        target.interval = Duration::from_secs(seconds.div_ceil(intervals).max(cpu_seconds));
     }
     Ok(target)
 }

@@ -1,7 +1,7 @@
 //! `querier.v1.QuerierService`: converts requests and responses between protobuf messages and the types of this crate.
 
 pub(crate) mod functions;
-mod gauges;
+mod grafana;
 mod quantities;
 
 use std::sync::Arc;
@@ -137,7 +137,7 @@ impl QuerierService for QuerierRpc {
                 out.quantity = Some(quantities::of_tree(quantity));
                 merged
             } else {
-                gauges::stacks(&caller, request.extensions(), merge).await?
+                grafana::stacks(&caller, request.extensions(), merge).await?
             };
             match merged {
                 MergeAnswer::Flamegraph(graph) => out.flamegraph = Some(flamegraph(partial::graph(&caller, graph)?)),
@@ -255,8 +255,11 @@ impl QuerierService for QuerierRpc {
                 step_seconds: r.step,
                 options,
             };
-            let series = gauges::series(&caller, request.extensions(), series).await?;
-            let series = series.into_iter().map(series_of_wire).collect();
+            let series = grafana::series(&caller, request.extensions(), series).await?;
+            let mut series: Vec<_> = series.into_iter().map(series_of_wire).collect();
+            if grafana::capabilities(request.extensions()).may_be_grafana {
+                partial::mark_groups(&caller, &mut series)?;
+            }
             Ok(wire::SelectSeriesResponse { series: partial::series(&caller, series, |it| &mut it.labels)? })
         };
         done(answer.await)
@@ -299,8 +302,8 @@ impl QuerierService for QuerierRpc {
             };
             let form = diff_form(&r)?;
             let (left, right) = (side(r.left, "left")?, side(r.right, "right")?);
-            let compared =
-                gauges::diff(&caller, &client, DiffRequest { left, right, form, max_nodes: r.max_nodes }).await?;
+            let request = DiffRequest { left, right, form, max_nodes: r.max_nodes, has_means: false };
+            let compared = grafana::diff(&caller, &client, request).await?;
             let mut out = wire::DiffResponse::default();
             match compared {
                 DiffAnswer::Flamegraph(diff) => out.flamegraph = Some(flamegraph_diff(partial::diff(&caller, diff)?)),

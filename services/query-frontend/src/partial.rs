@@ -4,7 +4,7 @@ use flamestore_analysis::Caller;
 use flamestore_flamegraph::{Diff, Flamegraph};
 use flamestore_model::{Fault, FaultId, Missing};
 use flamestore_proto::google::v1::Profile;
-use flamestore_proto::types::v1::LabelPair;
+use flamestore_proto::types::v1::{LabelPair, Series};
 
 use crate::remark;
 
@@ -53,6 +53,14 @@ pub(crate) fn series<S>(
         }
     }
     Ok(series)
+}
+
+/// Marks the value by which each series is grouped. Profiles Drilldown shows it, and no other label.
+pub(crate) fn mark_groups(caller: &Caller, series: &mut [Series]) -> Result<(), Fault> {
+    if lacking(caller, series.is_empty())?.is_some() {
+        series.iter_mut().filter_map(|series| series.labels.first_mut()).for_each(|it| it.value += " (incomplete)");
+    }
+    Ok(())
 }
 
 /// Adds a comment.

@@ -160,19 +160,19 @@ pub(crate) async fn render_diff(caller: &Caller, left: Selection, right: Selecti
     render_comparison(caller, left, right).await
 }
 
-/// Compares two selections. Fails if their profile types differ.
+/// Compares two selections. Fails if their profile types measure different things.
 pub(crate) async fn render_comparison(caller: &Caller, left: Resolved, right: Resolved) -> Result<Rendered, Fault> {
     let left_out = UncountedServices::merged(left.left_out, right.left_out);
     let left = left.merge;
     let right = right.merge;
     let profile_type = left.wanted.profile_type.clone();
-    if profile_type != right.wanted.profile_type {
+    if !profile_type.is_comparable_with(&right.wanted.profile_type) {
         return Err(Fault::invalid(format!(
             "profile types must match: left is {profile_type}, right is {}",
             right.wanted.profile_type
         )));
     }
-    let request = DiffRequest { left, right, form: MergeForm::Flamegraph, max_nodes: None };
+    let request = DiffRequest { left, right, form: MergeForm::Flamegraph, max_nodes: None, has_means: false };
     let DiffAnswer::Flamegraph(diff) = caller.run(request).await? else {
         return Err(Fault::internal("the diff has another format than the requested flame graph"));
     };

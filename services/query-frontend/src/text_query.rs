@@ -71,13 +71,14 @@ async fn sides(
                     check_hidden_label(caller, text, query, range).await?;
                 }
             }
-            let profile_type = type_of_both((&left.profile_type, &of_left), (&right.profile_type, &of_right))?;
-            let side = |query: QueryText, stored: &StoredTypes| {
+            let [left_type, right_type] =
+                types_of_both((&left.profile_type, &of_left), (&right.profile_type, &of_right))?;
+            let side = |query: QueryText, stored: &StoredTypes, profile_type: ProfileType| {
                 let left_out = query.profile_type.left_out(stored, &profile_type);
-                let chosen = ChosenType { left_out, ..ChosenType::only(profile_type.clone()) };
+                let chosen = ChosenType { left_out, ..ChosenType::only(profile_type) };
                 selection.resolved_as(caller, query, chosen, MergeForm::Flamegraph)
             };
-            Ok((side(left, &of_left).await?, Some(side(right, &of_right).await?)))
+            Ok((side(left, &of_left, left_type).await?, Some(side(right, &of_right, right_type).await?)))
         }
     }
 }
@@ -95,11 +96,11 @@ pub(crate) async fn single_selection(
 }
 
 /// Resolves a short type name for both sides of a comparison. If several stored types match, chooses one that both
-/// sides have. If one side has no data, chooses the type of the other side.
-fn type_of_both(
+/// sides have. If one side has no data, chooses the type of the other side. Otherwise the types must measure the same.
+fn types_of_both(
     (left, of_left): (&TypeWanted, &StoredTypes),
     (right, of_right): (&TypeWanted, &StoredTypes),
-) -> Result<ProfileType, Fault> {
+) -> Result<[ProfileType; 2], Fault> {
     let of_left = of_left.all();
     let of_right = of_right.all();
     let common = if of_left.is_empty() || of_right.is_empty() { &of_left | &of_right } else { &of_left & &of_right };
@@ -107,11 +108,14 @@ fn type_of_both(
     let of_other = right.among(&common)?;
     let alone = [left.among(&of_left)?, right.among(&of_right)?];
     let one_sided = !common.contains(&of_this) && alone[0] != alone[1] && !of_left.is_empty() && !of_right.is_empty();
-    if of_this != of_other || one_sided {
+    if of_this == of_other && !one_sided {
+        return Ok([of_this, of_other]);
+    }
+    if !alone[0].is_comparable_with(&alone[1]) {
         return Err(Fault::invalid(format!(
             "profile types must match: left is {}, right is {}; select a common type with {{__profile_type__=\"…\"}}",
             alone[0], alone[1]
         )));
     }
-    Ok(of_this)
+    Ok(alone)
 }

@@ -10,7 +10,7 @@ use std::sync::LazyLock;
 
 use flamestore_model::{LabelsBuilder, re2};
 use regex::{Regex, RegexBuilder};
-use serde::de::Error;
+use serde::de::{Error, IntoDeserializer};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 
@@ -63,7 +63,12 @@ struct RuleText {
     target_label: String,
     #[serde(deserialize_with = "scalar")]
     replacement: String,
+    #[serde(deserialize_with = "action_in_any_case")]
     action: Action,
+}
+
+fn action_in_any_case<'de, D: Deserializer<'de>>(from: D) -> Result<Action, D::Error> {
+    Action::deserialize(String::deserialize(from)?.to_ascii_lowercase().into_deserializer())
 }
 
 /// Rules often have texts without quotes that YAML takes for something else, as in `regex: true`.

@@ -18,6 +18,8 @@ pub mod names {
     pub const UNIT: &str = "__unit__";
     pub const PERIOD_TYPE: &str = "__period_type__";
     pub const PERIOD_UNIT: &str = "__period_unit__";
+    /// No series has it. A query for labels that names it gets the stored sampling period, in the unit of the period.
+    pub const SAMPLING_PERIOD: &str = "__sampling_period__";
     pub const SERVICE_NAME: &str = "service_name";
     pub const SERVICE_NAME_PRIVATE: &str = "__service_name__";
     /// The service of a profile that names none.

@@ -132,7 +132,31 @@ impl Mark {
                too low.",
     };
 
-    pub const ALL: [Mark; 15] = [
+    pub const V8_CLOCK: Mark = Mark {
+        bit: 15,
+        id: "v8-clock",
+        title: "Includes waiting",
+        names_type: false,
+        text: "V8 samples by the wall clock, so synchronous calls such as execSync, and waits for a core, count as CPU \
+               time. flamectl record measures the CPU time.",
+    };
+    pub const JDK_SAMPLER: Mark = Mark {
+        bit: 16,
+        id: "jdk-sampler",
+        title: "Rough CPU time",
+        names_type: false,
+        text: "The JDK's sampler misses native code and some of many busy threads, and counts waits for a core, so the \
+               total can be off by half. Use flamectl record, async-profiler, or jdk.CPUTimeSample of JDK 25.",
+    };
+    pub const CUT_STACKS: Mark = Mark {
+        bit: 17,
+        id: "cut-stacks",
+        title: "Cut stacks",
+        names_type: false,
+        text: "The profiler has cut deep stacks. They start with [truncated], so the totals of their callers are too low. \
+               For the JDK, set -XX:FlightRecorderOptions:stackdepth=1024.",
+    };
+    pub const ALL: [Mark; 18] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -142,6 +166,9 @@ impl Mark {
         Mark::SAMPLED_WAITS,
         Mark::PYTHON_CPU,
         Mark::MAIN_THREAD,
+        Mark::V8_CLOCK,
+        Mark::JDK_SAMPLER,
+        Mark::CUT_STACKS,
         Mark::PART_OF_RANGE,
         Mark::ROUGH_DIVISION,
         Mark::TWO_PROFILERS,
@@ -155,10 +182,36 @@ impl Mark {
     }
 }
 
-/// A set of marks. It is a number between processes, and [`described`] in the API.
+/// A set of marks. A message between processes flattens it into its own fields, and the API has it [`described`].
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct Marks(u16);
+#[serde(from = "MarkFields", into = "MarkFields")]
+pub struct Marks(u32);
+
+/// Versions up to 0.6 refuse more than 16 bits in `marks`, and skip the other field.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
+struct MarkFields {
+    #[serde(skip_serializing_if = "is_zero")]
+    marks: u16,
+    #[serde(skip_serializing_if = "is_zero")]
+    more_marks: u16,
+}
+
+fn is_zero(bits: &u16) -> bool {
+    *bits == 0
+}
+
+impl From<Marks> for MarkFields {
+    fn from(Marks(bits): Marks) -> Self {
+        MarkFields { marks: bits as u16, more_marks: (bits >> u16::BITS) as u16 }
+    }
+}
+
+impl From<MarkFields> for Marks {
+    fn from(fields: MarkFields) -> Self {
+        Marks(u32::from(fields.marks) | u32::from(fields.more_marks) << u16::BITS)
+    }
+}
 
 impl Marks {
     pub fn is_empty(&self) -> bool {

@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::annotation::Note;
 use crate::ids::ProfileId;
+use crate::labels::names;
 use crate::labels::{Label, Labels};
 use crate::packed_labels::LabelsRef;
 use crate::profile_type::ProfileType;
@@ -189,13 +190,23 @@ pub fn value_of<'a>(set: &'a LabelSet, name: &str) -> Option<&'a str> {
     set.iter().find(|label| &*label.name == name).map(|label| &*label.value)
 }
 
+/// A period of 0 is unknown.
+fn with_period(mut set: LabelSet, period: i64) -> LabelSet {
+    if period > 0
+        && let Err(at) = set.binary_search_by(|label| (*label.name).cmp(names::SAMPLING_PERIOD))
+    {
+        set.insert(at, Label { name: names::SAMPLING_PERIOD.into(), value: period.to_string().into() });
+    }
+    set
+}
+
 impl LabelsWanted {
-    /// Calls `found` with the requested labels of some series. Sets can be repeated.
-    pub fn each<'a>(&self, series: impl Iterator<Item = LabelsRef<'a>>, mut found: impl FnMut(LabelSet)) {
+    /// Calls `found` with the requested labels of some series, each of which comes with its sampling period. Sets can be repeated.
+    pub fn each<'a>(&self, series: impl Iterator<Item = (LabelsRef<'a>, i64)>, mut found: impl FnMut(LabelSet)) {
         match self {
             LabelsWanted::Names => {
                 let (no_value, mut known): (Arc<str>, HashSet<&str, RandomState>) = Default::default();
-                for label in series.flat_map(LabelsRef::iter) {
+                for label in series.flat_map(|(labels, _)| labels.iter()) {
                     if known.insert(&label.name) {
                         found(vec![Label { name: label.name.clone(), value: no_value.clone() }]);
                     }
@@ -203,17 +214,21 @@ impl LabelsWanted {
             }
             LabelsWanted::Of(names) => {
                 let names: BTreeSet<&str> = names.iter().map(String::as_str).collect();
+                let wants_period = names.contains(names::SAMPLING_PERIOD);
                 let (mut set, mut previous): (Vec<&Label>, Vec<&Label>) = Default::default();
-                for labels in series {
+                let mut previous_period = 0;
+                for (labels, period) in series {
+                    let period = if wants_period { period } else { 0 };
                     set.clear();
                     set.extend(names.iter().filter_map(|name| labels.label(name)));
-                    if !set.is_empty() && set != previous {
-                        found(set.iter().copied().cloned().collect());
+                    if !set.is_empty() && (set != previous || period != previous_period) {
+                        found(with_period(set.iter().copied().cloned().collect(), period));
                         std::mem::swap(&mut set, &mut previous);
+                        previous_period = period;
                     }
                 }
             }
-            LabelsWanted::All => series.map(|labels| labels.iter().cloned().collect()).for_each(found),
+            LabelsWanted::All => series.map(|(labels, _)| labels.iter().cloned().collect()).for_each(found),
         }
     }
 }

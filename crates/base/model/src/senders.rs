@@ -17,12 +17,20 @@ pub const INTERVAL_LABEL: &str = "profile_interval";
 /// The server gives this label the value [`START`] if an upload shows that its time is not the end, as the table expects.
 pub const TIME_LABEL: &str = "__profile_time__";
 pub const START: &str = "start";
-/// The server sets this label if it has guessed the duration of an upload, its sample rate or its clock. Commas separate
-/// the words for these.
+/// The server sets this label if it has guessed the duration of an upload, its sample rate or its clock, or if the file shows
+/// that it is inexact. Commas separate the words of [`ASSUMPTIONS`].
 pub const ASSUMED_LABEL: &str = "__assumed__";
 pub const ASSUMED_DURATION: &str = "duration";
 pub const ASSUMED_RATE: &str = "rate";
 pub const ASSUMED_CLOCK: &str = "clock";
+const ASSUMPTIONS: [(&str, Mark); 6] = [
+    (ASSUMED_DURATION, Mark::GUESSED_DURATION),
+    (ASSUMED_RATE, Mark::ASSUMED_RATE),
+    (ASSUMED_CLOCK, Mark::ASSUMED_CLOCK),
+    (Mark::V8_CLOCK.id, Mark::V8_CLOCK),
+    (Mark::JDK_SAMPLER.id, Mark::JDK_SAMPLER),
+    (Mark::CUT_STACKS.id, Mark::CUT_STACKS),
+];
 
 /// A profile stands for at most an hour, with some delay, because a query looks only that far before its range.
 pub const LONGEST_PROFILE_NANOS: i64 = 3_720_000_000_000;
@@ -134,7 +142,17 @@ const JAVA_MARKS: &[(&Meaning, Mark)] =
 /// The first sender that matches applies.
 const SENDERS: &[Sender] = &[
     Sender {
-        name: "Go SDK: CPU, goroutines",
+        name: "Go SDK: goroutines",
+        labels: &[
+            &[(SCOPE, "com.grafana.pyroscope/go"), (names::PERIOD_TYPE, "goroutine")],
+            &[(names::SPY, "gospy"), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "goroutine")],
+        ],
+        timing: Timing { time: Time::End, ..CONTINUOUS },
+        marks: &[],
+        types: "The profile has the name `goroutines`, and from version 1.5 on `goroutine`.",
+    },
+    Sender {
+        name: "Go SDK: CPU",
         labels: &[&[(SCOPE, "com.grafana.pyroscope/go")]],
         timing: CONTINUOUS,
         marks: &[],
@@ -142,7 +160,10 @@ const SENDERS: &[Sender] = &[
     },
     Sender {
         name: "Go SDK: memory, mutex, block",
-        labels: &[&[(SCOPE, "com.grafana.pyroscope/godeltaprof")]],
+        labels: &[
+            &[(SCOPE, "com.grafana.pyroscope/godeltaprof")],
+            &[(names::SPY, "gospy"), (SCOPE, ""), ("instance", ""), (names::PERIOD_TYPE, "space")],
+        ],
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[],
         types: "Go scales sampled allocations up. Memory in use is that of the last garbage collection.",
@@ -158,7 +179,7 @@ const SENDERS: &[Sender] = &[
     Sender {
         name: "Node.js SDK: heap",
         labels: &[&[(names::SPY, "nodespy")]],
-        timing: CONTINUOUS,
+        timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[(&BYTES_IN_USE, Mark::SAMPLED_HEAP), (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP)],
         types: "The heap lacks buffers and other native memory.",
     },
@@ -337,11 +358,10 @@ impl MarkFinder {
         let of_type = sender_of(labels).marks.iter().filter(|(of, _)| Some(*of) == self.meaning_of(labels));
         let marks: Marks = of_type.map(|(_, mark)| *mark).collect();
         let Some(assumed) = labels.get(ASSUMED_LABEL) else { return marks };
-        // The value of a gauge depends on no assumption.
-        if self.meaning_of(labels).is_some_and(|it| it.kind == QuantityKind::Level) {
-            return marks;
-        }
-        marks | assumed.split(',').filter_map(mark_of_assumption).collect::<Marks>()
+        // The value of a gauge depends on no time.
+        let is_gauge = self.meaning_of(labels).is_some_and(|it| it.kind == QuantityKind::Level);
+        let applies = |mark: &Mark| !is_gauge || *mark == Mark::CUT_STACKS;
+        marks | assumed.split(',').filter_map(mark_of_assumption).filter(applies).collect::<Marks>()
     }
 
     fn meaning_of(&mut self, labels: &impl LabelLookup) -> Option<&'static Meaning> {
@@ -355,12 +375,7 @@ impl MarkFinder {
 }
 
 fn mark_of_assumption(word: &str) -> Option<Mark> {
-    match word {
-        ASSUMED_DURATION => Some(Mark::GUESSED_DURATION),
-        ASSUMED_RATE => Some(Mark::ASSUMED_RATE),
-        ASSUMED_CLOCK => Some(Mark::ASSUMED_CLOCK),
-        _ => None,
-    }
+    ASSUMPTIONS.into_iter().find(|(known, _)| *known == word).map(|(_, mark)| mark)
 }
 
 impl Timing {
@@ -437,6 +452,15 @@ pub fn reference() -> String {
         list(&THREAD_LABELS),
         list(&PROCESS_LABELS),
     );
+    let _ = write!(
+        page,
+        "\n## Files\n\n\
+         If the server has to guess, or a file shows that it is inexact, the series gets a word in the label `{ASSUMED_LABEL}`.\n\n\
+         | word | [mark](#marks) |\n|---|---|\n",
+    );
+    for (word, mark) in ASSUMPTIONS {
+        let _ = writeln!(page, "| `{word}` | {} |", mark.title);
+    }
     page.push_str(
         "\n## Marks\n\n\
          An answer has a mark if it applies to any of its profiles. A mark changes no value, and fails no query or gate.\n\n\
@@ -489,6 +513,8 @@ mod tests {
             ((names::OTEL, "true"), "off_cpu:off_cpu:nanoseconds::", " [Sampled off-CPU time]"),
             ((ASSUMED_LABEL, "duration,rate,clock"), CPU, " [Guessed duration, Assumed sample rate, Assumed clock]"),
             ((ASSUMED_LABEL, "duration,rate"), HEAP, ""),
+            ((ASSUMED_LABEL, "jdk-sampler,cut-stacks,of-a-later-version"), CPU, " [Rough CPU time, Cut stacks]"),
+            ((ASSUMED_LABEL, "duration,cut-stacks"), HEAP, " [Cut stacks]"),
         ] {
             let labels = Labels::from_pairs([label, (names::PROFILE_TYPE, type_id)]);
             assert_eq!(finder.marks_of(&labels).clause(), clause, "{label:?} {type_id}");
@@ -522,10 +548,10 @@ mod tests {
     }
 
     #[test]
-    fn only_the_wall_profile_of_node_has_its_end_as_the_time() {
+    fn the_time_of_node_is_the_end_unless_the_upload_shows_the_start() {
         let node = [(names::SPY, "nodespy"), (names::PERIOD_TYPE, "wall")];
         assert!(timing(&node).time_is_end(true));
-        assert!(!timing(&[node[0], (names::PERIOD_TYPE, "cpu")]).time_is_end(true));
+        assert!(timing(&[node[0], (names::PERIOD_TYPE, "inuse_space")]).time_is_end(true));
         assert!(!timing(&[node[0], node[1], (TIME_LABEL, START)]).time_is_end(true));
     }
 }

@@ -21,25 +21,26 @@ pub const DEFAULT_SECONDS: u64 = 30;
 /// Samples a second.
 pub const CPU_HZ: i32 = 100;
 
-/// Takes one profile at a time.
+/// Takes one CPU profile and one heap profile at a time.
 #[derive(Debug)]
 pub struct SelfProfiler {
     clock: Arc<dyn Clock>,
-    busy: Arc<AtomicBool>,
+    cpu_busy: Arc<AtomicBool>,
+    heap_busy: Arc<AtomicBool>,
     scratch: PathBuf,
 }
 
 impl SelfProfiler {
     /// `scratch` is a directory for the files that exist while a profile is taken.
     pub fn new(clock: Arc<dyn Clock>, scratch: PathBuf) -> Self {
-        SelfProfiler { clock, busy: Arc::default(), scratch }
+        SelfProfiler { clock, cpu_busy: Arc::default(), heap_busy: Arc::default(), scratch }
     }
 
     /// Begins a CPU profile. The caller waits and then calls [`RunningCpuProfile::finish`].
     ///
-    /// `Conflict` while another profile is taken.
+    /// `Conflict` while another one is taken.
     pub fn start_cpu(&self) -> Result<RunningCpuProfile, Fault> {
-        let permit = self.permit()?;
+        let permit = ProfilePermit::take(&self.cpu_busy)?;
         self.provide_temp_dir()?;
         RunningCpuProfile::start(Arc::clone(&self.clock), permit)
     }
@@ -48,7 +49,7 @@ impl SelfProfiler {
     ///
     /// `Unimplemented` when the process was built or started without heap profiling.
     pub fn heap(&self) -> Result<Vec<u8>, Fault> {
-        let _turn = self.permit()?;
+        let _permit = ProfilePermit::take(&self.heap_busy)?;
         heap::take(&self.scratch, self.clock.now_nanos())
     }
 
@@ -65,18 +66,20 @@ impl SelfProfiler {
         drop(tempfile::env::override_temp_dir(&self.scratch));
         Ok(())
     }
-
-    fn permit(&self) -> Result<ProfilePermit, Fault> {
-        if self.busy.swap(true, Ordering::AcqRel) {
-            return Err(Fault::new(Kind::Conflict, "another profile of this process is being taken: try again later"));
-        }
-        Ok(ProfilePermit(Arc::clone(&self.busy)))
-    }
 }
 
 /// The right to take a profile, given back when it is dropped.
 #[derive(Debug)]
 struct ProfilePermit(Arc<AtomicBool>);
+
+impl ProfilePermit {
+    fn take(busy: &Arc<AtomicBool>) -> Result<Self, Fault> {
+        if busy.swap(true, Ordering::AcqRel) {
+            return Err(Fault::new(Kind::Conflict, "another profile of this process is being taken: try again later"));
+        }
+        Ok(ProfilePermit(Arc::clone(busy)))
+    }
+}
 
 impl Drop for ProfilePermit {
     fn drop(&mut self) {
@@ -116,6 +119,7 @@ mod tests {
         let profiler = SelfProfiler::new(Arc::new(SystemClock::default()), std::env::temp_dir());
         let running = profiler.start_cpu().unwrap();
         assert_eq!(profiler.start_cpu().unwrap_err().kind, Kind::Conflict);
+        assert!(!profiler.heap().is_err_and(|fault| fault.kind == Kind::Conflict));
         let mut hash = 1_u64;
         // A fixed amount of work, not of time: on a busy machine the thread may get little CPU. It takes at least a
         // tenth of a second.

@@ -13,3 +13,25 @@ pub fn unpack<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Fault> {
         Fault::corrupt("a message from another process cannot be decoded: its version may be incompatible").caused_by(e)
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use flamestore_flamegraph::quantity::Summary;
+    use flamestore_model::marks::{Mark, Marks};
+    use serde::Deserialize;
+
+    use super::*;
+
+    #[test]
+    fn version_0_6_reads_the_marks_that_it_knows() {
+        #[derive(Serialize, Deserialize)]
+        struct OldSummary {
+            marks: u16,
+        }
+        let summary = Summary { marks: Marks::from_iter([Mark::ASSUMED_RATE, Mark::CUT_STACKS]), ..Summary::default() };
+        let bytes = pack(&summary).unwrap();
+        assert_eq!(unpack::<Summary>(&bytes).unwrap(), summary);
+        let old: OldSummary = unpack(&bytes).unwrap();
+        assert_eq!(unpack::<Summary>(&pack(&old).unwrap()).unwrap().marks, Marks::from_iter([Mark::ASSUMED_RATE]));
+    }
+}

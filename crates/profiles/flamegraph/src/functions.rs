@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use crate::children::Children;
+use crate::levels::scaled;
 use crate::tree::Tree;
 
 /// One function.
@@ -26,6 +27,15 @@ pub struct FunctionTable {
 }
 
 impl FunctionTable {
+    /// Multiplies all values by a factor, and rounds each.
+    pub fn scale(&mut self, factor: f64) {
+        self.total = scaled(self.total, factor);
+        for row in &mut self.rows {
+            row.total = scaled(row.total, factor);
+            row.self_value = scaled(row.self_value, factor);
+        }
+    }
+
     /// Builds the table. It is exact if the tree was not truncated. Recursive calls do not add to the total of their
     /// function.
     pub fn of(tree: &Tree) -> FunctionTable {

@@ -32,7 +32,7 @@ pub struct Flamegraph {
 impl Flamegraph {
     /// Multiplies all values. The edges of the nodes are rounded, so they still add up. Nodes without a width are removed.
     pub fn scale(&mut self, factor: f64) {
-        let scaled = |x: i64| (x as f64 * factor).round() as i64;
+        let scaled = |value: i64| scaled(value, factor);
         self.max_self = 0;
         for (depth, level) in self.levels.iter_mut().enumerate() {
             let mut end = 0;
@@ -51,6 +51,10 @@ impl Flamegraph {
         self.total = scaled(self.total);
         self.levels.retain(|level| !level.is_empty());
     }
+}
+
+pub(crate) fn scaled(value: i64, factor: f64) -> i64 {
+    (value as f64 * factor).round() as i64
 }
 
 /// The name of the root.

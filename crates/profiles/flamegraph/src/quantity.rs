@@ -201,7 +201,7 @@ pub struct Summary {
     /// The standard deviation of the values of the steps.
     pub deviation: f64,
     /// Those of any of its profiles.
-    #[serde(skip_serializing_if = "Marks::is_empty")]
+    #[serde(flatten)]
     pub marks: Marks,
 }
 

@@ -6,6 +6,7 @@ use hashbrown::HashMap;
 use serde::{Deserialize, Serialize};
 
 use crate::children::Children;
+use crate::levels::scaled;
 use crate::tree::{Tree, sum_up};
 
 /// Maximum depth of each half, including the function itself. Deeper nodes are combined in `other`. The reason is the
@@ -46,7 +47,32 @@ pub struct HalfNode {
     pub truncated: bool,
 }
 
+impl Half {
+    /// Rounds the edges of the nodes, so that each total stays the sum of its parts.
+    fn scale(&mut self, factor: f64) {
+        let mut next_starts: Vec<i64> = Vec::with_capacity(self.0.len());
+        for node in &mut self.0 {
+            let start = next_starts.get(node.parent).copied().unwrap_or(0);
+            if let Some(next_sibling) = next_starts.get_mut(node.parent) {
+                *next_sibling = start.saturating_add(node.total);
+            }
+            next_starts.push(start.saturating_add(node.self_value));
+            let width = |value: i64| scaled(start.saturating_add(value), factor) - scaled(start, factor);
+            node.total = width(node.total);
+            node.self_value = width(node.self_value);
+        }
+    }
+}
+
 impl Sandwich {
+    /// Multiplies all values by a factor.
+    pub fn scale(&mut self, factor: f64) {
+        self.total = scaled(self.total, factor);
+        self.self_value = scaled(self.self_value, factor);
+        self.callers.scale(factor);
+        self.callees.scale(factor);
+    }
+
     /// Creates the sandwich view of `function` with about `max_nodes` nodes in each half (0: all). The tree must not be
     /// truncated. If it does not contain the function, both halves have one node with value 0. A name
     /// that no frame has, or that labels share, stands for all frames that it [selects](names_of).

@@ -1,5 +1,6 @@
 //! The function tree: stacks of many profiles, merged by function name.
 
+use crate::levels::scaled;
 use std::borrow::Cow;
 
 use flamestore_model::frame::{function_of, is_allocated_class, is_interpreter_frame, shown_name};
@@ -56,6 +57,16 @@ impl Tree {
     /// Returns the sum of all values.
     pub fn total(&self) -> i64 {
         self.self_values.iter().fold(0i64, |sum, v| sum.saturating_add(*v))
+    }
+
+    /// Multiplies all values by a factor. Rounds their running sum, so that many small values keep their total.
+    pub fn scale(&mut self, factor: f64) {
+        let mut sum = 0i64;
+        for value in &mut self.self_values {
+            let before = scaled(sum, factor);
+            sum = sum.saturating_add(*value);
+            *value = scaled(sum, factor) - before;
+        }
     }
 
     pub fn is_empty(&self) -> bool {

@@ -1,6 +1,10 @@
-//! The guesses that the server makes if neither a file nor its request has a sample rate, a duration or a clock.
+//! The guesses that the server makes if neither a file nor its request has a sample rate, a duration or a clock, and the
+//! reasons why a file is inexact.
 
+use flamestore_model::marks::{Mark, Marks};
 use flamestore_model::senders::{ASSUMED_CLOCK, ASSUMED_DURATION, ASSUMED_RATE};
+
+const MEASURED_MILLICORES: &str = "measured-millicores=";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Assumed {
@@ -10,6 +14,10 @@ pub struct Assumed {
     pub duration: bool,
     /// The samples are stored as CPU time, but may be wall time.
     pub clock: bool,
+    /// The faults of the profiler that has written the file.
+    pub inexact: Marks,
+    /// The CPU load that the process has measured itself, if its samples are inexact.
+    pub measured_millicores: Option<u64>,
 }
 
 impl Assumed {
@@ -21,6 +29,14 @@ impl Assumed {
         self.rate_hz = self.rate_hz.or(other.rate_hz);
         self.duration |= other.duration;
         self.clock |= other.clock;
+        self.inexact |= other.inexact;
+        self.measured_millicores = self.measured_millicores.or(other.measured_millicores);
+    }
+
+    /// Returns a clause with the measured CPU load, if the file has one.
+    pub fn measured_load(self) -> Option<String> {
+        let cores = self.measured_millicores? as f64 / 1e3;
+        Some(format!("the JVM has measured {cores:.2} cores for its whole process (jdk.CPULoad)"))
     }
 
     /// Returns the value of the label that marks a series. It is empty if nothing was assumed.
@@ -30,12 +46,17 @@ impl Assumed {
 
     /// Returns the value of a header, such as `duration,rate=100`. It is empty if nothing was assumed.
     pub fn to_header(self) -> String {
-        self.words(&format!("{ASSUMED_RATE}={}", self.rate_hz.unwrap_or_default()))
+        let words = self.words(&format!("{ASSUMED_RATE}={}", self.rate_hz.unwrap_or_default()));
+        match self.measured_millicores {
+            Some(millicores) => format!("{words},{MEASURED_MILLICORES}{millicores}"),
+            None => words,
+        }
     }
 
     fn words(self, rate: &str) -> String {
         let all = [(self.duration, ASSUMED_DURATION), (self.rate_hz.is_some(), rate), (self.clock, ASSUMED_CLOCK)];
-        Vec::from_iter(all.into_iter().filter_map(|(is_assumed, word)| is_assumed.then_some(word))).join(",")
+        let guesses = all.into_iter().filter_map(|(is_assumed, word)| is_assumed.then_some(word));
+        Vec::from_iter(guesses.chain(self.inexact.iter().map(|mark| mark.id))).join(",")
     }
 
     pub fn from_header(text: &str) -> Self {
@@ -43,6 +64,8 @@ impl Assumed {
             rate_hz: text.split(',').find_map(|part| part.strip_prefix("rate=")?.parse().ok()),
             duration: text.split(',').any(|part| part == ASSUMED_DURATION),
             clock: text.split(',').any(|part| part == ASSUMED_CLOCK),
+            inexact: text.split(',').filter_map(Mark::with_id).collect(),
+            measured_millicores: text.split(',').find_map(|part| part.strip_prefix(MEASURED_MILLICORES)?.parse().ok()),
         }
     }
 }
@@ -60,6 +83,8 @@ mod tests {
         {"type":"sampled","name":"x","unit":"seconds","startValue":0,"endValue":2,"samples":[[0]],"weights":[2]}]}"#;
 
     const V8_WITHOUT_TIMES: &str = r#"{"nodes":[{"id":1,"callFrame":{"functionName":"a"},"hitCount":2}]}"#;
+
+    const NODE: &str = r#"{"nodes":[{"id":1,"callFrame":{"functionName":"a","url":"a.js"},"hitCount":2}],"endTime":9}"#;
 
     fn upload(query: &str, body: &'static str) -> Ingested {
         let params = &IngestParams::from_pairs(query.split('&').filter_map(|pair| pair.split_once('=')));
@@ -86,6 +111,8 @@ mod tests {
             ("name=a&from=now-10s&until=now&markAssumed=true", SPEEDSCOPE, "clock", Some("clock")),
             ("name=a&from=now-10s&until=now", SPEEDSCOPE, "clock", None),
             ("name=a&format=cpuprofile&sampleRate=100", V8_WITHOUT_TIMES, "clock", Some("clock")),
+            ("name=a&from=now-10s&until=now", NODE, "v8-clock", Some("v8-clock")),
+            ("name=a.wall", NODE, "", None),
         ] {
             let ingested = upload(query, body);
             assert_eq!(ingested.assumed.to_header(), header, "{query}");

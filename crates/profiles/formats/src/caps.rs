@@ -21,8 +21,7 @@ pub struct DecodeLimits {
     pub max_symbol_bytes: usize,
     /// Maximum number of thread pools that a profile of a flight recording names: `max_thread_pools`. 0: none.
     pub max_thread_pools: usize,
-    /// For a recorder: the samples of a flight recording have the label `thread_id`, and stacks that the JVM has cut have the
-    /// root [`flamestore_pprof::CUT_FRAME`].
+    /// For a recorder: the samples of a flight recording have the label `thread_id`.
     pub has_details: bool,
 }
 

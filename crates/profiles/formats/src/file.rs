@@ -111,7 +111,9 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
         contents.profiles.push(profile);
     }
     if contents.values.is_empty() {
-        return Err(Fault::unprocessable("there is no stack with a value in the file"));
+        let left_out = contents.notes.to_string();
+        let reason = if left_out.is_empty() { left_out } else { format!("; left out: {left_out}") };
+        return Err(Fault::unprocessable(format!("there is no stack with a value in the file{reason}")));
     }
     Ok(contents)
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use flamestore_model::labels::names;
+use flamestore_model::marks::Mark;
 use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL};
 use flamestore_model::{Fault, Kind, Unit, parameter, time_text};
 
@@ -169,7 +170,7 @@ pub(crate) struct Upload<'a> {
     pub(crate) default_type: &'static str,
     /// If true, sample counts are not converted to time, regardless of the name and the rate.
     pub(crate) counts_only: bool,
-    /// Whether assumptions become a label. Pyroscope's clients send `from` and `until`, and in their protocol no rate means
+    /// Whether guesses become a label. Pyroscope's clients send `from` and `until`, and in their protocol no rate means
     /// 100 Hz, so their series keep the labels that they have there.
     pub(crate) marks_assumed: bool,
     pub(crate) caps: DecodeLimits,
@@ -392,7 +393,11 @@ impl Upload<'_> {
         let v8::CpuStacks { stacks, lasted, assumed, clock } = v8::read_cpu(body, options, &self.caps, &mut out.notes)?;
         let tree_type = named.unwrap_or(clock.tree_type(self.period_nanos));
         let mut labels = self.labels_with_service(tree_type.name, service);
-        self.assume(Assumed { clock: named.is_none() && clock == Clock::Unknown, ..assumed }, &mut labels, out);
+        let mut assumed = Assumed { clock: named.is_none() && clock == Clock::Unknown, ..assumed };
+        if clock == Clock::Cpu && tree_type.is_cpu_time() {
+            assumed.inexact.insert(Mark::V8_CLOCK);
+        }
+        self.assume(assumed, &mut labels, out);
         self.push_tree(&stacks, tree_type, labels, lasted, out)
     }
 
@@ -523,8 +528,10 @@ impl Upload<'_> {
     }
 
     fn add_label(&self, assumed: Assumed, labels: &mut Vec<(String, String)>) {
-        if self.marks_assumed && assumed != Assumed::default() {
-            labels.push((ASSUMED_LABEL.to_owned(), assumed.label()));
+        let marked =
+            if self.marks_assumed { assumed } else { Assumed { inexact: assumed.inexact, ..Assumed::default() } };
+        if marked != Assumed::default() {
+            labels.push((ASSUMED_LABEL.to_owned(), marked.label()));
         }
     }
 

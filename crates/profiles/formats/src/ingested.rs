@@ -1,5 +1,7 @@
 //! The result of decoding an upload.
 
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
@@ -9,6 +11,10 @@ use flamestore_pprof::{Profile, Spy};
 
 use crate::arrival::Arrival;
 use crate::assumed::Assumed;
+
+/// The most types of ignored events that are counted, and that a message names.
+const MAX_IGNORED_TYPES: usize = 256;
+const NAMED_IGNORED_TYPES: usize = 5;
 
 /// A pprof with the series labels from the upload.
 #[derive(Debug, Clone)]
@@ -63,7 +69,7 @@ impl RawProfile {
 }
 
 /// Counts of skipped and repaired data. All lost data is counted here.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Notes {
     /// Lines of text without a count or without information.
     pub lines_without_count: u64,
@@ -87,6 +93,8 @@ pub struct Notes {
     pub samples_lost: u64,
     /// Invalid events of a recording whose other events were read.
     pub events_unreadable: u64,
+    /// Events of a recording that have a stack, but no profile type, by their name.
+    pub events_ignored: BTreeMap<String, u64>,
     /// Attributes that cannot become labels (lists, maps, floats, bytes).
     pub attributes_dropped: u64,
     /// Frames without a closing event. They are treated as if they end with the profile.
@@ -101,6 +109,22 @@ impl Notes {
     pub(crate) fn ignore_part(&mut self, body: &[u8]) {
         self.parts_ignored += 1;
         self.bytes_of_parts_ignored += body.len() as u64;
+    }
+
+    pub(crate) fn ignore_events(&mut self, name: &str, count: u64) {
+        if let Some(known) = self.events_ignored.get_mut(name) {
+            *known += count;
+        } else if self.events_ignored.len() < MAX_IGNORED_TYPES {
+            self.events_ignored.insert(name.to_owned(), count);
+        }
+    }
+
+    /// Returns the names of the most frequent ignored events.
+    fn ignored_event_names(&self) -> String {
+        let mut all = Vec::from_iter(&self.events_ignored);
+        all.sort_by_key(|(_, count)| Reverse(**count));
+        let names = all.iter().take(NAMED_IGNORED_TYPES).map(|(name, _)| name.as_str());
+        Vec::from_iter(names.chain((all.len() > NAMED_IGNORED_TYPES).then_some("and others"))).join(", ")
     }
 
     pub(crate) fn add_idle(&mut self, nanos: i64) {
@@ -135,6 +159,7 @@ impl Notes {
             samples_dropped,
             samples_lost,
             events_unreadable,
+            events_ignored,
             attributes_dropped,
             frames_without_end,
             labels_ignored,
@@ -152,6 +177,7 @@ impl Notes {
         self.samples_dropped += samples_dropped;
         self.samples_lost += samples_lost;
         self.events_unreadable += events_unreadable;
+        events_ignored.iter().for_each(|(name, count)| self.ignore_events(name, *count));
         self.attributes_dropped += attributes_dropped;
         self.frames_without_end += frames_without_end;
         self.labels_ignored += labels_ignored;
@@ -165,16 +191,18 @@ impl fmt::Display for Notes {
         let chunks =
             format!("incomplete or damaged chunks of the recording ({} bytes)", self.bytes_of_chunks_unreadable);
         let form_parts = format!("form parts that no format reads ({} bytes)", self.bytes_of_parts_ignored);
+        let ignored = format!("events without a profile type ({})", self.ignored_event_names());
         let parts = [
             (self.chunks_unreadable, chunks.as_str()),
             (self.samples_cut, "samples in which the file ends"),
             (self.heap_bytes_missing, "bytes in use without a stack: the file is cut short"),
-            (self.idle_millis, "ms of (idle), which are no CPU time: name=app.wall keeps them"),
+            (self.idle_millis, "ms of (idle), which are no CPU time: --type wall or name=app.wall keeps them"),
             (self.lines_without_count, "lines without a count"),
             (self.parts_ignored, form_parts.as_str()),
             (self.samples_dropped, "samples without a stack or a value"),
             (self.samples_lost, "samples that the profiler says it lost"),
             (self.events_unreadable, "events that cannot be read"),
+            (self.events_ignored.values().sum(), ignored.as_str()),
             (self.attributes_dropped, "attributes that cannot be labels"),
             (self.frames_without_end, "ends of frames, taken to be the end of the profile"),
             (self.labels_ignored, "texts in the name that are no labels: write name=app{key=value}"),

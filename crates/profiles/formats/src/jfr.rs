@@ -11,6 +11,7 @@ mod allocations;
 mod chunk;
 mod cursor;
 mod labels;
+mod load;
 mod metadata;
 mod pools;
 mod sampling;

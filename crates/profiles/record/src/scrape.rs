@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use flamestore_clock::{Clock, Rng};
 use flamestore_model::FaultId;
+use flamestore_model::senders::INTERVAL_LABEL;
 use flamestore_pprof::declared_bytes;
 use flamestore_tasks::blocking;
 use futures::future::join_all;
@@ -248,13 +249,15 @@ impl Scraper {
             reserved.ok_or_else(|| Problem::new(Reason::Limit, "no memory is free to decode the profile"))?;
         let target = self.target.clone();
         let own_labels = endpoint.labels.clone();
+        let interval = target.interval_label(endpoint);
         let rng = self.parts.rng.clone();
         let work = move || {
             let _reserved = reserved;
             let mut stacks = Stacks::decode_within(&body.bytes, max_bytes)?;
             let (submits, result) = edit(&mut stacks);
             let labels = target.labels.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-            Ok((submits.then(|| Recorded::of(&stacks, labels.chain(own_labels), &*rng)).flatten(), result))
+            let labels = labels.chain(own_labels).chain(interval.as_deref().map(|text| (INTERVAL_LABEL, text)));
+            Ok((submits.then(|| Recorded::of(&stacks, labels, &*rng)).flatten(), result))
         };
         match blocking(work).await.flatten() {
             Ok((profile, result)) => {

@@ -248,6 +248,7 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         same_time: shared >= MIN_SAME_TIME * lengths[0].max(lengths[1]),
         unit_seconds: measure.unit_seconds(),
         unit_bytes: measure.unit_bytes(),
+        periods: sides.each_ref().map(|side| side.period),
         has_throttled_samples: profile_type.sample_type == "alloc_sample_bytes",
         is_waiting: is_waiting(profile_type),
         may_warm_up: lengths[1] < MAX_WARM_UP_MS as f64,

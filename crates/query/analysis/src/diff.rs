@@ -6,6 +6,7 @@ use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::origins::TreeDetails;
+use crate::quantities::WeightedTree;
 use crate::session::Session;
 use crate::stacktraces::{MergeForm, MergeRequest, shown};
 
@@ -17,6 +18,9 @@ pub struct DiffRequest {
     pub form: MergeForm,
     /// `None` means the larger limit of the two selections.
     pub max_nodes: Option<i64>,
+    /// Compares the means of gauges instead of sums. A querier of version 0.6 ignores it.
+    #[serde(default)]
+    pub has_means: bool,
 }
 
 /// A comparison in the requested format.
@@ -31,7 +35,8 @@ pub enum DiffAnswer {
 impl Session {
     /// Handles `Diff`. Merges both sides without truncation, and truncates only the comparison.
     pub(crate) async fn diff(&self, request: DiffRequest) -> Result<DiffAnswer, Fault> {
-        let (DiffRequest { left, right, form, max_nodes }, limits) = (request, &self.limits);
+        let DiffRequest { left, right, form, max_nodes, has_means } = request;
+        let limits = &self.limits;
         let max_nodes = match max_nodes {
             Some(asked) => limits.max_nodes(Some(asked))?,
             None => limits.max_nodes(left.max_nodes)?.max(limits.max_nodes(right.max_nodes)?),
@@ -40,7 +45,15 @@ impl Session {
         let right_range = right.range(limits).map_err(|f| f.at("right"))?;
         let labels = left.labels(&form).or_else(|| right.labels(&form));
         let details = TreeDetails { origins: false, files: labels.is_some() };
-        let tree = |side: &MergeRequest, range| self.tree(details.of(side.wanted.within(range)));
+        let tree = async |side: &MergeRequest, range| {
+            if !has_means {
+                return self.tree(details.of(side.wanted.within(range))).await;
+            }
+            let WeightedTree { mut tree, quantity } =
+                Box::pin(self.weighted_merge(&side.wanted, range, details, None)).await?;
+            tree.scale(quantity.scale);
+            Ok(tree)
+        };
         let (left, right) = futures::try_join!(tree(&left, left_range), tree(&right, right_range))?;
         let [left, right] = blocking(move || [left, right].map(|tree| shown(tree, labels.as_ref()))).await?;
         blocking(move || match form {

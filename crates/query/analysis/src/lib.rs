@@ -23,6 +23,7 @@ pub mod metadata;
 pub mod missing_names;
 mod origins;
 mod overlap;
+mod periods;
 mod pseudo_labels;
 pub mod quantities;
 pub mod regressions;

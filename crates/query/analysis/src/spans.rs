@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use flamestore_compare::sample_value;
+use flamestore_compare::{sample_value, usual_period};
 use flamestore_contract::{Answer, Query, QueryResult};
 use flamestore_flamegraph::heatmap::{Observation, OmittedSpans};
 use flamestore_model::labels::names::{PROFILE_TYPE, SERVICE_NAME};
@@ -14,6 +14,7 @@ use flamestore_tasks::blocking;
 use foldhash::HashMap;
 use serde::{Deserialize, Serialize};
 
+use crate::periods::Periods;
 use crate::session::Session;
 
 /// The memory of a span in the table, which doubles while it grows.
@@ -24,8 +25,6 @@ const MAX_NAMES: usize = 10_000;
 const MAX_WITH_SECOND_SAMPLE: f64 = 0.25;
 /// Spans with that part have this many samples on average, if these occur at random.
 const MAX_MEAN_SAMPLES: f64 = 1.3;
-/// The sampling period in seconds of profilers whose values do not show it.
-const USUAL_PERIOD: f64 = 0.01;
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct SpansRequest {
@@ -60,8 +59,9 @@ impl Session {
         let SpansRequest { select, readings, limit } = request;
         if readings.is_empty() {
             let read = |select| self.span_table(Query::Spans(SpanQuery { select, largest: Some(limit) }), None, limit);
-            let table = self.with_overlapping(select, read).await?;
-            return blocking(move || table.first_rows(limit)).await;
+            let periods = Box::pin(self.periods(select.clone()));
+            let (table, periods) = futures::try_join!(self.with_overlapping(select, read), periods)?;
+            return blocking(move || Table { periods, ..table }.first_rows(limit)).await;
         }
         for id in readings {
             let select = match id {
@@ -125,6 +125,7 @@ struct Table {
     spans: HashMap<Key, Span>,
     matched: usize,
     names: HashMap<NameKey, SpanName>,
+    periods: Periods,
 }
 
 impl Table {
@@ -190,8 +191,9 @@ impl Table {
         for (key, span) in &self.spans {
             by_profiler.entry((&key.service, &key.profile_type)).or_default().push(span);
         }
-        for ((_, profile_type), spans) in by_profiler {
-            let Some(period) = period(profile_type, &Vec::from_iter(spans.iter().map(|span| span.first.value))) else {
+        for ((service, profile_type), spans) in by_profiler {
+            let values = Vec::from_iter(spans.iter().map(|span| span.first.value));
+            let Some(period) = period(profile_type, &values, self.periods.of(service, profile_type)) else {
                 continue;
             };
             let mut longer: HashMap<NameKey, usize> = HashMap::default();
@@ -238,11 +240,11 @@ impl Table {
 }
 
 /// Estimates the value of one sample from the values of spans. Returns `None` if they are no times.
-fn period(profile_type: &str, values: &[i64]) -> Option<f64> {
+fn period(profile_type: &str, values: &[i64], stored: Option<f64>) -> Option<f64> {
     let Measure::Time(seconds) = Measure::of(&ProfileType::parse(profile_type).ok()?.sample_unit) else { return None };
-    let period = sample_value(values, Some(seconds));
+    let period = sample_value(values, Some(seconds), stored);
     let is_divisor = values.iter().all(|value| *value as f64 % period == 0.0);
-    Some(if is_divisor { period } else { USUAL_PERIOD / seconds })
+    Some(if is_divisor { period } else { usual_period(seconds, stored) })
 }
 
 impl Span {

@@ -124,8 +124,12 @@ impl Comparer {
         let is_level = self.quantity == QuantityKind::Level;
         // The variation of allocations shows their noise. Without it, they are as coarse as the heap.
         let heap_unit = setting.unit_bytes.filter(|_| is_level || !has_variation);
-        let heap_sample = heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes));
-        let weights = values.map(|values| sample_weight(&values, setting.unit_seconds, has_variation));
+        let period = setting.periods.into_iter().flatten().reduce(f64::max);
+        let heap_sample =
+            heap_unit.and_then(|bytes| heap_sample(values.before.iter().chain(&values.after), bytes, period));
+        let periods = Sides::from(setting.periods);
+        let weights =
+            Sides::from_fn(|side| sample_weight(&values[side], setting.unit_seconds, periods[side], has_variation));
         let mut weight = weights.before.max(weights.after).max(heap_sample.unwrap_or(0.0));
         if setting.has_throttled_samples {
             weight = weight.max(throttled_sample(sums[keys.total(ROOT)], setting.profiled.into()));

@@ -36,6 +36,6 @@ pub use comparison::{Comparison, MIN_CAUSE, may_be_missed};
 pub use explanation::{CauseStacks, Explanation, StackSet};
 pub use locator::CauseSite;
 pub use runtime::runtime_work;
-pub use sample_weight::{HEAP_SAMPLE_BYTES, sample_value};
+pub use sample_weight::{heap_period, sample_value, usual_period};
 pub use setting::{RunLimit, Runs, Setting};
 pub use sides::{Side, Sides};

@@ -1,4 +1,7 @@
-//! Estimates the value of one sample. Stored profiles do not have it, and sampling noise depends on it.
+//! Estimates the value of one sample. Sampling noise depends on it.
+//!
+//! The stored period is only what a file declares: a converter may have written its default. So values that clearly have another
+//! divisor overrule it.
 
 use std::collections::BTreeSet;
 
@@ -8,13 +11,13 @@ use crate::sides::Sides;
 const MIN_DISTINCT: usize = 8;
 /// With this many stacks, a sampled profile has some with a single sample.
 const MIN_STACKS: usize = 100;
-/// The usual sampling period in seconds, and the range of periods that profilers use.
+/// The period in seconds of profiles without a stored one, and the range of periods that profilers use.
 const USUAL_PERIOD: f64 = 0.01;
 const PERIODS: std::ops::RangeInclusive<f64> = 0.000_099..=0.101;
 /// The shortest distance between two samples of a heap.
 const MIN_HEAP_SAMPLE_BYTES: f64 = (32 << 10) as f64;
-/// The default distance in Go, Python and Node.js. Stored profiles do not have it.
-pub const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
+/// The default distance in Go, Python and Node.js.
+const HEAP_SAMPLE_BYTES: f64 = (512 << 10) as f64;
 /// The JDK takes up to 300 allocation samples a second, and each has the bytes since the one before. Their values differ so much
 /// that they are as precise as 6 to 40 equal ones.
 const THROTTLED_SAMPLES_PER_SECOND: f64 = 10.0;
@@ -45,13 +48,13 @@ impl Values {
 
     /// Samples of allocations and locks have different values. If the variation within a side is known, it shows their
     /// noise, and the smallest value is enough. Otherwise the median is the safer estimate.
-    fn sample_weight(&self, unit_seconds: Option<f64>, has_variation: bool) -> f64 {
+    fn sample_weight(&self, unit_seconds: Option<f64>, stored: Option<f64>, has_variation: bool) -> f64 {
         let Values { divisor, is_coincidence, smallest, median, .. } = *self;
         let unequal = median.map(|median| if has_variation { smallest } else { median });
         let Some(seconds) = unit_seconds else {
             return unequal.unwrap_or(if is_coincidence { 1.0 } else { divisor });
         };
-        let usual = (USUAL_PERIOD / seconds).round().max(1.0);
+        let usual = usual_period(seconds, stored);
         if divisor % usual == 0.0 && (is_coincidence || divisor * seconds > *PERIODS.end()) {
             usual
         } else if PERIODS.contains(&(divisor * seconds)) {
@@ -62,11 +65,28 @@ impl Values {
     }
 }
 
+/// Returns the period of times whose values do not show it: the stored one if that is plausible.
+pub fn usual_period(unit_seconds: f64, stored: Option<f64>) -> f64 {
+    let plausible = stored.filter(|period| period * unit_seconds >= *PERIODS.start());
+    plausible.unwrap_or((USUAL_PERIOD / unit_seconds).round().max(1.0))
+}
+
+/// Returns the distance between two samples of a heap, in its unit. A shorter stored one does not count, so that an exact profile
+/// does not turn a few bytes into a leak.
+pub fn heap_period(unit_bytes: f64, stored: Option<f64>) -> f64 {
+    (HEAP_SAMPLE_BYTES / unit_bytes).max(stored.unwrap_or(0.0))
+}
+
 /// Returns the value of one sample of a side. Its trees can have different periods; each counts by its total.
 /// `unit_seconds` is the length of the unit if the values are times.
-pub(crate) fn sample_weight(trees: &[Values], unit_seconds: Option<f64>, has_variation: bool) -> f64 {
+pub(crate) fn sample_weight(
+    trees: &[Values],
+    unit_seconds: Option<f64>,
+    stored: Option<f64>,
+    has_variation: bool,
+) -> f64 {
     let total: f64 = trees.iter().map(|tree| tree.total).sum();
-    let sum: f64 = trees.iter().map(|tree| tree.total * tree.sample_weight(unit_seconds, has_variation)).sum();
+    let sum: f64 = trees.iter().map(|tree| tree.total * tree.sample_weight(unit_seconds, stored, has_variation)).sum();
     if total > 0.0 { sum / total } else { 1.0 }
 }
 
@@ -78,16 +98,20 @@ pub(crate) fn throttled_sample(totals: Sides<f64>, seconds: Sides<f64>) -> f64 {
 
 /// Returns the value of one sample of a heap, unless its values are too small to be sampled. The smallest stack has one
 /// sample, but it can be the sum of several profiles.
-pub(crate) fn heap_sample<'a>(trees: impl Iterator<Item = &'a Values>, unit_bytes: f64) -> Option<f64> {
+pub(crate) fn heap_sample<'a>(
+    trees: impl Iterator<Item = &'a Values>,
+    unit_bytes: f64,
+    stored: Option<f64>,
+) -> Option<f64> {
     let smallest = trees.filter(|tree| tree.total > 0.0).map(|tree| tree.smallest);
-    let sample = smallest.fold(HEAP_SAMPLE_BYTES / unit_bytes, f64::min);
+    let sample = smallest.fold(heap_period(unit_bytes, stored), f64::min);
     (sample * unit_bytes >= MIN_HEAP_SAMPLE_BYTES).then_some(sample)
 }
 
 /// Estimates the value of one sample from the self values of a tree. `unit_seconds` is the length of the unit if the
 /// values are times.
-pub fn sample_value(self_values: &[i64], unit_seconds: Option<f64>) -> f64 {
-    Values::of(self_values).sample_weight(unit_seconds, unit_seconds.is_some())
+pub fn sample_value(self_values: &[i64], unit_seconds: Option<f64>, stored: Option<f64>) -> f64 {
+    Values::of(self_values).sample_weight(unit_seconds, stored, unit_seconds.is_some())
 }
 
 fn gcd(mut a: u64, mut b: u64) -> u64 {
@@ -102,7 +126,7 @@ mod tests {
     use super::*;
 
     fn weight(values: impl IntoIterator<Item = i64>, unit_seconds: Option<f64>) -> f64 {
-        sample_weight(&[Values::of(&values.into_iter().collect::<Vec<_>>())], unit_seconds, false).round()
+        sample_weight(&[Values::of(&values.into_iter().collect::<Vec<_>>())], unit_seconds, None, false).round()
     }
 
     #[test]
@@ -116,7 +140,17 @@ mod tests {
     fn slices_with_different_periods_count_by_their_totals() {
         // 10 s in samples of 10 ms, and 30 s in samples of 50 ms.
         let slices = [(10, 1000), (50, 600)].map(|(period, samples)| Values::of(&vec![period; samples]));
-        assert_eq!(sample_weight(&slices, Some(1e-3), true), 40.0);
+        assert_eq!(sample_weight(&slices, Some(1e-3), None, true), 40.0);
+    }
+
+    #[test]
+    fn the_stored_period_decides_unless_the_values_show_another() {
+        let in_ms = |values: &[i64], stored| sample_value(values, Some(1e-3), stored);
+        assert_eq!(in_ms(&[150, 300], None), 10.0);
+        assert_eq!(in_ms(&[150, 300], Some(50.0)), 50.0);
+        assert_eq!(in_ms(&[150, 300], Some(1.0)), 1.0);
+        assert_eq!(in_ms(&Vec::from_iter((1..20).map(|samples| 50 * samples)), Some(10.0)), 50.0);
+        assert_eq!(sample_value(&[150_000_000], Some(1e-9), Some(1.0)), 1e7);
     }
 
     #[test]

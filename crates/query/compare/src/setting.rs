@@ -14,6 +14,8 @@ pub struct Setting {
     pub unit_seconds: Option<f64>,
     /// The size of the unit in bytes, if the values are memory.
     pub unit_bytes: Option<f64>,
+    /// The stored sampling periods, in the unit of the values.
+    pub periods: [Option<f64>; 2],
     /// Whether the values are the allocation samples of the JDK's flight recorder, of which a few have most of the bytes.
     pub has_throttled_samples: bool,
     /// Whether the values are waiting time. One lock can have all of it, so shares do not show its change.

@@ -23,12 +23,13 @@ pub(crate) fn explain<H: History>(
     profiled: Sides<f64>,
     own_code: OwnCodeUse,
 ) -> Explanation {
-    let ValueMeaning { unit_seconds, unit_bytes, .. } = reader.measure;
+    let ValueMeaning { unit_seconds, unit_bytes, period, .. } = reader.measure;
     let setting = Setting {
         profiled: [profiled.before, profiled.after],
         instances: [1.0; 2],
         unit_seconds,
         unit_bytes,
+        periods: [period; 2],
         ..Setting::default()
     };
     let mut comparer = joined(trees, reader.max_bytes);

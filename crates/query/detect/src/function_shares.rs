@@ -59,8 +59,8 @@ pub(crate) struct FunctionShares {
 }
 
 impl FunctionShares {
-    pub(crate) fn of(tree: &Tree, unit_seconds: Option<f64>) -> FunctionShares {
-        FunctionShares::without(tree, &[], sample_value(tree.self_values(), unit_seconds))
+    pub(crate) fn of(tree: &Tree, unit_seconds: Option<f64>, period: Option<f64>) -> FunctionShares {
+        FunctionShares::without(tree, &[], sample_value(tree.self_values(), unit_seconds, period))
     }
 
     /// Summarises the stacks that belong to none of the keys. `sample` is the value of one sample.

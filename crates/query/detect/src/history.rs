@@ -149,6 +149,8 @@ pub struct ValueMeaning {
     pub unit_seconds: Option<f64>,
     /// The size of the unit, if the values are bytes.
     pub unit_bytes: Option<f64>,
+    /// The stored sampling period, in the unit of the values.
+    pub period: Option<f64>,
 }
 
 /// The search that suits a profile type.

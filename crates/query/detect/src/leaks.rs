@@ -2,7 +2,7 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
-use flamestore_compare::HEAP_SAMPLE_BYTES;
+use flamestore_compare::heap_period;
 
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::levels::{GaugeReading, GaugeReadings};
@@ -153,7 +153,7 @@ async fn leaks_of_life<H: History>(
 
 fn leaks_in(levels: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
     let Some(last) = levels.0.last() else { return Vec::new() };
-    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| HEAP_SAMPLE_BYTES / bytes);
+    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period));
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
     let large: Vec<&str> = last.places.functions().filter(|it| last.places.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use flamestore_compare::HEAP_SAMPLE_BYTES;
+use flamestore_compare::heap_period;
 use flamestore_model::time::{HOUR_MS, MINUTE_MS};
 use futures::future::try_join_all;
 
@@ -102,7 +102,7 @@ impl Steepness {
 /// Returns the growth from which a leak in a process of some level is fast.
 pub(crate) fn fast_growth(level: f64, measure: ValueMeaning) -> f64 {
     match measure.unit_bytes {
-        Some(bytes) => (MIN_FAST_SAMPLES * HEAP_SAMPLE_BYTES / bytes).max(MIN_FAST_GROWTH * level),
+        Some(bytes) => (MIN_FAST_SAMPLES * heap_period(bytes, measure.period)).max(MIN_FAST_GROWTH * level),
         // Goroutines and threads follow the load more closely than memory does, so they must double.
         None => MIN_FAST_SAMPLES.max(level),
     }

@@ -36,8 +36,9 @@ impl<'a, H: History> Reader<'a, H> {
         let mut read = read.into_iter();
         let trees = Sides::from_fn(|_| read.next().unwrap_or_default());
         let scopes = Sides::from(scopes);
-        let unit_seconds = self.measure.unit_seconds;
-        let shares = Sides::from_fn(|side| self.remember(scopes[side], FunctionShares::of(&trees[side], unit_seconds)));
+        let ValueMeaning { unit_seconds, period, .. } = self.measure;
+        let shares =
+            Sides::from_fn(|side| self.remember(scopes[side], FunctionShares::of(&trees[side], unit_seconds, period)));
         Ok((trees, shares))
     }
 
@@ -101,7 +102,9 @@ pub(crate) async fn shares_of_all<H: History>(
     scopes: &[HistoryScope],
 ) -> Result<Vec<FunctionShares>, H::Error> {
     let mut cells = Vec::with_capacity(scopes.len());
-    history.trees(scopes, |tree| cells.push(FunctionShares::of(&by_function(tree), measure.unit_seconds))).await?;
+    history
+        .trees(scopes, |tree| cells.push(FunctionShares::of(&by_function(tree), measure.unit_seconds, measure.period)))
+        .await?;
     Ok(cells)
 }
 

@@ -34,8 +34,8 @@ pub(crate) async fn common_caller<H: History>(
 }
 
 fn innermost(before: &Tree, after: &Tree, min_gain: f64) -> Option<CommonCaller> {
-    let old = FunctionShares::of(before, None);
-    let new = FunctionShares::of(after, None);
+    let old = FunctionShares::of(before, None, None);
+    let new = FunctionShares::of(after, None, None);
     let gain = |key: Key| new.share(&[key]).value - old.share(&[key]).value;
     let largest = new.shares().filter(|(key, _)| key.is_total()).map(|(key, _)| gain(key)).fold(0.0, f64::max);
     let sites = call_sites(after);

@@ -349,6 +349,7 @@ impl Table {
                 column("instance.id", Delta),
                 column("instance.has_unique_times", Plain),
                 column("instance.has_durations", Plain),
+                column("period", Dictionary),
             ],
             Table::Profiles => vec![
                 column("profile_type", Dictionary),
@@ -464,7 +465,8 @@ impl Table {
                  required group instance {{
                    required int32 id (INTEGER(32,false));
                    required boolean has_unique_times;
-                   required boolean has_durations; }}"
+                   required boolean has_durations; }}
+                 required int64 period;"
             ),
             Table::Profiles => {
                 "required binary profile_type (STRING);

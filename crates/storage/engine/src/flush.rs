@@ -326,6 +326,7 @@ impl<H: Deref<Target = DatasetHead>> DatasetInput for HeadInput<H> {
         Box::new(self.0.sorted_series().map(|series| SeriesInput {
             labels: series.labels(),
             profile_type: series.profile_type(),
+            period: series.period(),
             profiles: Box::new(series.profiles().map(|profile| ProfileInput {
                 time_nanos: profile.time_nanos,
                 duration_nanos: profile.duration_nanos,

@@ -140,7 +140,7 @@ impl DatasetHead {
                 samples: samples_ref,
                 annotations,
             };
-            self.series.push(one.labels, one.fingerprint, row);
+            self.series.push(one.labels, one.fingerprint, profile.period, row);
             self.profiles += 1;
             appended.samples += gathered.values.len() as u64;
         }

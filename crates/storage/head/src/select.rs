@@ -25,9 +25,10 @@ pub struct HeadPosition {
 impl DatasetHead {
     /// The labels of the series with a matching profile. If the query selects spans or traces, a profile matches if one
     /// of its samples does.
-    pub fn series(&self, select: &Select) -> Vec<LabelsRef<'_>> {
+    pub fn series(&self, select: &Select) -> Vec<(LabelsRef<'_>, i64)> {
         let filter = Filter::new(select);
-        self.series.iter().filter(|series| self.matches(series, &filter)).map(|series| series.labels).collect()
+        let matching = self.series.iter().filter(|series| self.matches(series, &filter));
+        matching.map(|series| (series.labels, series.period)).collect()
     }
 
     /// Returns whether [`DatasetHead::series`] has a result.

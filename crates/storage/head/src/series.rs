@@ -34,6 +34,7 @@ struct StoredRows {
     fingerprint: Fingerprint,
     /// Times of the first and the last profile.
     range: TimeRange,
+    period: i64,
     rows: Vec<Row>,
 }
 
@@ -43,6 +44,8 @@ pub(crate) struct Series<'a> {
     pub(crate) labels: LabelsRef<'a>,
     /// Times of the first and the last profile.
     pub(crate) range: TimeRange,
+    /// The largest sampling period of the profiles. 0 if none has one.
+    pub(crate) period: i64,
     /// The profiles in order of arrival. Never empty.
     pub(crate) rows: &'a [Row],
 }
@@ -79,7 +82,12 @@ pub(crate) struct SeriesTable {
 impl SeriesTable {
     pub(crate) fn iter(&self) -> impl ExactSizeIterator<Item = Series<'_>> {
         let all = self.all.iter().enumerate();
-        all.map(|(i, series)| Series { labels: self.labels.get(i), range: series.range, rows: &series.rows })
+        all.map(|(i, series)| Series {
+            labels: self.labels.get(i),
+            range: series.range,
+            period: series.period,
+            rows: &series.rows,
+        })
     }
 
     /// Times of the first and the last profile of all series.
@@ -99,7 +107,7 @@ impl SeriesTable {
     }
 
     /// Adds a profile to the series with these labels. Creates the series if it does not exist.
-    pub(crate) fn push(&mut self, labels: &Labels, fingerprint: Fingerprint, row: Row) {
+    pub(crate) fn push(&mut self, labels: &Labels, fingerprint: Fingerprint, period: i64, row: Row) {
         let SeriesTable { all, labels: packed, index, row_bytes, range } = self;
         let time = TimeRange { from_nanos: row.time_nanos, to_nanos: row.time_nanos };
         *range = Some(range.map_or(time, |range| range.span(time)));
@@ -107,7 +115,7 @@ impl SeriesTable {
         let at = index.find(fingerprint.0, same).copied().unwrap_or_else(|| {
             let at = all.len() as u32;
             packed.push_labels(labels);
-            push(all, StoredRows { fingerprint, range: time, rows: Vec::new() });
+            push(all, StoredRows { fingerprint, range: time, period: 0, rows: Vec::new() });
             index.insert_unique(fingerprint.0, at, |&i| all[i as usize].fingerprint.0);
             at
         });
@@ -118,6 +126,7 @@ impl SeriesTable {
             *row_bytes += (series.rows.capacity() - capacity) * size_of::<Row>();
         }
         series.rows.push(row);
+        series.period = series.period.max(period);
         series.range = series.range.span(time);
     }
 

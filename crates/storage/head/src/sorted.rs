@@ -36,6 +36,11 @@ impl<'a> SortedSeries<'a> {
         self.series.profile_type()
     }
 
+    /// The largest sampling period of the profiles. 0 if none has one.
+    pub fn period(&self) -> i64 {
+        self.series.period
+    }
+
     /// Times of the first and the last profile.
     pub fn range(&self) -> TimeRange {
         self.series.range

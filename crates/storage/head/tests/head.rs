@@ -200,7 +200,7 @@ fn tree(head: &DatasetHead, query: &TreeQuery) -> Tree {
 }
 
 fn series(head: &DatasetHead, select: &Select) -> Vec<Labels> {
-    let mut all: Vec<Labels> = head.series(select).into_iter().map(|labels| labels.to_labels()).collect();
+    let mut all: Vec<Labels> = head.series(select).into_iter().map(|(labels, _)| labels.to_labels()).collect();
     all.sort();
     all
 }

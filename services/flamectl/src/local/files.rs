@@ -1,4 +1,4 @@
-//! Pushes one file, or the two of a comparison, to a private server.
+//! Pushes files to a private server.
 
 use std::fs::File;
 use std::io;
@@ -17,19 +17,30 @@ use crate::{debuginfo, links, profile_type, times};
 const SIDES: [&str; 2] = ["before", "after"];
 const GAP_MS: i64 = 1000;
 
-/// The profiles of a file in a private server.
+/// The meaning of several files.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Layout {
+    /// They are the two sides of a comparison.
+    Sides,
+    /// They are of processes or threads that ran at the same time, and add up.
+    Merged,
+}
+
+/// The profiles of a file, or of merged files, in a private server.
 #[derive(Debug, Clone)]
 pub(crate) struct Loaded {
+    pub(crate) name: String,
     pub(crate) selector: String,
     pub(crate) range: MillisRange,
     /// The one that was asked for, or that suits the file. `None` is the default of services.
     pub(crate) profile_type: Option<String>,
 }
 
-/// The files get consecutive recent times. Their range is three times as long, so that short ones count as runs.
+/// The sides get consecutive recent times. Their range is three times as long, so that short ones count as runs.
 pub(crate) fn load(
     server: &PrivateServer,
     names: &[&str],
+    layout: Layout,
     asked_type: Option<&str>,
     options: &FileOptions,
     requests: &[i64],
@@ -39,20 +50,32 @@ pub(crate) fn load(
         let path = readable_twice(name, &server.folder.join(format!("input-{at}")))?;
         files.push(LocalFile::read(name, path, asked_type, options)?.with_requests(requests.get(at).copied()));
     }
-    let length_ms: i64 = files.iter().map(|file| file.duration_ms + GAP_MS).sum();
+    let sides = Vec::from_iter(files.chunks(if layout == Layout::Merged { files.len() } else { 1 }));
+    let length_of = |side: &[LocalFile]| side.iter().map(|file| file.duration_ms).fold(0, i64::max) + GAP_MS;
+    let length_ms: i64 = sides.iter().map(|side| length_of(side)).sum();
     let now_ms = times::now_nanos() / MILLISECOND_NANOS;
     let range = MillisRange { from_ms: now_ms - 3 * length_ms, until_ms: now_ms };
     let service = service_of(names);
     let client = server.client()?;
     let mut start_ms = now_ms - 2 * length_ms;
     let mut loaded = Vec::new();
-    for (at, file) in files.iter().enumerate() {
-        let version = (files.len() > 1).then_some(SIDES[at]);
-        for note in file.push(&client, &service, version, start_ms)? {
-            eprintln!("flamectl: {}", plain(&note));
+    for (at, side) in sides.iter().enumerate() {
+        let version = (sides.len() > 1).then_some(SIDES[at]);
+        if side.len() > 1 && side.iter().any(LocalFile::is_otlp) {
+            return Err(Failure::usage("an OTLP file has its own times, and cannot be merged: push the files instead"));
         }
-        debuginfo::upload_local(&client, &file.binaries);
-        start_ms += file.duration_ms + GAP_MS;
+        for (number, file) in side.iter().enumerate() {
+            let mut labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
+            // Otherwise, equal files would count as one and its retry.
+            labels
+                .extend((side.len() > 1).then(|| ("file".to_owned(), format!("{}: {}", number + 1, file.base_name()))));
+            for note in file.push(&client, &service, labels, start_ms)? {
+                eprintln!("flamectl: {}", plain(&note));
+            }
+            debuginfo::upload_local(&client, &file.binaries);
+        }
+        start_ms += length_of(side);
+        let file = &side[0];
         let (selector, range) = if file.is_otlp() {
             let others = version.map_or(String::new(), |_| format!("version!={:?}", SIDES[1 - at]));
             (format!("{{{others}}}"), own_range(file)?)
@@ -64,7 +87,11 @@ pub(crate) fn load(
             Some(word) => Some(word.to_owned()),
             None => profile_type::of_file(&client, &file.default_sample_type, &selector, range)?,
         };
-        loaded.push(Loaded { selector, range, profile_type });
+        let name = match side.len() {
+            1 => file.name.clone(),
+            count => format!("{count} files from {}", file.name),
+        };
+        loaded.push(Loaded { name, selector, range, profile_type });
     }
     if let [before, after] = &loaded[..]
         && before.profile_type != after.profile_type
@@ -107,7 +134,7 @@ fn service_of(names: &[&str]) -> String {
 fn own_range(file: &LocalFile) -> Result<MillisRange, Failure> {
     let server = PrivateServer::start(None)?;
     let client = server.client()?;
-    file.push(&client, "", None, 0)?;
+    file.push(&client, "", Vec::new(), 0)?;
     let stats: GetProfileStatsResponse =
         client.call("querier.v1.QuerierService/GetProfileStats", &GetProfileStatsRequest {})?;
     Ok(MillisRange { from_ms: stats.oldest_profile_time, until_ms: stats.newest_profile_time + 1 })

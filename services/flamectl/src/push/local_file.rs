@@ -23,6 +23,7 @@ use crate::times;
 /// Five million samples in one stack are rather a time, as `flamectl query -o collapsed` writes it. The server can tell that
 /// only from a duration, which such a file lacks.
 const MAX_STACK_NANOS: i64 = 50_000_000 * MILLISECOND_NANOS;
+const DIFF_BASE_LABEL: &str = "pprof::base";
 const HEADING: &str = "Options for files";
 
 /// The facts that a file may lack.
@@ -43,7 +44,7 @@ pub(crate) struct FileOptions {
 
 pub(crate) struct LocalFile {
     /// As the user has given it. `path` differs for a pipe.
-    name: String,
+    pub(crate) name: String,
     path: String,
     format: Format,
     args: Push,
@@ -51,6 +52,8 @@ pub(crate) struct LocalFile {
     /// The sample type that a pprof asks to be shown first.
     pub(crate) default_sample_type: String,
     pub(crate) binaries: BTreeSet<UnnamedBinary>,
+    /// Whether `pprof -diff_base` has written it.
+    is_difference: bool,
 }
 
 impl LocalFile {
@@ -87,6 +90,7 @@ impl LocalFile {
             duration_ms: 0,
             default_sample_type: String::new(),
             binaries: BTreeSet::new(),
+            is_difference: false,
         };
         if file.is_otlp() {
             file.args.profile_type = None;
@@ -110,6 +114,7 @@ impl LocalFile {
             file.duration_ms = file.duration_ms.max(profile.duration_nanos / MILLISECOND_NANOS);
             profile.str(profile.default_sample_type).clone_into(&mut file.default_sample_type);
             file.binaries.extend(unnamed_binaries(profile));
+            file.is_difference |= profile.labels.iter().any(|label| profile.str(label.key) == DIFF_BASE_LABEL);
         }
         if file.duration_ms == 0 {
             file.duration_ms = USUAL_DURATION_MS;
@@ -120,6 +125,10 @@ impl LocalFile {
     /// Such a file has its own services, labels and times.
     pub(crate) fn is_otlp(&self) -> bool {
         matches!(self.format, Format::Otlp | Format::OtlpJson)
+    }
+
+    pub(crate) fn base_name(&self) -> &str {
+        self.name.rsplit('/').next().unwrap_or_default()
     }
 
     /// Sets the number of requests that is pushed with the file.
@@ -133,13 +142,13 @@ impl LocalFile {
         &self,
         client: &Client,
         service: &str,
-        version: Option<&str>,
+        labels: Vec<(String, String)>,
         from_ms: i64,
     ) -> Result<Vec<String>, Failure> {
         let mut args = self.args.clone();
         if !self.is_otlp() {
             args.service = Some(service.to_owned());
-            args.labels.extend(version.map(|version| ("version".to_owned(), version.to_owned())));
+            args.labels.extend(labels);
             args.from = Some(from_ms.to_string());
         }
         let sender =
@@ -149,6 +158,10 @@ impl LocalFile {
         let rate =
             kept.assumed.rate_hz.map(|hz| format!("{name} has no rate, so {hz} Hz is assumed: see --sample-rate"));
         let left_out = (!kept.left_out.is_empty()).then(|| format!("{name}: left out: {}", kept.left_out));
-        Ok(rate.into_iter().chain(left_out).collect())
+        let load = kept.assumed.measured_load().map(|load| format!("{name}: {load}"));
+        let difference = self.is_difference.then(|| {
+            format!("{name} is a difference, and only its second side is shown: use `flamectl diff BEFORE AFTER`")
+        });
+        Ok(rate.into_iter().chain(difference).chain(load).chain(left_out).collect())
     }
 }

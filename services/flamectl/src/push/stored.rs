@@ -28,6 +28,8 @@ impl Stored {
             "bytes": self.file_bytes,
             "totals": self.totals(),
             "assumed": {"sampleRate": self.kept.assumed.rate_hz, "duration": self.kept.assumed.duration, "clock": self.kept.assumed.clock},
+            "marks": Vec::from_iter(self.kept.assumed.inexact.iter()),
+            "measuredCores": self.kept.assumed.measured_millicores.map(|millicores| millicores as f64 / 1e3),
             "leftOut": self.kept.left_out,
         })
     }
@@ -49,6 +51,10 @@ impl fmt::Display for Stored {
         let amounts: Vec<String> = self.totals().into_iter().filter_map(|(id, total)| amount(id, total)).collect();
         if !amounts.is_empty() {
             write!(f, ": {}", amounts.join(", "))?;
+        }
+        f.write_str(&self.kept.assumed.inexact.clause())?;
+        if let Some(load) = self.kept.assumed.measured_load() {
+            write!(f, "; {load}")?;
         }
         if let Some(hz) = self.kept.assumed.rate_hz {
             write!(f, ", at an assumed {hz} Hz (give --sample-rate or --units)")?;

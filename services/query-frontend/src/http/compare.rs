@@ -91,7 +91,7 @@ fn parse(json: &[u8]) -> Result<(CompareRequest, Baseline), Fault> {
     let right = selection(body.right).map_err(|f| f.at("right"))?;
     let of_left = &left.wanted.profile_type;
     let of_right = &right.wanted.profile_type;
-    if of_left != of_right {
+    if !of_left.is_comparable_with(of_right) {
         return Err(Fault::invalid(format!("profile types must match: left is {of_left}, right is {of_right}")));
     }
     let limit = body.limit.unwrap_or(DEFAULT_ROWS);

@@ -4,7 +4,7 @@
 //! `allocated_space` and `alloc_space`), and the first part of an id follows from a period that some leave out. Series are stored
 //! under the name that was sent, and found by each of them.
 
-use super::Entry;
+use super::{Entry, Meaning};
 use crate::labels::{LabelLookup, names};
 use crate::profile_type::ProfileType;
 
@@ -24,6 +24,12 @@ impl ProfileType {
     /// Whether the two are different names of one type.
     pub fn is_synonym_of(&self, other: &ProfileType) -> bool {
         self != other && are_synonyms(&self.to_string(), &other.to_string())
+    }
+
+    /// Whether the two measure the same in the same unit, so that they can be the sides of a comparison.
+    pub fn is_comparable_with(&self, other: &ProfileType) -> bool {
+        let meaning = Meaning::of(self).filter(|meaning| !meaning.title.is_empty());
+        self == other || (meaning.is_some() && meaning == Meaning::of(other) && self.sample_unit == other.sample_unit)
     }
 }
 

@@ -1,7 +1,8 @@
 //! Turns each profile into a reading: a rate or a level, and the time for which it holds.
 //!
 //! A profile stands for its duration, and its amount is its value. There is one exception, which is marked as an estimate:
-//! the sender is known to pause, or sampling has dropped other profiles.
+//! the sender is known to pause, or sampling has dropped other profiles. A snapshot holds from its time on, or up to it if that
+//! is the end of its duration.
 
 use flamestore_model::labels::names;
 use flamestore_model::marks::{Mark, Marks};
@@ -25,6 +26,8 @@ const JITTER_FRACTION: i64 = 1000;
 const MAX_PAUSING_INTERVAL: i64 = 31 * SECOND_NANOS;
 /// The profiles of an agent that does not pause are usually at least this long: ten seconds, less rounding.
 const CONTINUOUS_DURATION: i64 = 9 * SECOND_NANOS;
+/// A snapshot starts within this time of the end of the previous one of its process.
+const SNAPSHOT_JITTER: i64 = SECOND_NANOS;
 
 /// Returns whether the readings of a series depend on the times of all profiles of its instance, selected or not.
 pub(super) fn needs_schedule(labels: &Labels, has_durations: bool) -> bool {
@@ -124,6 +127,9 @@ pub(super) fn of_instance(
             }
         }
     }
+    if kind == QuantityKind::Level && timing.time_is_end(true) {
+        shorten_first_snapshots(&mut readings);
+    }
     if !readings.is_sorted_by_key(|reading| reading.extent.from) {
         readings.sort_by_key(|reading| reading.extent.from);
     }
@@ -133,6 +139,25 @@ pub(super) fn of_instance(
         }
     }
     readings
+}
+
+/// The Go SDK rounds the start of its first upload down to a multiple of its interval, so that snapshot would overlap the last one
+/// of a process that it replaces. A snapshot that continues none holds only as long as the one that continues it. The readings must
+/// be sorted by their time.
+fn shorten_first_snapshots(readings: &mut [Reading]) {
+    let is_near = |a: i64, b: i64| a.abs_diff(b) < SNAPSHOT_JITTER.unsigned_abs();
+    for at in 0..readings.len() {
+        let Reading { time, extent, .. } = readings[at];
+        let mut earlier = readings[..at].iter().rev().take_while(|it| it.time > extent.from - SNAPSHOT_JITTER);
+        if extent.until != time || earlier.any(|it| is_near(it.time, extent.from)) {
+            continue;
+        }
+        let mut later = readings[at + 1..].iter().take_while(|it| it.time - time < extent.nanos());
+        if let Some(next) = later.find(|it| is_near(it.extent.from, time)) {
+            // The next one may be the short last one, and rounding adds at most one interval.
+            readings[at].extent.from = time - next.extent.nanos().max(extent.nanos() / 2).min(extent.nanos());
+        }
+    }
 }
 
 /// Returns the end of the time in which the process of a reading ran: the start of the reading that continues it, or else
@@ -197,6 +222,9 @@ impl Rules<'_> {
             QuantityKind::Level if kept_share < 1.0 => {
                 let held = until_next(schedule).unwrap_or(length).max(length);
                 (time, held, 1.0, length as f64 / held as f64)
+            }
+            QuantityKind::Level if duration.is_some() && self.timing.time_is_end(true) => {
+                (time.saturating_sub(length.min(MAX_INTERVAL)), length, 1.0, 1.0)
             }
             QuantityKind::Level => (time, length, 1.0, 1.0),
         };

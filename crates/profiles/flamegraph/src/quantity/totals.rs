@@ -49,7 +49,7 @@ pub(super) struct Totals {
     estimated: f64,
     sum: f64,
     profiles: u64,
-    #[serde(default, skip_serializing_if = "Marks::is_empty")]
+    #[serde(flatten)]
     pub(super) marks: Marks,
 }
 

@@ -694,3 +694,22 @@ fn snapshots_are_levels() {
         assert_eq!(kind(id), QuantityKind::Rate, "{id}");
     }
 }
+
+/// The Go SDK rounds the start of its first upload down to a multiple of 15 s, and ends with a short one.
+#[test]
+fn a_restart_of_a_go_process_draws_no_spike_and_no_dip() {
+    const GO: &[(&str, &str)] = &[("pyroscope_spy", "gospy"), ("__period_type__", "goroutine")];
+    for (restart, next_pod) in [(77, "a"), (77, "b"), (86, "a"), (86, "b")] {
+        let mut store = Store::of(GO);
+        for (pod, start, stop) in [("a", 12, restart), (next_pod, restart, 180)] {
+            let mut from = start / 15 * 15;
+            for until in every(15, start + 15, stop).chain([stop]) {
+                store.pod(pod, [until], until - from, 1000);
+                from = until;
+            }
+        }
+        let found = store.ask(QuantityKind::Level, [0, 240], 1, &[]);
+        let expected = Vec::from_iter((12..180).map(|second| (second, 1000.0)));
+        assert_eq!(points(&found.total), expected, "{restart} {next_pod}");
+    }
+}

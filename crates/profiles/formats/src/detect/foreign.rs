@@ -37,6 +37,7 @@ const BPFTRACE: &str = "the output of bpftrace; convert it with stackcollapse-bp
                         of the probe";
 const SAMPLE: &str = "a report of macOS's `sample`; convert it with stackcollapse-sample.awk of FlameGraph, and push its \
                       output with `--type wall --units milliseconds`";
+const ASYNC_PROFILER: &str = "a text report of async-profiler; record with `-o jfr` or `-o collapsed`";
 const INSTRUMENTS: &str = "a call tree of Instruments; convert it with awk (docs/reference/formats.md#instruments)";
 
 /// Descriptions of files by their first bytes. The case of letters is ignored.
@@ -57,6 +58,7 @@ const BEGINNINGS: &[(&[u8], &str)] = &[
     (b"Sampling process ", SAMPLE),
     (b"Weight\tSelf Weight\t", INSTRUMENTS),
     (b"Running Time\tSelf", INSTRUMENTS),
+    (b"--- Execution profile ---", ASYNC_PROFILER),
     (b"dtrace: ", DTRACE),
     (b"# callgrind format", CALLGRIND),
     (b"goroutine profile: total", GO_TEXT),

@@ -21,6 +21,8 @@ const MAX_FIELDS: usize = 1 << 17;
 const MAX_FRAMES: usize = 1 << 16;
 /// Maximum length of class names. Classes with longer names are not needed.
 const MAX_NAME_BYTES: usize = 256;
+/// JDK 9 and 10 have it before the names of their types.
+const OLD_PREFIX: &str = "com.oracle.";
 const METADATA_EVENT: i64 = 0;
 
 /// The fields that are needed to convert events. All others are skipped.
@@ -43,6 +45,9 @@ pub(super) enum Slot {
     SamplingPeriod,
     Failed,
     LostSamples,
+    JvmUser,
+    JvmSystem,
+    HardwareThreads,
     ContextId,
     SpanId,
     SpanName,
@@ -78,6 +83,9 @@ fn slot(name: &str) -> Option<Slot> {
         "samplingPeriod" => Slot::SamplingPeriod,
         "failed" => Slot::Failed,
         "lostSamples" => Slot::LostSamples,
+        "jvmUser" => Slot::JvmUser,
+        "jvmSystem" => Slot::JvmSystem,
+        "hwThreads" => Slot::HardwareThreads,
         "contextId" => Slot::ContextId,
         "spanId" => Slot::SpanId,
         "spanName" => Slot::SpanName,
@@ -108,6 +116,11 @@ pub(super) struct Record<'a> {
 impl<'a> Record<'a> {
     pub(super) fn number(&self, slot: Slot) -> i64 {
         self.numbers.get(slot as usize).copied().unwrap_or_default()
+    }
+
+    /// Returns a field of the type `float`.
+    pub(super) fn float(&self, slot: Slot) -> f64 {
+        f64::from(f32::from_bits(self.number(slot) as u32))
     }
 
     pub(super) fn text(&mut self, slot: Slot) -> Text<'a> {
@@ -213,7 +226,7 @@ impl Types {
                         Some(Field { slot: field.slot, kind, is_array: field.is_array })
                     })
                     .collect(),
-                name: class.name,
+                name: class.name.strip_prefix(OLD_PREFIX).map(Box::from).unwrap_or(class.name),
                 kind: *kind,
             })
             .collect();
@@ -228,6 +241,12 @@ impl Types {
     /// Returns whether a type with this name exists.
     pub(super) fn has_name(&self, name: &str) -> bool {
         self.classes.iter().any(|class| &*class.name == name)
+    }
+
+    /// Returns whether the events of a type can have a stack.
+    pub(super) fn has_stack(&self, id: i64) -> bool {
+        let class = self.by_id.get(&id).and_then(|at| self.classes.get(*at));
+        class.is_some_and(|class| class.fields.iter().any(|field| field.slot == Some(Slot::StackTrace)))
     }
 
     /// Reads a value of a type into `record`.
@@ -278,7 +297,10 @@ impl Types {
         match field.kind {
             Kind::Byte => set(record, field.slot, i64::from(cursor.byte()?)),
             Kind::Number => set(record, field.slot, cursor.number()?),
-            Kind::Float => drop(cursor.take(4)?),
+            Kind::Float => {
+                let bits = cursor.take(4)?.first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
+                set(record, field.slot, i64::from(bits));
+            }
             Kind::Double => drop(cursor.take(8)?),
             Kind::Text => {
                 let text = cursor.text()?;

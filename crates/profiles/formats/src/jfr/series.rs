@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use flamestore_model::frame::synthetic;
 use flamestore_model::labels::names;
+use flamestore_model::marks::Mark;
 use flamestore_model::senders::{THREAD_ID_LABEL, THREAD_POOL_LABEL};
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
@@ -17,6 +18,7 @@ use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::jfr::allocations::{ALLOCATION_SAMPLE, largest_later_weight};
 use crate::jfr::chunk::{Broken, Chunk};
 use crate::jfr::labels::LabelsSnapshot;
+use crate::jfr::load::MeasuredLoad;
 use crate::jfr::metadata::{Record, Slot, Types};
 use crate::jfr::pools::Pools;
 use crate::jfr::sampling::{EXECUTION_SAMPLE, Sampling, Settings, WALL_CLOCK_SAMPLE, Weight};
@@ -31,6 +33,8 @@ const STACK_BYTES: usize = 96;
 const LOCATION_BYTES: usize = 128;
 const NAME_BYTES: usize = 96;
 const KNOWN_BYTES: usize = 32;
+/// A profile is marked if this share of its events has a stack that the profiler has cut.
+const MIN_CUT_SHARE: f64 = 0.01;
 const JFR_EVENT: &str = "jfr_event";
 /// Available since JDK 25. If these events exist, CPU time is computed from them only.
 const CPU_TIME_SAMPLE: &str = "jdk.CPUTimeSample";
@@ -98,7 +102,7 @@ impl ProfileKind {
     }
 }
 
-/// A supported event type.
+/// An event type that is read.
 #[derive(Debug, Clone, Copy)]
 enum Event {
     ExecutionSample,
@@ -113,6 +117,10 @@ enum Event {
     Lasting(ProfileKind),
     /// Counts one, and the bytes that it stands for as another profile type.
     LiveObject,
+    CpuLoad,
+    CpuInformation,
+    /// It can have a stack, but has no profile type.
+    Ignored,
 }
 
 impl Event {
@@ -130,6 +138,8 @@ impl Event {
             "jdk.MethodTrace" => Event::Lasting(ProfileKind::MethodTrace),
             "jdk.ThreadPark" => Event::Lasting(ProfileKind::ThreadPark),
             "profiler.LiveObject" => Event::LiveObject,
+            "jdk.CPULoad" => Event::CpuLoad,
+            "jdk.CPUInformation" => Event::CpuInformation,
             _ => return None,
         })
     }
@@ -162,6 +172,7 @@ pub(super) struct Recording<'c> {
     sampling: Sampling,
     /// Start and end of each chunk.
     spans: Vec<(i64, i64)>,
+    load: MeasuredLoad,
     series: Vec<Series>,
     by_key: Map<(ProfileKind, String), usize>,
     /// The frame names of all chunks.
@@ -177,6 +188,7 @@ impl<'c> Recording<'c> {
             period_nanos,
             sampling: Settings::default().sampling(period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS)),
             spans: Vec::new(),
+            load: MeasuredLoad::default(),
             series: Vec::new(),
             by_key: Map::default(),
             names: Vec::new(),
@@ -215,14 +227,14 @@ impl<'c> Recording<'c> {
                 None => {
                     // Ids without a type are not cached, because there may be as many as events.
                     let Some(name) = types.name(id) else { continue };
-                    *kinds.entry(id).or_insert(Event::of(name))
+                    *kinds.entry(id).or_insert(Event::of(name).or(types.has_stack(id).then_some(Event::Ignored)))
                 }
             };
             let Some(kind) = kind else { continue };
-            let profile_kind = types
+            let counted = types
                 .value(id, &mut cursor, &mut record)
-                .and_then(|()| self.event(kind, &mut cache, &mut record, notes));
-            match profile_kind {
+                .and_then(|()| self.event(kind, types.name(id).unwrap_or_default(), &mut cache, &mut record, notes));
+            match counted {
                 Ok(()) => {}
                 Err(Broken::Malformed(_)) => notes.events_unreadable += 1,
                 Err(refused) => return Err(refused),
@@ -234,6 +246,7 @@ impl<'c> Recording<'c> {
     fn event<'a>(
         &mut self,
         kind: Event,
+        name: &str,
         cache: &mut ChunkCache<'_, 'a>,
         record: &mut Record<'a>,
         notes: &mut Notes,
@@ -269,6 +282,10 @@ impl<'c> Recording<'c> {
                 self.count(ProfileKind::LiveBytes, [bytes, 0], cache, record)?;
                 self.count(ProfileKind::Live, [1, 0], cache, record)?;
             }
+            Event::CpuLoad => self.load.add(record),
+            Event::CpuInformation => self.load.set_machine(record),
+            Event::Ignored if cache.pools.stack(record.number(Slot::StackTrace)).is_empty() => {}
+            Event::Ignored => notes.ignore_events(name, 1),
         }
         Ok(())
     }
@@ -328,6 +345,10 @@ impl<'c> Recording<'c> {
         }
         let series = self.series(profile_kind)?;
         self.series[series].is_assumed |= self.assumes_period(profile_kind, cache);
+        self.series[series].is_of_jdk_sampler |=
+            profile_kind == ProfileKind::Cpu && self.sampling.event.is_empty() && !cache.has_cpu_time;
+        self.series[series].events += 1;
+        self.series[series].cut_events += u64::from(cache.pools.is_cut(record.number(Slot::StackTrace)));
         // No stack has the key 0.
         let key = if record.number(Slot::Failed) == 0 { record.number(Slot::StackTrace) } else { 0 };
         let stack = self.stack(series, key, cache)?;
@@ -420,7 +441,7 @@ impl<'c> Recording<'c> {
         for frame in rest {
             self.frame(series, *frame, cache, &mut locations)?;
         }
-        if self.caps.has_details && cache.pools.is_cut(key) {
+        if cache.pools.is_cut(key) {
             let cut = self.intern(CUT_FRAME.to_owned())?;
             self.location(series, cut, 0, &mut locations)?;
         }
@@ -519,9 +540,7 @@ impl<'c> Recording<'c> {
             if series.profile_kind == ProfileKind::PerfEvents {
                 labels.push((PERF_EVENT.to_owned(), series.event.clone()));
             }
-            if series.is_assumed {
-                upload.assume(Assumed::period(DEFAULT_PERIOD_NANOS), &mut labels, out);
-            }
+            upload.assume(series.assumed(&self.load), &mut labels, out);
             let max_bytes = or_unlimited(self.caps.max_profile_bytes);
             let pools = series.largest_pools(self.caps.max_thread_pools);
             let pool_name = |pool: u32| match self.names.get(pool as usize) {
@@ -575,6 +594,10 @@ struct Series {
     event: String,
     /// Whether samples count with the default period.
     is_assumed: bool,
+    is_of_jdk_sampler: bool,
+    events: u64,
+    /// The events whose stack the profiler has cut.
+    cut_events: u64,
     writer: PprofWriter,
     mapping: u64,
     locations: Map<(u32, i64), u64>,
@@ -614,6 +637,9 @@ impl Series {
             profile_kind,
             event,
             is_assumed: false,
+            is_of_jdk_sampler: false,
+            events: 0,
+            cut_events: 0,
             writer,
             mapping,
             locations: Map::default(),
@@ -622,6 +648,18 @@ impl Series {
             samples: Vec::new(),
             by_stack: Map::default(),
         }
+    }
+
+    fn assumed(&self, load: &MeasuredLoad) -> Assumed {
+        let mut assumed = if self.is_assumed { Assumed::period(DEFAULT_PERIOD_NANOS) } else { Assumed::default() };
+        if self.is_of_jdk_sampler {
+            assumed.inexact.insert(Mark::JDK_SAMPLER);
+            assumed.measured_millicores = load.millicores();
+        }
+        if self.cut_events as f64 >= MIN_CUT_SHARE * self.events as f64 {
+            assumed.inexact.insert(Mark::CUT_STACKS);
+        }
+        assumed
     }
 
     /// Returns the location of a frame, and the approximate memory if it is new.

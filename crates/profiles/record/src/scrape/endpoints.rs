@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use flamestore_model::Labels;
 use flamestore_model::labels::names;
+use flamestore_model::senders::{INTERVAL_LABEL, Timing};
 use http::Uri;
 
 use crate::target::{ProfileKind, RequestQuery, Target, address};
@@ -60,6 +62,14 @@ impl ScrapeTarget {
     pub fn of_requests(source: RequestQuery, labels: Vec<(String, String)>) -> Self {
         ScrapeTarget { labels, endpoints: Vec::new(), interval: Duration::from_secs(60), requests: Some(source) }
     }
+
+    /// Returns the value of [`INTERVAL_LABEL`] if an endpoint pauses, and the labels of the target do not tell that.
+    pub(super) fn interval_label(&self, endpoint: &ProfileEndpoint) -> Option<String> {
+        let labels = Labels::from_pairs(self.labels.iter().map(|(name, value)| (name.as_str(), value.as_str())));
+        let is_told = labels.get(INTERVAL_LABEL).is_some() || Timing::of(&labels).pauses;
+        let pauses = endpoint.measures?.as_secs() < self.interval.as_secs();
+        (pauses && !is_told).then(|| format!("{}ms", self.interval.as_millis()).replace("000ms", "s"))
+    }
 }
 
 impl ProfileEndpoint {
@@ -75,5 +85,30 @@ impl ProfileEndpoint {
     pub(super) fn name(&self) -> &str {
         let path = self.url.split('?').next().unwrap_or_default();
         path.rfind('/').map_or(path, |at| &path[at..])
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_profile_that_is_shorter_than_its_interval_stands_for_it() {
+        let label = |seconds: Option<u64>, labels: &[(&str, &str)]| {
+            let endpoint = ProfileEndpoint {
+                url: String::new(),
+                labels: Vec::new(),
+                measures: seconds.map(Duration::from_secs),
+                is_optional: false,
+                needs_call: None,
+            };
+            let labels = labels.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+            let interval = Duration::from_secs(15);
+            ScrapeTarget { labels, endpoints: Vec::new(), interval, requests: None }.interval_label(&endpoint)
+        };
+        assert_eq!(label(Some(5), &[]).as_deref(), Some("15s"));
+        assert_eq!([label(Some(15), &[]), label(None, &[])], [None, None]);
+        assert_eq!(label(Some(5), &[(INTERVAL_LABEL, "0")]), None);
+        assert_eq!(label(Some(14), &[("job", "pprof"), ("instance", "shop:6060")]), None);
     }
 }

@@ -34,6 +34,7 @@ pub(super) struct Parts {
     /// `None` if the side cannot be read.
     pub(super) range: Option<TimeRange>,
     pub(super) labels: SideLabels,
+    pub(super) period: Option<f64>,
     pub(super) summary: Summary,
     /// By the label of the instances.
     quantities: Option<Quantities>,
@@ -84,15 +85,17 @@ impl Session {
     async fn parts_of_side(&self, side: &MergeRequest) -> Result<Parts, Fault> {
         // A side that is older than the maximum lookback has no parts.
         let Some(range) = side.range(&self.limits)? else { return Ok(Parts::default()) };
-        let series = Query::Labels(LabelQuery { select: side.wanted.over(range).select, wanted: LabelsWanted::All });
-        let labels = SideLabels::of(&self.read(series).await?.labels()?.value);
+        let select = side.wanted.over(range).select;
+        let series = Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All });
+        let (series, periods) = futures::try_join!(Box::pin(self.read(series)), Box::pin(self.periods(select)))?;
+        let labels = SideLabels::of(&series.labels()?.value);
         let [start_ms, end_ms] = limits_ms(range);
         let step_ms = Some((end_ms - start_ms) / STEPS + 1);
         let group_by = Vec::from_iter(labels.instance.clone());
         let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
         let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
         let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
-        Ok(Parts::new(side, range, labels, quantities))
+        Ok(Parts { period: periods.largest(), ..Parts::new(side, range, labels, quantities) })
     }
 }
 
@@ -162,7 +165,16 @@ impl Parts {
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
         let instances = if count > 0 { groups.len() as f64 } else { summary.instances };
-        Parts { range: Some(range), labels, summary, quantities: Some(quantities), names, instances, parts }
+        Parts {
+            period: None,
+            range: Some(range),
+            labels,
+            summary,
+            quantities: Some(quantities),
+            names,
+            instances,
+            parts,
+        }
     }
 }
 

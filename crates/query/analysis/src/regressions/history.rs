@@ -76,6 +76,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) mixes_workloads: bool,
     /// The labels that may confine a finding. The screen leaves this empty.
     pub(super) other_labels: Vec<String>,
+    /// The stored sampling period. The screen leaves this unset.
+    period: Option<f64>,
     /// A type that adds to that of the subject.
     further_part: Option<ProfileType>,
     /// No profile is older.
@@ -97,7 +99,10 @@ impl Session {
         known_label: Option<&str>,
     ) -> Result<StoredHistory<'_>, Fault> {
         let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
-        let series = history.select_workload(self.labels(LabelQuery { select, wanted: LabelsWanted::All }).await?);
+        let series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All });
+        let (series, periods) = futures::try_join!(Box::pin(series), Box::pin(self.periods(select)))?;
+        let series = history.select_workload(series);
+        history.period = periods.largest();
         history.choose_labels(&series, known_label);
         history.misses_leaks = series.iter().any(misses_leaks);
         history.warms_up_slowly = warms_up_slowly(&series);
@@ -195,6 +200,7 @@ impl Session {
             instance_label: None,
             has_endpoints: false,
             misses_leaks: false,
+            period: None,
             warms_up_slowly: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
@@ -292,7 +298,12 @@ impl StoredHistory<'_> {
         } else {
             Method::Shares { min_change: MIN_FURTHER_CHANGE }
         };
-        ValueMeaning { method, unit_seconds: measure.unit_seconds(), unit_bytes: measure.unit_bytes() }
+        ValueMeaning {
+            method,
+            unit_seconds: measure.unit_seconds(),
+            unit_bytes: measure.unit_bytes(),
+            period: self.period,
+        }
     }
 
     /// Leaves out the future and the time before all profiles, which would only make the steps of a search coarse.

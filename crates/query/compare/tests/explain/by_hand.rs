@@ -6,6 +6,7 @@ use flamestore_model::QuantityKind;
 use flamestore_report::{Conclusion, Row, RowKind};
 
 pub(crate) const SETTING: Setting = Setting {
+    periods: [None; 2],
     profiled: [10.0; 2],
     instances: [1.0; 2],
     same_time: false,

@@ -110,6 +110,7 @@ fn overlap(a: &Range<usize>, b: &Range<usize>) -> Range<usize> {
 impl Service {
     pub(crate) fn measure(&self) -> ValueMeaning {
         ValueMeaning {
+            period: None,
             method: if self.is_level { Method::Growth } else { self.method.unwrap_or(SHARES) },
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),

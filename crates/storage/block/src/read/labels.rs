@@ -34,7 +34,7 @@ impl Block {
                     }
                     pieces.retain(|piece| !is_certain[piece.row]);
                     let certain = (0..rows.len()).filter(|row| is_certain[*row]);
-                    query.wanted.each(certain.map(|row| rows.labels(row)), &mut found);
+                    query.wanted.each(certain.map(|row| rows.labels_and_period(row)), &mut found);
                 }
             }
             let detail = if filter.looks_at_samples() { Detail::Profiles } else { Detail::Samples };
@@ -50,7 +50,7 @@ impl Block {
                 let series = picked.series.iter().filter(|series| {
                     !filter.looks_at_samples() || sums.by_ref().take(series.profiles).flatten().count() > 0
                 });
-                query.wanted.each(series.map(|series| of.rows.labels(series.row)), &mut found);
+                query.wanted.each(series.map(|series| of.rows.labels_and_period(series.row)), &mut found);
             }
         }
         Ok(())
@@ -75,7 +75,8 @@ impl Block {
             LabelsWanted::Of(wanted) if all_match => {
                 let is_wanted = |name: &str| wanted.iter().any(|wanted| wanted == name);
                 let is_in_meta = |name: &String| name == names::SERVICE_NAME || name == names::PROFILE_TYPE;
-                if wanted.iter().any(|name| !is_in_meta(name) && dataset.labels.contains_key(name)) {
+                let is_in_series = |name: &String| name == names::SAMPLING_PERIOD || dataset.labels.contains_key(name);
+                if wanted.iter().any(|name| !is_in_meta(name) && is_in_series(name)) {
                     return None;
                 }
                 let set = |profile_type: &String| {

@@ -32,6 +32,8 @@ pub(crate) struct SeriesRow {
     pub(crate) samples: u64,
     /// Blocks of versions before 0.5 lack it.
     pub(crate) instance: Option<SeriesInstance>,
+    /// The largest sampling period. 0 if it is unknown, as in blocks of versions before 0.7.
+    pub(crate) period: i64,
 }
 
 #[derive(Debug)]
@@ -61,9 +63,13 @@ impl SeriesRows {
     pub(crate) fn labels(&self, row: usize) -> LabelsRef<'_> {
         self.labels.get(row)
     }
+
+    pub(crate) fn labels_and_period(&self, row: usize) -> (LabelsRef<'_>, i64) {
+        (self.labels(row), self.rows[row].period)
+    }
 }
 
-const PATHS: [&str; 12] = [
+const PATHS: [&str; 13] = [
     "profile_type",
     "labels.key_value.key",
     "labels.key_value.value",
@@ -76,6 +82,7 @@ const PATHS: [&str; 12] = [
     "instance.id",
     "instance.has_unique_times",
     "instance.has_durations",
+    "period",
 ];
 
 impl Block {
@@ -121,6 +128,7 @@ pub(crate) fn decode(columns: &Checked, range: Range<u64>) -> Result<SeriesRows,
     let profiles = columns.u32s("profile_count", rows)?;
     let samples = columns.i64s("sample_count", rows)?;
     let instances = instances(columns, rows)?;
+    let periods = if columns.has("period") { columns.i64s("period", rows)? } else { Vec::new() };
     if labels.len() != min_time.len() || types.len() != min_time.len() {
         return Err(corrupt(columns.name(), "the numbers of series and label sets differ"));
     }
@@ -136,6 +144,7 @@ pub(crate) fn decode(columns: &Checked, range: Range<u64>) -> Result<SeriesRows,
             profiles: u64::from(profiles[i] as u32),
             samples: samples[i] as u64,
             instance: instances.get(i).copied(),
+            period: periods.get(i).copied().unwrap_or(0),
         });
     }
     let places = Places::decode(columns, rows, &out)?;

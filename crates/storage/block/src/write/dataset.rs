@@ -132,7 +132,7 @@ impl ByHour<'_> {
 }
 
 impl ProfileSink for DatasetWriter<'_, '_> {
-    fn series(&mut self, labels: &Labels, profile_type: &str) -> Result<(), Fault> {
+    fn series(&mut self, labels: &Labels, profile_type: &str, _: i64) -> Result<(), Fault> {
         self.series = Some((labels.clone(), ByteArray::from(profile_type)));
         self.series_id = None;
         Ok(())

@@ -39,7 +39,7 @@ impl<'a> InMemoryDataset<'a> {
             ))
         };
         for series in self.input.series() {
-            to.series(&series.labels, series.profile_type)?;
+            to.series(&series.labels, series.profile_type, series.period)?;
             for profile in series.profiles {
                 let n = profile.stacks.len();
                 let fits = |len: usize| len == n || len == 0;
@@ -69,7 +69,7 @@ impl DatasetStream for InMemoryDataset<'_> {
         let symbols = self.symbols()?;
         let mut sorted = Sorted::default();
         for series in input.series() {
-            to.series(&series.labels, series.profile_type)?;
+            to.series(&series.labels, series.profile_type, series.period)?;
             for profile in series.profiles {
                 to.profile(&sorted.profile(&symbols.stacks.new, &profile))?;
             }

@@ -18,6 +18,8 @@ pub struct SeriesInput<'a> {
     pub labels: Labels,
     /// The text form of `ProfileType`, which is also the label `__profile_type__`.
     pub profile_type: &'a str,
+    /// The largest sampling period of its profiles, in the unit of the period. 0 if it is unknown.
+    pub period: i64,
     /// Sorted by (time, id). A series without profiles is skipped.
     pub profiles: Box<dyn Iterator<Item = ProfileInput<'a>> + 'a>,
 }

@@ -55,7 +55,7 @@ impl InstanceSurvey {
 }
 
 impl ProfileSink for InstanceSurvey {
-    fn series(&mut self, _: &Labels, profile_type: &str) -> Result<(), Fault> {
+    fn series(&mut self, _: &Labels, profile_type: &str, _: i64) -> Result<(), Fault> {
         if self.types[..self.begun].last().is_none_or(|current| current.profile_type != profile_type) {
             self.end_type();
             if self.begun == self.types.len() {

@@ -42,6 +42,7 @@ pub(crate) struct SeriesSurvey {
     pub(crate) min_time: i64,
     pub(crate) max_time: i64,
     pub(crate) total: i64,
+    pub(crate) period: i64,
 }
 
 /// The survey of one dataset. It receives the profiles as a sink.
@@ -72,6 +73,7 @@ struct SurveyState {
     hours: Option<HourSurvey>,
     instances: InstanceSurvey,
     series: Option<(String, Labels)>,
+    period: i64,
     /// Time and id of the last profile of the current series.
     at: Option<(i64, ProfileId)>,
 }
@@ -120,19 +122,27 @@ impl Survey {
                 values.insert(label.value.to_string());
             }
         }
-        self.series.push(SeriesSurvey { profiles: 0, samples: 0, min_time: i64::MAX, max_time: i64::MIN, total: 0 });
+        self.series.push(SeriesSurvey {
+            profiles: 0,
+            samples: 0,
+            min_time: i64::MAX,
+            max_time: i64::MIN,
+            total: 0,
+            period: self.seen.period,
+        });
         Ok(())
     }
 }
 
 impl ProfileSink for Survey {
-    fn series(&mut self, labels: &Labels, profile_type: &str) -> Result<(), Fault> {
+    fn series(&mut self, labels: &Labels, profile_type: &str, period: i64) -> Result<(), Fault> {
         if self.seen.series.as_ref().is_some_and(|(t, l)| (&**t, l) >= (profile_type, labels)) {
             return Err(self.broken("series are out of order"));
         }
         self.seen.series = Some((profile_type.to_owned(), labels.clone()));
         self.seen.at = None;
-        self.seen.instances.series(labels, profile_type)
+        self.seen.period = period;
+        self.seen.instances.series(labels, profile_type, period)
     }
 
     fn profile(&mut self, profile: &ProfileInput<'_>) -> Result<(), Fault> {

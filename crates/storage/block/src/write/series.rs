@@ -11,7 +11,7 @@ use crate::write::runs::SeriesSurvey;
 use crate::write::table::{EncodeOptions, Encoded, TableWriter};
 
 /// The index of the first column of [`HOURS`].
-const FIRST_OF_HOURS: usize = 16;
+const FIRST_OF_HOURS: usize = 17;
 
 /// The rows of a series in profiles.parquet and samples.parquet.
 pub(crate) enum SeriesPlace {
@@ -65,6 +65,7 @@ impl Series {
         g.u32(13, self.first_id + instance.id);
         g.bool(14, instance.has_unique_times);
         g.bool(15, instance.has_durations);
+        g.i64(16, survey.period);
         let hours = match place {
             SeriesPlace::Together(place) => {
                 g.u32(9, place.profile);

@@ -47,8 +47,8 @@ pub enum Pass {
 /// Receives the profiles of a dataset.
 pub trait ProfileSink {
     /// Starts a series. The following profiles belong to it. Series must be sorted by (profile type, labels) and
-    /// unique. A series without profiles is skipped.
-    fn series(&mut self, labels: &Labels, profile_type: &str) -> Result<(), Fault>;
+    /// unique. A series without profiles is skipped. `period` is as in [`SeriesInput`](super::input::SeriesInput).
+    fn series(&mut self, labels: &Labels, profile_type: &str, period: i64) -> Result<(), Fault>;
 
     /// Adds a profile. The profiles of a series must be sorted by (time, id).
     fn profile(&mut self, profile: &ProfileInput<'_>) -> Result<(), Fault>;

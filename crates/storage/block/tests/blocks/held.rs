@@ -53,6 +53,7 @@ impl DatasetInput for Dataset {
 
     fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a> {
         Box::new(self.series.iter().map(|s| SeriesInput {
+            period: 0,
             labels: s.labels.clone(),
             profile_type: &s.profile_type,
             profiles: Box::new(s.profiles.iter().map(|p| ProfileInput {

@@ -65,7 +65,8 @@ pub(crate) fn walk(
         memory.check_cancelled()?;
         let series = (profile_type.to_owned(), labels.clone());
         let members: Vec<u32> = left.iter().copied().filter(|i| is(&readers[*i as usize], &series)).collect();
-        to.series(&series.1, &series.0)?;
+        let period = members.iter().map(|i| readers[*i as usize].period()).fold(0, i64::max);
+        to.series(&series.1, &series.0, period)?;
         one_series(sources, &mut readers, &members, &mut ids, stacks.as_deref_mut(), to)?;
         for i in members {
             let reader = &mut readers[i as usize];

@@ -59,7 +59,7 @@ impl DatasetStream for Many {
 
     fn profiles(&mut self, _: Pass, to: &mut dyn ProfileSink) -> Result<(), Fault> {
         let labels = [("__profile_type__", TYPE), ("service_name", "many")];
-        to.series(&Labels::from_pairs(labels), TYPE)?;
+        to.series(&Labels::from_pairs(labels), TYPE, 0)?;
         let (mut stacks, mut id, mut number) = (Vec::new(), 0u32, 0i64);
         let part = self.part;
         let mut one = |stacks: &mut Vec<u32>, number: &mut i64| {

@@ -60,6 +60,7 @@ impl DatasetInput for Dataset<'_> {
 
     fn series<'a>(&'a self) -> Box<dyn Iterator<Item = SeriesInput<'a>> + 'a> {
         Box::new(self.series.iter().map(|(labels, rows)| SeriesInput {
+            period: 0,
             labels: (*labels).clone(),
             profile_type: labels.get("__profile_type__").unwrap(),
             profiles: Box::new(rows.iter().map(|Samples { row, values, span_ids }| ProfileInput {

@@ -204,6 +204,11 @@ impl ProfileReader {
         Some((&row.profile_type, &self.series.labels))
     }
 
+    /// Returns the sampling period of the current series, or 0 if it is unknown.
+    pub fn period(&self) -> i64 {
+        self.series.portion.as_ref().and_then(|rows| rows.get(self.series.at)).map_or(0, |row| row.period)
+    }
+
     /// Moves to the next profile of the series.
     pub fn next_profile(&mut self) -> Result<Option<ProfileHead>, Fault> {
         self.head = None;

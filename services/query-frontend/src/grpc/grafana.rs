@@ -1,4 +1,5 @@
-//! Gives Grafana the means of gauges. It draws the values as they are, and a sum of snapshots grows with the step and the range.
+//! Adapts answers to Grafana, which draws values as they are. A sum of snapshots grows with the step and the range, so gauges get
+//! means. A range within a profile would be empty, so it gets its share of the profile.
 
 use flamestore_analysis::Caller;
 use flamestore_analysis::diff::{DiffAnswer, DiffRequest};
@@ -8,6 +9,8 @@ use flamestore_analysis::series::{SeriesRequest, step_ms};
 use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest, WeightedRequest};
 use flamestore_flamegraph::quantity::{QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries};
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions, SeriesPoint};
+use flamestore_model::senders::LONGEST_PROFILE_NANOS;
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, ProfileType};
 use flamestore_rpc::Capabilities;
 
@@ -19,12 +22,13 @@ const KNOWN_IN_BYTES: &str = "memory:inuse_space:bytes:space:bytes";
 const ADD_HEADER: &str =
     "sum of all snapshots: for the mean, give the data source the header X-Flamestore-Client: grafana";
 const SUMS: &str = "sums of all snapshots: compare only the shares";
+const OVERLAPPING: &str = "estimate: this range's share of the longer profiles that overlap it";
 
 fn is_gauge(wanted: &CheckedSelect) -> bool {
     QuantityKind::of(&wanted.profile_type) == QuantityKind::Level && wanted.word.is_none() && !wanted.has_ids()
 }
 
-fn capabilities(client: &http::Extensions) -> Capabilities {
+pub(super) fn capabilities(client: &http::Extensions) -> Capabilities {
     client.get().copied().unwrap_or_default()
 }
 
@@ -32,43 +36,85 @@ fn wants_means(client: &http::Extensions, wanted: &CheckedSelect) -> bool {
     capabilities(client).is_grafana && is_gauge(wanted)
 }
 
-/// Merges stacks. For Grafana, the flame graph of a gauge has the mean of the range and its marks, or says that it is a sum.
+/// Merges stacks. For Grafana, a gauge has the mean of the range and its marks, or its graph says that it is a sum. A range within
+/// profiles has its share of them.
 pub(super) async fn stacks(
     caller: &Caller,
     client: &http::Extensions,
     merge: MergeRequest,
 ) -> Result<MergeAnswer, Fault> {
-    let Capabilities { is_grafana, may_be_grafana, .. } = capabilities(client);
-    let is_graph = merge.form == MergeForm::Flamegraph && merge.max_functions.is_none();
-    if !may_be_grafana || !is_gauge(&merge.wanted) || !is_graph {
+    let is_view = matches!(merge.form, MergeForm::Flamegraph | MergeForm::Functions | MergeForm::Sandwich(_));
+    if !capabilities(client).may_be_grafana || !is_view || merge.max_functions.is_some() {
         return caller.run(merge).await;
     }
-    let (mut answer, quantity) = if is_grafana {
-        caller.run(WeightedRequest(merge)).await.map(|(answer, quantity)| (answer, Some(quantity)))?
-    } else {
-        (caller.run(merge).await?, None)
-    };
-    if let MergeAnswer::Flamegraph(graph) = &mut answer {
-        let mut remarks = vec![ADD_HEADER.to_owned()];
-        if let Some(quantity) = quantity {
-            graph.scale(quantity.scale);
-            remarks = quantity.summary.marks.notes().collect();
-        }
-        if graph.total > 0 && !remarks.is_empty() {
-            remark::add(&mut graph.names, &mut graph.levels, &remarks.join(" "));
-        }
+    if wants_means(client, &merge.wanted) {
+        let (mut answer, quantity) = caller.run(WeightedRequest(merge)).await?;
+        scale(&mut answer, quantity.scale);
+        return Ok(with_remark(answer, &Vec::from_iter(quantity.summary.marks.notes()).join(" ")));
     }
-    Ok(answer)
+    let answer = caller.run(merge.clone()).await?;
+    if is_within_profiles(caller, &merge, &answer).await? {
+        return share_of_overlapping(caller, merge).await;
+    }
+    Ok(if is_gauge(&merge.wanted) { with_remark(answer, ADD_HEADER) } else { answer })
 }
 
-/// Compares stacks. For Grafana, the difference of a gauge says that its sides are sums.
+/// Returns whether a range is short enough to lie within profiles, and has the time of none.
+async fn is_within_profiles(caller: &Caller, merge: &MergeRequest, answer: &MergeAnswer) -> Result<bool, Fault> {
+    let is_short = merge.end_ms.saturating_sub(merge.start_ms) <= LONGEST_PROFILE_NANOS / MILLISECOND_NANOS;
+    if total(answer) != 0 || !is_short || merge.wanted.has_ids() {
+        return Ok(false);
+    }
+    // A sandwich is also empty if the profiles lack its function.
+    let is_sandwich = matches!(merge.form, MergeForm::Sandwich(_));
+    Ok(!is_sandwich || total(&caller.run(MergeRequest { form: MergeForm::Flamegraph, ..merge.clone() }).await?) == 0)
+}
+
+async fn share_of_overlapping(caller: &Caller, merge: MergeRequest) -> Result<MergeAnswer, Fault> {
+    let (mut answer, quantity) = caller.run(WeightedRequest(merge)).await?;
+    let seconds = if quantity.kind == QuantityKind::Level { 1.0 } else { quantity.summary.covered_seconds };
+    scale(&mut answer, quantity.scale * seconds);
+    Ok(with_remark(answer, OVERLAPPING))
+}
+
+fn total(answer: &MergeAnswer) -> i64 {
+    match answer {
+        MergeAnswer::Flamegraph(graph) => graph.total,
+        MergeAnswer::Functions(table) => table.total,
+        MergeAnswer::Sandwich(sandwich) => sandwich.total,
+        _ => 0,
+    }
+}
+
+fn scale(answer: &mut MergeAnswer, factor: f64) {
+    match answer {
+        MergeAnswer::Flamegraph(graph) => graph.scale(factor),
+        MergeAnswer::Functions(table) => table.scale(factor),
+        MergeAnswer::Sandwich(sandwich) => sandwich.scale(factor),
+        _ => {}
+    }
+}
+
+/// Only a graph with values has room for a remark.
+fn with_remark(mut answer: MergeAnswer, text: &str) -> MergeAnswer {
+    if let MergeAnswer::Flamegraph(graph) = &mut answer
+        && graph.total > 0
+        && !text.is_empty()
+    {
+        remark::add(&mut graph.names, &mut graph.levels, text);
+    }
+    answer
+}
+
+/// Compares stacks. For Grafana, the sides of a gauge are means, or the graph says that they are sums.
 pub(super) async fn diff(
     caller: &Caller,
     client: &http::Extensions,
     request: DiffRequest,
 ) -> Result<DiffAnswer, Fault> {
-    let needs_remark = capabilities(client).may_be_grafana && is_gauge(&request.left.wanted);
-    let mut answer = caller.run(request).await?;
+    let has_means = [&request.left, &request.right].iter().all(|side| wants_means(client, &side.wanted));
+    let needs_remark = !has_means && capabilities(client).may_be_grafana && is_gauge(&request.left.wanted);
+    let mut answer = caller.run(DiffRequest { has_means, ..request }).await?;
     if let DiffAnswer::Flamegraph(diff) = &mut answer
         && needs_remark
         && diff.total > 0

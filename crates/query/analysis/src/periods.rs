@@ -1,0 +1,43 @@
+//! Reads the stored sampling periods. Sampling noise depends on them.
+
+use std::collections::BTreeMap;
+
+use flamestore_contract::Query;
+use flamestore_model::labels::names::{PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME};
+use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, ProfileType, Select, value_of};
+
+use crate::session::Session;
+
+/// The largest period by service and profile type, in the unit of the values. Old blocks and summaries have none.
+#[derive(Debug, Default)]
+pub(crate) struct Periods(BTreeMap<(String, String), i64>);
+
+impl Periods {
+    fn add(&mut self, set: &LabelSet) -> Option<()> {
+        let type_id = value_of(set, PROFILE_TYPE)?;
+        let period = value_of(set, SAMPLING_PERIOD)?.parse().ok()?;
+        ProfileType::parse(type_id).ok().filter(|it| it.period_unit == it.sample_unit)?;
+        let largest = self.0.entry((value_of(set, SERVICE_NAME)?.to_owned(), type_id.to_owned())).or_default();
+        *largest = i64::max(*largest, period);
+        Some(())
+    }
+
+    pub(crate) fn of(&self, service: &str, type_id: &str) -> Option<f64> {
+        self.0.get(&(service.to_owned(), type_id.to_owned())).map(|period| *period as f64)
+    }
+
+    pub(crate) fn largest(&self) -> Option<f64> {
+        self.0.values().max().map(|period| *period as f64)
+    }
+}
+
+impl Session {
+    pub(crate) async fn periods(&self, select: Select) -> Result<Periods, Fault> {
+        let wanted = LabelsWanted::Of([PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME].map(str::to_owned).into());
+        let mut periods = Periods::default();
+        for set in self.read(Query::Labels(LabelQuery { select, wanted })).await?.labels()?.value {
+            periods.add(&set);
+        }
+        Ok(periods)
+    }
+}
