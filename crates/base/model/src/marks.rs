@@ -298,6 +298,6 @@ mod tests {
 
     #[test]
     fn a_mark_of_a_newer_version_is_not_shown() {
-        assert_eq!(Marks(0x8001).clause(), " [Guessed duration]");
+        assert_eq!(Marks(0x8000_0001).clause(), " [Guessed duration]");
     }
 }

@@ -181,6 +181,8 @@ pub enum LabelsWanted {
     /// The labels with these names, together. Series without any of them have no set.
     Of(Vec<String>),
     All,
+    /// All labels, and [`names::SAMPLING_PERIOD`] where it is stored.
+    AllAndPeriod,
 }
 
 /// Labels that some series has, by name.
@@ -229,6 +231,9 @@ impl LabelsWanted {
                 }
             }
             LabelsWanted::All => series.map(|(labels, _)| labels.iter().cloned().collect()).for_each(found),
+            LabelsWanted::AllAndPeriod => {
+                series.map(|(labels, period)| with_period(labels.iter().cloned().collect(), period)).for_each(found);
+            }
         }
     }
 }

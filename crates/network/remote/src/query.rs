@@ -3,6 +3,7 @@
 use flamestore_contract::{
     BlockRef, DeletedProfiles, InstanceShare, QuantityQuery, Query, Scope, SeriesQuery, Unlisted, pack, unpack,
 };
+use flamestore_model::labels::names::SAMPLING_PERIOD;
 use flamestore_model::{
     Fault, FrameFilter, FramePatterns, LabelQuery, LabelsWanted, MatchOp, Matcher, ProfileId, ProfileType, Select,
     Selector, SpanQuery, StackFilter, TimeRange, TreeQuery,
@@ -64,6 +65,8 @@ pub fn to_wire(query: &Query) -> Result<wire::Query, Fault> {
                 message.label_names = names.clone();
             }
             LabelsWanted::All => {}
+            // Without `some_labels`, version 0.6 ignores the names, and returns all labels.
+            LabelsWanted::AllAndPeriod => message.label_names = vec![SAMPLING_PERIOD.to_owned()],
         },
         Query::Bounds { from_nanos } => message.from_nanos = *from_nanos,
         Query::Spans(query) => message.largest_spans = query.largest.and_then(|it| it.try_into().ok()).unwrap_or(0),
@@ -122,6 +125,7 @@ pub fn from_wire(mut query: wire::Query) -> Result<Query, Fault> {
             let wanted = match (query.only_label_names, query.some_labels) {
                 (true, _) => LabelsWanted::Names,
                 (_, true) => LabelsWanted::Of(query.label_names),
+                _ if query.label_names == [SAMPLING_PERIOD] => LabelsWanted::AllAndPeriod,
                 _ => LabelsWanted::All,
             };
             Query::Labels(LabelQuery { select, wanted })
@@ -291,6 +295,7 @@ mod tests {
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Names }),
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(vec!["a".into()]) }),
             Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All }),
+            Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::AllAndPeriod }),
             Query::Points(query()),
             Query::Points(TreeQuery { timed: true, ..query() }),
             Query::Spans(SpanQuery { select: select.clone(), largest: Some(3) }),

@@ -46,7 +46,7 @@ impl Caller {
         let tells_type = match &wanted {
             LabelsWanted::Names => false,
             LabelsWanted::Of(names) => names.iter().any(is_type),
-            LabelsWanted::All => true,
+            LabelsWanted::All | LabelsWanted::AllAndPeriod => true,
         };
         if !tells_type && select.profile_type.is_none() {
             select.selector = requests::hidden_in(select.selector);

@@ -25,13 +25,24 @@ impl Periods {
     pub(crate) fn of(&self, service: &str, type_id: &str) -> Option<f64> {
         self.0.get(&(service.to_owned(), type_id.to_owned())).map(|period| *period as f64)
     }
-
-    pub(crate) fn largest(&self) -> Option<f64> {
-        self.0.values().max().map(|period| *period as f64)
-    }
 }
 
 impl Session {
+    /// Returns the labels of the series, and their largest period, in one read.
+    pub(crate) async fn series_and_period(&self, select: Select) -> Result<(Vec<LabelSet>, Option<f64>), Fault> {
+        let query = Query::Labels(LabelQuery { select, wanted: LabelsWanted::AllAndPeriod });
+        let mut series = self.read(query).await?.labels()?.value;
+        let mut periods = Periods::default();
+        for set in &mut series {
+            periods.add(set);
+            set.retain(|label| &*label.name != SAMPLING_PERIOD);
+        }
+        // A series can have several periods, or have one only in newer blocks.
+        series.sort_unstable();
+        series.dedup();
+        Ok((series, periods.0.values().max().map(|period| *period as f64)))
+    }
+
     pub(crate) async fn periods(&self, select: Select) -> Result<Periods, Fault> {
         let wanted = LabelsWanted::Of([PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME].map(str::to_owned).into());
         let mut periods = Periods::default();

@@ -65,9 +65,10 @@ impl Values {
     }
 }
 
-/// Returns the period of times whose values do not show it: the stored one if that is plausible.
+/// Returns the period of times whose values do not show it: the stored one if that is plausible. An exported CPU profile
+/// declares a whole second.
 pub fn usual_period(unit_seconds: f64, stored: Option<f64>) -> f64 {
-    let plausible = stored.filter(|period| period * unit_seconds >= *PERIODS.start());
+    let plausible = stored.filter(|period| PERIODS.contains(&(period * unit_seconds)));
     plausible.unwrap_or((USUAL_PERIOD / unit_seconds).round().max(1.0))
 }
 
@@ -151,6 +152,7 @@ mod tests {
         assert_eq!(in_ms(&[150, 300], Some(1.0)), 1.0);
         assert_eq!(in_ms(&Vec::from_iter((1..20).map(|samples| 50 * samples)), Some(10.0)), 50.0);
         assert_eq!(sample_value(&[150_000_000], Some(1e-9), Some(1.0)), 1e7);
+        assert_eq!(in_ms(&[2000, 3000], Some(1000.0)), 10.0);
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, Matcher, TimeRange, TreeQuery, value_of};
+use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery, value_of};
 
 use crate::confined::has_endpoints;
 use crate::instances::{instance_label, splits_processes};
@@ -85,17 +85,15 @@ impl Session {
     async fn parts_of_side(&self, side: &MergeRequest) -> Result<Parts, Fault> {
         // A side that is older than the maximum lookback has no parts.
         let Some(range) = side.range(&self.limits)? else { return Ok(Parts::default()) };
-        let select = side.wanted.over(range).select;
-        let series = Query::Labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All });
-        let (series, periods) = futures::try_join!(Box::pin(self.read(series)), Box::pin(self.periods(select)))?;
-        let labels = SideLabels::of(&series.labels()?.value);
+        let (series, period) = self.series_and_period(side.wanted.over(range).select).await?;
+        let labels = SideLabels::of(&series);
         let [start_ms, end_ms] = limits_ms(range);
         let step_ms = Some((end_ms - start_ms) / STEPS + 1);
         let group_by = Vec::from_iter(labels.instance.clone());
         let options = QuantityOptions { step_ms, group_by, points_limit: 1, ..Default::default() };
         let request = QuantitiesRequest { wanted: side.wanted.clone(), start_ms: side.start_ms, end_ms, options };
         let quantities = finished(self.read(Query::Quantities(request.query(&self.limits)?)).await?).await?;
-        Ok(Parts { period: periods.largest(), ..Parts::new(side, range, labels, quantities) })
+        Ok(Parts { period, ..Parts::new(side, range, labels, quantities) })
     }
 }
 

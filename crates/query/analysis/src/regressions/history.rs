@@ -99,10 +99,9 @@ impl Session {
         known_label: Option<&str>,
     ) -> Result<StoredHistory<'_>, Fault> {
         let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
-        let series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::All });
-        let (series, periods) = futures::try_join!(Box::pin(series), Box::pin(self.periods(select)))?;
+        let (series, period) = self.series_and_period(select).await?;
         let series = history.select_workload(series);
-        history.period = periods.largest();
+        history.period = period;
         history.choose_labels(&series, known_label);
         history.misses_leaks = series.iter().any(misses_leaks);
         history.warms_up_slowly = warms_up_slowly(&series);

@@ -21,7 +21,7 @@ impl Session {
         let (content, mut labels) = match &query.wanted {
             LabelsWanted::Of(names) => (Content::LabelValues, names.clone()),
             LabelsWanted::Names => (Content::LabelNames, Vec::new()),
-            LabelsWanted::All => return Ok(None),
+            LabelsWanted::All | LabelsWanted::AllAndPeriod => return Ok(None),
         };
         labels.sort_unstable();
         labels.dedup();

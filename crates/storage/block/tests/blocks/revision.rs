@@ -20,7 +20,7 @@ fn checksums() -> Vec<(String, u32)> {
 fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
-    let of_revision_9 = [
+    let of_revision_10 = [
         ("series.parquet", 498037240),
         ("profiles.parquet", 3615908836),
         ("samples.parquet", 2550947125),
@@ -37,7 +37,7 @@ fn another_revision_is_due_when_the_bytes_change() {
     ];
     assert_eq!(
         (REVISION, said.as_slice()),
-        (9, of_revision_9.as_slice()),
+        (10, of_revision_10.as_slice()),
         "the same rows are encoded differently: increase REVISION in layout.rs and update the checksums here"
     );
 }
