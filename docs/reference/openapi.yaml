@@ -81,6 +81,20 @@ paths:
       responses:
         "200": { $ref: "#/components/responses/Stored" }
         default: { $ref: "#/components/responses/Error" }
+  /profiling/v1/input:
+    x-aliases: [/api/v2/profile]
+    post:
+      operationId: ingestDatadog
+      tags: [push]
+      summary: Push the upload of one of Datadog's profilers
+      requestBody:
+        required: true
+        content:
+          multipart/form-data: { schema: { type: object, properties: { event: {} } } }
+      responses:
+        "200": { $ref: "#/components/responses/Stored" }
+        "422": { $ref: "#/components/responses/Error" }
+        default: { $ref: "#/components/responses/Error" }
   /v1development/profiles:
     x-aliases: [/v1development/profiles/, /opentelemetry.proto.collector.profiles.v1development.ProfilesService/Export]
     post:

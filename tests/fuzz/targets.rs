@@ -20,7 +20,7 @@ use bytes::Bytes;
 use flamestore_clock::{SeededRng, SystemClock};
 use flamestore_flamegraph::Tree;
 use flamestore_formats::ingest::{IngestParams, IngestRequest, read};
-use flamestore_formats::{DecodeLimits, Ingested, otlp};
+use flamestore_formats::{DecodeLimits, Ingested, datadog, otlp};
 use flamestore_model::Fault;
 use flamestore_model::query_text::{MAX_OFFSET_MS, MAX_QUERY_TEXT_BYTES};
 use flamestore_model::{ProfileType, Selector};
@@ -39,6 +39,8 @@ pub(crate) type Check = fn(&[u8]);
 pub(crate) const TARGETS: &[(&str, Check)] = &[
     ("binary_tree", |bytes| upload("tree", "", bytes)),
     ("cookie", credentials::cookie),
+    ("datadog", |bytes| datadog_form(bytes.to_vec())),
+    ("datadog_file", datadog_file),
     ("demangle", native::demangle),
     ("dwarf", native::dwarf),
     ("elf", native::elf),
@@ -83,6 +85,27 @@ fn ingest(format: &str, content_type: &str, body: Bytes) -> Result<Ingested, Fau
     let caps = DecodeLimits { max_inflated_bytes: MAX_BYTES, max_profile_bytes: MAX_BYTES, ..DecodeLimits::default() };
     let now_nanos = 1_795_000_000_000_000_000;
     read(&IngestRequest { params: &params, content_type, content_encoding: "", body, now_nanos, caps })
+}
+
+/// Converts a form of Datadog's profilers. The result must consist of valid pprofs within the limits.
+fn datadog_form(body: Vec<u8>) {
+    let params = &IngestParams::from_pairs::<&str, &str>([]);
+    let caps = DecodeLimits { max_inflated_bytes: MAX_BYTES, max_samples: 20, ..DecodeLimits::default() };
+    let content_type = "multipart/form-data; boundary=B";
+    let request = IngestRequest { params, content_type, content_encoding: "", body: body.into(), now_nanos: 1, caps };
+    let Ok(ingested) = datadog::read(&request, &datadog::AgentTags::default()) else { return };
+    for profile in ingested.profiles {
+        let profile = decode(&profile.pprof, 0).expect("the converted profile is valid");
+        assert!(profile.samples.len() <= caps.max_samples);
+    }
+}
+
+/// Converts a pprof or a flight recording in a valid form.
+fn datadog_file(file: &[u8]) {
+    let head = |name: &str| format!("\r\n--B\r\nContent-Disposition: form-data; name={name}\r\n\r\n");
+    let event = r#"{"version":"4","start":"2027-01-01T00:00:00Z","end":"2027-01-01T00:01:00Z"}"#;
+    let start = head("event") + event + &head("cpu.pprof");
+    datadog_form([start.as_bytes(), file, b"\r\n--B--"].concat());
 }
 
 /// Requests to `/ingest`. The first line is the query string, the second one the content type, and the rest is

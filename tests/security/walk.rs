@@ -31,7 +31,7 @@ fn expected(port: &str, method: &str, path: &str) -> &'static str {
         _ if is_below(&["/grpc.health."]) => "none",
         ("GET", "/version" | "/api/v1/status/buildinfo") => "any",
         _ if is_below(&["/version.v1.", "/capabilities.v1.", "/grpc.reflection."]) => "any",
-        ("POST", "/ingest" | "/ingest/") => "writer",
+        ("POST", "/ingest" | "/ingest/" | "/profiling/v1/input" | "/api/v2/profile") => "writer",
         _ if is_below(&["/push.v1.", "/opentelemetry.", "/v1development/"]) => "writer",
         _ if is_below(&["/debuginfo."]) => match name {
             "ListDebuginfo" => "reader",

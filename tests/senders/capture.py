@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-UPLOADS = ("/ingest", "/push.v1.PusherService/Push", "/v1development/profiles")
+UPLOADS = ("/ingest", "/push.v1.PusherService/Push", "/v1development/profiles", "/profiling/v1/input")
 HEADERS = ("Content-Type", "Content-Encoding")
 PORT, SERVER_URL, FILE = sys.argv[1:]
 FILE_LOCK = threading.Lock()
@@ -54,7 +54,7 @@ class Proxy(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer)
 
-    do_GET = do_POST = forward
+    do_GET = do_POST = do_PUT = forward
 
 
 ThreadingHTTPServer(("127.0.0.1", int(PORT)), Proxy).serve_forever()

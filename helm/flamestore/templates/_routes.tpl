@@ -10,6 +10,8 @@ query-frontend.
 {{- if include "flamestore.hasRoles" . }}
 - { path: {{ $prefix }}/ingest, service: {{ $push }} }
 - { path: {{ $prefix }}/pyroscope/ingest, service: {{ $push }} }
+- { path: {{ $prefix }}/profiling/v1/input, service: {{ $push }} }
+- { path: {{ $prefix }}/api/v2/profile, service: {{ $push }} }
 - { path: {{ $prefix }}/push.v1.PusherService, service: {{ $push }} }
 - { path: {{ $prefix }}/v1development/profiles, service: {{ $push }} }
 - { path: {{ $prefix }}/opentelemetry.proto.collector.profiles.v1development.ProfilesService, service: {{ $push }} }

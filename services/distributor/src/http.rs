@@ -1,18 +1,19 @@
-//! Plain HTTP endpoints for uploads: `/ingest` and `/pyroscope/ingest`.
+//! Plain HTTP endpoints for uploads: `/ingest` and `/pyroscope/ingest`, and those of Datadog's profilers and Agent.
 
 use std::sync::Arc;
 
 use axum::body::{Body, Bytes};
 use axum::extract::{Request, State};
 use axum::response::{IntoResponse, Response};
-use flamestore_formats::DecodeLimits;
+use flamestore_formats::datadog::{self, AgentTags};
 use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
+use flamestore_formats::{DecodeLimits, Ingested};
 use flamestore_ingest::{MAX_INFLATED_BYTES, too_large};
 use flamestore_limits::Limits;
 use flamestore_model::{Fault, Kind, TenantId};
 use flamestore_rpc::{Access, HttpRoutes, Tenants, plain_response, read_raw_body, request_budget};
 use http::HeaderMap;
-use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
+use http::header::{AsHeaderName, CONTENT_ENCODING, CONTENT_TYPE};
 
 use crate::content_id::IdempotencyKey;
 use crate::push::Distributor;
@@ -30,12 +31,22 @@ pub fn routes(distributor: Arc<Distributor>) -> HttpRoutes {
     paths
         .iter()
         .fold(HttpRoutes::new(), add)
+        .post("/profiling/v1/input", Access::Write, datadog_upload)
+        .post("/api/v2/profile", Access::Write, datadog_upload)
         .post("/api/v1/import", Access::Admin, crate::import::import)
         .with_state(distributor)
 }
 
 async fn ingest(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
-    respond(push(&distributor, request).await)
+    respond(push(&distributor, request, ingest::read).await)
+}
+
+async fn datadog_upload(State(distributor): State<Arc<Distributor>>, request: Request) -> Response {
+    let agent_tags = AgentTags {
+        container: text(request.headers(), "x-datadog-container-tags").to_owned(),
+        additional: text(request.headers(), "x-datadog-additional-tags").to_owned(),
+    };
+    respond(push(&distributor, request, move |upload| datadog::read(upload, &agent_tags)).await)
 }
 
 pub(crate) fn respond(result: Result<PushReceipt, Fault>) -> Response {
@@ -50,7 +61,11 @@ pub(crate) fn respond(result: Result<PushReceipt, Fault>) -> Response {
 }
 
 /// Decodes an upload and pushes its profiles. An empty upload succeeds.
-async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt, Fault> {
+async fn push(
+    distributor: &Distributor,
+    request: Request,
+    decode: impl Fn(&IngestRequest<'_>) -> Result<Ingested, Fault> + Send + Sync + 'static,
+) -> Result<PushReceipt, Fault> {
     let tenant = Tenants::of(request.extensions())?.single()?.clone();
     let destination = distributor.namespaces.destination(&tenant, request.headers(), request.extensions())?;
     let limits = distributor.overrides().of(&tenant);
@@ -73,7 +88,7 @@ async fn push(distributor: &Distributor, request: Request) -> Result<PushReceipt
     };
     let declared_bytes = ingest::declared_bytes(&upload.within(caps)).max(bytes);
     let read = move |caps: DecodeLimits| {
-        let ingested = ingest::read(&upload.within(caps))?;
+        let ingested = decode(&upload.within(caps))?;
         let held = ingested.held_bytes();
         Ok((ingested, held))
     };
@@ -153,6 +168,6 @@ pub(crate) fn caps(limits: &Limits) -> DecodeLimits {
     }
 }
 
-fn text(headers: &HeaderMap, name: http::HeaderName) -> &str {
+fn text(headers: &HeaderMap, name: impl AsHeaderName) -> &str {
     headers.get(name).and_then(|v| v.to_str().ok()).unwrap_or("")
 }

@@ -156,7 +156,24 @@ impl Mark {
         text: "The profiler has cut deep stacks. They start with [truncated], so the totals of their callers are too low. \
                For the JDK, set -XX:FlightRecorderOptions:stackdepth=1024.",
     };
-    pub const ALL: [Mark; 18] = [
+    pub const SHIFTED_CPU: Mark = Mark {
+        bit: 18,
+        id: "shifted-cpu",
+        title: "Shifted CPU time",
+        names_type: false,
+        text: "Datadog's profilers for Python and Node.js give the CPU time since the previous sample to the current stack. \
+               The total is right, but short calls lose time to waiting frames, most of all on a busy machine.",
+    };
+    pub const ROUGH_ENDPOINTS: Mark = Mark {
+        bit: 19,
+        id: "rough-endpoints",
+        title: "Approximate endpoints",
+        names_type: false,
+        text: "Datadog's profiler for Python misses much of the time of short handlers, so comparisons and findings do \
+               not use its counts of requests.",
+    };
+
+    pub const ALL: [Mark; 20] = [
         Mark::GUESSED_DURATION,
         Mark::ASSUMED_RATE,
         Mark::ASSUMED_CLOCK,
@@ -169,6 +186,8 @@ impl Mark {
         Mark::V8_CLOCK,
         Mark::JDK_SAMPLER,
         Mark::CUT_STACKS,
+        Mark::SHIFTED_CPU,
+        Mark::ROUGH_ENDPOINTS,
         Mark::PART_OF_RANGE,
         Mark::ROUGH_DIVISION,
         Mark::TWO_PROFILERS,

@@ -83,7 +83,11 @@ pub const PROCESS_LABELS: [&str; 10] = [
     "host",
 ];
 
-const SCOPE: &str = "otel.scope.name";
+/// The label that names the profiler.
+pub const SCOPE: &str = "otel.scope.name";
+/// The server gives the profiles of Datadog's profilers this scope, followed by their language.
+pub const DATADOG_SCOPE_PREFIX: &str = "com.datadoghq/";
+const DATADOG_JAVA_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.datadoghq/java")]];
 /// The label of the profiles whose CPU time `flamectl record` has measured itself.
 pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
 /// [`SCOPE`] for tenants whose label names are sanitised.
@@ -205,6 +209,44 @@ const SENDERS: &[Sender] = &[
         marks: &[],
         types: "`process_cpu:cpu` lacks the threads of the garbage collector, which are in `gc:cpu`. The short type `cpu` and \
                 the search for regressions add both. `alloc_samples` counts samples, not objects.",
+    },
+    Sender {
+        name: "Datadog: Go",
+        labels: &[&[(SCOPE, "com.datadoghq/go")]],
+        timing: SILENT_WHEN_IDLE,
+        marks: &[],
+        types: "The types of the Go SDK.",
+    },
+    Sender {
+        name: "Datadog: Java",
+        labels: DATADOG_JAVA_LABELS,
+        timing: SILENT_WHEN_IDLE,
+        marks: &[],
+        types: "`cpu` is CPU time. `wall` has only the threads within a span. `inuse_space` is the heap that has survived a \
+                garbage collection, and includes dead objects until the next one finds them.",
+    },
+    Sender {
+        name: "Datadog: Node.js",
+        labels: &[&[(SCOPE, "com.datadoghq/node")]],
+        timing: SILENT_WHEN_IDLE,
+        marks: &[
+            (&CPU_TIME, Mark::SHIFTED_CPU),
+            (&BYTES_IN_USE, Mark::SAMPLED_HEAP),
+            (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP),
+        ],
+        types: "`cpu` includes the threads of the runtime. `wall` lacks idle time.",
+    },
+    Sender {
+        name: "Datadog: Python",
+        labels: &[&[(SCOPE, "com.datadoghq/python")]],
+        timing: SILENT_WHEN_IDLE,
+        marks: &[
+            (&CPU_TIME, Mark::SHIFTED_CPU),
+            (&CPU_TIME, Mark::ROUGH_ENDPOINTS),
+            (&BYTES_IN_USE, Mark::SAMPLED_HEAP),
+            (&OBJECTS_IN_USE, Mark::SAMPLED_HEAP),
+        ],
+        types: "`cpu` is CPU time. `wall` includes idle threads.",
     },
     Sender {
         name: "flamectl record: wall",
@@ -342,7 +384,12 @@ pub fn has_gc_profile(labels: &impl LabelLookup) -> bool {
 /// Returns whether a series is of a JVM or of .NET. These compile their code for many minutes, and cost more meanwhile.
 pub fn warms_up_slowly(labels: &impl LabelLookup) -> bool {
     let sender = sender_of(labels);
-    sender.marks == JAVA_MARKS || sender.labels == DOTNET_LABELS
+    sender.marks == JAVA_MARKS || [DATADOG_JAVA_LABELS, DOTNET_LABELS].contains(&sender.labels)
+}
+
+/// Returns the id of the process of a series, if its sender has another one after each restart.
+pub fn process_id(labels: &impl LabelLookup) -> Option<&str> {
+    labels.get("instance").filter(|_| scope_of(labels).starts_with(DATADOG_SCOPE_PREFIX))
 }
 
 /// Finds the marks of series. It keeps the meaning of the last type, because finding one takes regular expressions.

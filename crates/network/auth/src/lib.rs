@@ -32,7 +32,7 @@ pub use error::CredentialsError;
 pub use files::decode_text;
 pub use login::{ATTEMPT_LIFETIME, FinishedLogin, LoginAccount, LoginReply, NewSession, Provider, StartedLogin};
 pub use network::{CallIssuer, IssuerRequest, IssuerResponse};
-pub use presented::{ID_TOKEN_HEADER, Presented};
+pub use presented::{DATADOG_KEY_HEADER, ID_TOKEN_HEADER, Presented};
 pub use principal::{AuthMethod, Principal, TenantScope, User};
 pub use refusal::{AuthRefusal, RefusalReason};
 pub use role::AccessRole;

@@ -14,6 +14,9 @@ use crate::refusal::{AuthRefusal, RefusalReason};
 /// The header in which Grafana forwards the ID token of its user.
 pub const ID_TOKEN_HEADER: &str = "x-id-token";
 
+/// The header in which Datadog's Agent and profilers send their token.
+pub const DATADOG_KEY_HEADER: &str = "dd-api-key";
+
 /// The parts of a request that can identify its sender.
 #[derive(Clone, Copy)]
 pub struct Presented<'a> {
@@ -33,7 +36,10 @@ pub(crate) enum Authorization<'a> {
 
 impl<'a> Presented<'a> {
     pub(crate) fn authorization(&self) -> Result<Option<Authorization<'a>>, AuthRefusal> {
-        let Some(value) = self.single(AUTHORIZATION.as_str(), "Authorization")? else { return Ok(None) };
+        let Some(value) = self.single(AUTHORIZATION.as_str(), "Authorization")? else {
+            let key = self.single(DATADOG_KEY_HEADER, "DD-API-KEY")?;
+            return Ok(key.filter(|key| !key.is_empty()).map(Authorization::Bearer));
+        };
         if let Some(token) = after_scheme(value, "Bearer ") {
             return Ok(Some(Authorization::Bearer(token)));
         }

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use axum::body::Body;
 use flamestore_auth::{
-    AccessRole, AuthRefusal, Authenticator, FinishedLogin, ID_TOKEN_HEADER, LoginAccount, LoginReply, Presented,
-    Principal, Provider, RefusalReason, StartedLogin,
+    AccessRole, AuthRefusal, Authenticator, DATADOG_KEY_HEADER, FinishedLogin, ID_TOKEN_HEADER, LoginAccount,
+    LoginReply, Presented, Principal, Provider, RefusalReason, StartedLogin,
 };
 use flamestore_model::{Fault, FaultId, Kind};
 use http::header::{AUTHORIZATION, CACHE_CONTROL, COOKIE, USER_AGENT, VARY, WWW_AUTHENTICATE};
@@ -238,7 +238,7 @@ impl Gate {
         });
         let (principal, tenants) = checked.map_err(|refusal| self.refuse(&visit, &refusal))?;
         self.observer.admitted(&principal);
-        for name in [AUTHORIZATION.as_str(), COOKIE.as_str(), ID_TOKEN_HEADER] {
+        for name in [AUTHORIZATION.as_str(), COOKIE.as_str(), DATADOG_KEY_HEADER, ID_TOKEN_HEADER] {
             parts.headers.remove(name);
         }
         let is_change = matches!(access, Access::Edit | Access::Manage | Access::Admin) && !parts.method.is_safe();

@@ -2,13 +2,13 @@
 
 use bytes::Bytes;
 use flamestore_model::meaning::most_useful;
-use flamestore_model::{Fault, ProfileType, Unit};
+use flamestore_model::{Fault, ProfileType};
 use flamestore_pprof::Profile;
 
 use crate::app_name::AppName;
 use crate::caps::DecodeLimits;
 use crate::detect::{self, Format};
-use crate::ingest::{DEFAULT_PERIOD_NANOS, PERF_EVENT, Upload};
+use crate::ingest::{PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes};
 
 /// The format, the profiles and the notes of a file.
@@ -68,20 +68,8 @@ pub fn open(name: &str, file: &Bytes, max_bytes: usize) -> Result<Contents, Faul
         max_symbol_bytes: 0,
         ..DecodeLimits::default()
     };
-    let upload = Upload {
-        name: AppName { app: "file".to_owned(), labels: Vec::new(), labels_ignored: 0 },
-        from_nanos: 0,
-        duration_nanos: 0,
-        requested_period_nanos: None,
-        unit: Unit::Count,
-        period_nanos: DEFAULT_PERIOD_NANOS,
-        spy_name: "",
-        is_untyped: true,
-        default_type: "cpu",
-        counts_only: true,
-        marks_assumed: false,
-        caps,
-    };
+    let service = AppName { app: "file".to_owned(), labels: Vec::new(), labels_ignored: 0 };
+    let upload = Upload { counts_only: true, ..Upload::named(service, caps) };
     let mut read = Ingested::default();
     upload.read(format, file, None, &mut read)?;
     let mut contents = Contents { format, profiles: Vec::new(), values: Vec::new(), notes: read.notes };

@@ -7,6 +7,7 @@ use flamestore_model::Fault;
 use flamestore_pprof::{Profile, Spy};
 use serde::Deserialize;
 
+use crate::datadog;
 use crate::ingest::Upload;
 use crate::ingested::{Ingested, Notes, RawProfile};
 use crate::multipart::Part;
@@ -79,6 +80,10 @@ pub(crate) fn read(
         return Ok(());
     }
     let profile = flamestore_pprof::decode(pprof, upload.caps.max_profile_bytes).map_err(|fault| fault.at("pprof"))?;
+    // The samples of an SDK can have the labels of Datadog's tracer too.
+    if matches!(upload.spy_name, "" | "unknown") && datadog::is_its_pprof(&profile) {
+        return datadog::read_file(upload, profile, out);
+    }
     let spy = spy(upload.spy_name, configs.as_ref());
     let name = profile_name(&profile, configs.as_ref());
     let mut labels = upload.labels(&name);

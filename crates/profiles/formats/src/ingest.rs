@@ -307,7 +307,7 @@ fn with_found_format(mut fault: Fault, read_as: Format, body: &Bytes) -> Fault {
 
 /// Returns the body without its content encoding. Gzip is kept: all formats may be compressed with gzip, and a pprof is
 /// stored unchanged.
-fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault> {
+pub(crate) fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault> {
     match request.content_encoding.trim().to_ascii_lowercase().as_str() {
         "" | "identity" | "gzip" | "x-gzip" => Ok(request.body.clone()),
         "zstd" => inflate::unzstd(&request.body, request.caps.max_inflated_bytes, "the body"),
@@ -318,6 +318,24 @@ fn without_content_encoding(request: &IngestRequest<'_>) -> Result<Bytes, Fault>
 }
 
 impl Upload<'_> {
+    /// Returns an upload without parameters, whose whole name is the service.
+    pub(crate) fn named(name: AppName, caps: DecodeLimits) -> Self {
+        Upload {
+            name,
+            from_nanos: 0,
+            duration_nanos: 0,
+            requested_period_nanos: None,
+            period_nanos: DEFAULT_PERIOD_NANOS,
+            unit: Unit::Count,
+            spy_name: "",
+            is_untyped: true,
+            default_type: "cpu",
+            counts_only: false,
+            marks_assumed: false,
+            caps,
+        }
+    }
+
     /// Decodes a body, which may be compressed.
     pub(crate) fn read(
         &self,

@@ -93,8 +93,10 @@ pub struct Notes {
     pub samples_lost: u64,
     /// Invalid events of a recording whose other events were read.
     pub events_unreadable: u64,
-    /// Events of a recording that have a stack, but no profile type, by their name.
+    /// Events and samples that have a stack, but no profile type, by their name.
     pub events_ignored: BTreeMap<String, u64>,
+    /// Spans whose samples were stored without their id, to stay within the limit of samples.
+    pub span_ids_dropped: u64,
     /// Attributes that cannot become labels (lists, maps, floats, bytes).
     pub attributes_dropped: u64,
     /// Frames without a closing event. They are treated as if they end with the profile.
@@ -160,6 +162,7 @@ impl Notes {
             samples_lost,
             events_unreadable,
             events_ignored,
+            span_ids_dropped,
             attributes_dropped,
             frames_without_end,
             labels_ignored,
@@ -178,6 +181,7 @@ impl Notes {
         self.samples_lost += samples_lost;
         self.events_unreadable += events_unreadable;
         events_ignored.iter().for_each(|(name, count)| self.ignore_events(name, *count));
+        self.span_ids_dropped += span_ids_dropped;
         self.attributes_dropped += attributes_dropped;
         self.frames_without_end += frames_without_end;
         self.labels_ignored += labels_ignored;
@@ -203,6 +207,7 @@ impl fmt::Display for Notes {
             (self.samples_lost, "samples that the profiler says it lost"),
             (self.events_unreadable, "events that cannot be read"),
             (self.events_ignored.values().sum(), ignored.as_str()),
+            (self.span_ids_dropped, "ids of spans, which would exceed the limit of samples"),
             (self.attributes_dropped, "attributes that cannot be labels"),
             (self.frames_without_end, "ends of frames, taken to be the end of the profile"),
             (self.labels_ignored, "texts in the name that are no labels: write name=app{key=value}"),

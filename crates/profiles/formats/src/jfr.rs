@@ -1,4 +1,4 @@
-//! Decodes Java Flight Recorder recordings of async-profiler and the JDK.
+//! Decodes Java Flight Recorder recordings of async-profiler, the JDK and Datadog.
 //!
 //! A recording is a sequence of independent chunks. A chunk contains events, the types of its values (metadata) and the
 //! values to which events refer (constant pools). All values are decoded by means of the metadata, so unknown events
@@ -10,6 +10,8 @@
 mod allocations;
 mod chunk;
 mod cursor;
+mod datadog;
+mod kinds;
 mod labels;
 mod load;
 mod metadata;
@@ -27,6 +29,7 @@ use crate::ingested::Ingested;
 use crate::jfr::labels::LabelsSnapshot;
 use crate::jfr::series::Recording;
 use crate::multipart;
+pub(crate) use chunk::MAGIC;
 
 /// Decoding stops after this many invalid chunks.
 const MAX_BROKEN_CHUNKS: u32 = 16;

@@ -5,6 +5,7 @@
 
 pub mod arrival;
 pub mod caps;
+pub mod datadog;
 pub mod detect;
 pub mod file;
 pub mod ingest;

@@ -25,6 +25,8 @@ pub mod encode;
 
 mod repair;
 
+mod requests;
+
 mod shrink;
 
 pub use check::{ProfileLimits, check};
@@ -36,4 +38,5 @@ pub use profile::{
     Sample, SampleLabel, Spy, StrRef, ValueType,
 };
 pub use repair::{CUT_FRAME, Repairs, repair, with_duration};
+pub use requests::encode_requests;
 pub use shrink::{Shrunk, shrink};

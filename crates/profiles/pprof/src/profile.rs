@@ -123,6 +123,14 @@ impl Profile {
         std::str::from_utf8(self.bytes_of(s)).unwrap_or("")
     }
 
+    /// Appends a string to the text. It is empty if the text is full.
+    pub fn add_text(&mut self, text: &str) -> StrRef {
+        let Ok(end) = u32::try_from(self.text.len() + text.len()) else { return StrRef::default() };
+        let offset = self.text.len() as u32;
+        self.text.extend_from_slice(text.as_bytes());
+        StrRef { offset, len: end - offset }
+    }
+
     /// Returns its heap memory in bytes.
     pub fn held_bytes(&self) -> usize {
         self.text.capacity()

@@ -160,8 +160,7 @@ fn name_empty_locations(profile: &mut Profile) -> u64 {
 
 /// Adds a location that has only the name of a function.
 fn add_location(profile: &mut Profile, frame: &str) -> Option<u32> {
-    let name = StrRef { offset: u32::try_from(profile.text.len()).ok()?, len: frame.len() as u32 };
-    profile.text.extend_from_slice(frame.as_bytes());
+    let name = Some(profile.add_text(frame)).filter(|name| name.len > 0)?;
     let function = profile.functions.len() as u32;
     profile.functions.push(Function { name, system_name: name, filename: StrRef::default(), start_line: 0 });
     let first_line = profile.lines.len() as u32;

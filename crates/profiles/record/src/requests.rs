@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_model::labels::names::{PROFILE_NAME, SPAN_NAME};
+use flamestore_model::labels::names::PROFILE_NAME;
 use flamestore_model::requests::NAME;
 use flamestore_model::time::{HOUR_NANOS, TimeRange};
-use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use flamestore_pprof::encode_requests;
 
 use crate::backlog::Recorded;
 
@@ -17,19 +17,10 @@ impl Recorded {
         time: TimeRange,
         by_endpoint: &BTreeMap<String, i64>,
     ) -> Recorded {
-        let mut pprof = PprofWriter::new();
-        pprof.sample_type(NAME, "count");
-        pprof.period(NAME, "count", 1);
-        pprof.time_nanos(time.from_nanos);
-        pprof.duration_nanos(time.to_nanos - time.from_nanos);
-        let frame = pprof.frame(NAME);
-        for (endpoint, count) in by_endpoint {
-            let label = (!endpoint.is_empty()).then_some(EncodedLabel::Text { key: SPAN_NAME, text: endpoint });
-            pprof.sample(&[frame], &[*count], label.as_slice());
-        }
+        let pprof = encode_requests(time.from_nanos, time.to_nanos - time.from_nanos, by_endpoint);
         let mut labels = labels.clone();
         labels.insert(PROFILE_NAME.to_owned(), NAME.to_owned());
-        Recorded { id, labels: labels.into_iter().collect(), pprof: pprof.finish() }
+        Recorded { id, labels: labels.into_iter().collect(), pprof }
     }
 
     /// Returns the number of requests of a run. A profile can stand for about an hour, so a longer run gets equal parts.

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_contract::Query;
 use flamestore_model::labels::names::{PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME};
 use flamestore_model::{Fault, LabelQuery, LabelSet, LabelsWanted, ProfileType, Select, value_of};
 
@@ -30,8 +29,7 @@ impl Periods {
 impl Session {
     /// Returns the labels of the series, and their largest period, in one read.
     pub(crate) async fn series_and_period(&self, select: Select) -> Result<(Vec<LabelSet>, Option<f64>), Fault> {
-        let query = Query::Labels(LabelQuery { select, wanted: LabelsWanted::AllAndPeriod });
-        let mut series = self.read(query).await?.labels()?.value;
+        let mut series = self.labels(LabelQuery { select, wanted: LabelsWanted::AllAndPeriod }).await?;
         let mut periods = Periods::default();
         for set in &mut series {
             periods.add(set);
@@ -46,7 +44,7 @@ impl Session {
     pub(crate) async fn periods(&self, select: Select) -> Result<Periods, Fault> {
         let wanted = LabelsWanted::Of([PROFILE_TYPE, SAMPLING_PERIOD, SERVICE_NAME].map(str::to_owned).into());
         let mut periods = Periods::default();
-        for set in self.read(Query::Labels(LabelQuery { select, wanted })).await?.labels()?.value {
+        for set in self.labels(LabelQuery { select, wanted }).await? {
             periods.add(&set);
         }
         Ok(periods)

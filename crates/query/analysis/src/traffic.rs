@@ -12,6 +12,7 @@ use flamestore_compare::Sides;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, Summary};
 use flamestore_model::labels::names::{PROFILE_NAME, PROFILE_TYPE, SERVICE_NAME, SPAN_NAME};
+use flamestore_model::marks::Mark;
 use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_model::{
@@ -136,7 +137,7 @@ impl Session {
         Ok(is_covered.then(|| Traffic { wanted, range, profiles, is_one_number, requests, costs: Rates::of(&costs) }))
     }
 
-    /// Returns `None` unless the counts cover both sides.
+    /// Returns `None` unless the counts cover both sides, and their profiles are exact enough for a verdict.
     pub(crate) async fn traffic_of_sides(
         &self,
         counts: Sides<&StoredCounts>,
@@ -147,7 +148,8 @@ impl Session {
             Box::pin(self.traffic(counts.before, wanted.before, ranges.before)),
             Box::pin(self.traffic(counts.after, wanted.after, ranges.after)),
         )?;
-        Ok(before.zip(after).map(|(before, after)| Sides { before, after }))
+        let is_exact = |side: &Traffic| side.profiles.marks.iter().all(|mark| mark != Mark::ROUGH_ENDPOINTS);
+        Ok(before.filter(is_exact).zip(after.filter(is_exact)).map(|(before, after)| Sides { before, after }))
     }
 
     async fn by_endpoint(&self, wanted: &CheckedSelect, range: TimeRange, by: &[&str]) -> Result<Quantities, Fault> {

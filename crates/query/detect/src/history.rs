@@ -151,6 +151,8 @@ pub struct ValueMeaning {
     pub unit_bytes: Option<f64>,
     /// The stored sampling period, in the unit of the values.
     pub period: Option<f64>,
+    /// Whether an instance can be several processes in turn. If not, a fall of its heap is a garbage collection.
+    pub has_restarts: bool,
 }
 
 /// The search that suits a profile type.

@@ -283,8 +283,11 @@ impl<H: History> Ranker<'_, H> {
         let step_ms = resolution(timeline);
         let points = &timeline.whole.points;
         let profiles: Vec<LoadPoint> = points.iter().step_by((step_ms / timeline.step_ms) as usize).copied().collect();
-        let mut falls = restarts(points, timeline.step_ms);
-        falls.extend(sudden_falls(&profiles, self.demands.max_remaining, self.shortest_life()));
+        let mut falls = Vec::new();
+        if self.measure.has_restarts {
+            falls.extend(restarts(points, timeline.step_ms));
+            falls.extend(sudden_falls(&profiles, self.demands.max_remaining, self.shortest_life()));
+        }
         falls.sort_unstable();
         let mut lives = Vec::new();
         let mut from_ms = scope.from_ms.max(timeline.whole.from_ms);

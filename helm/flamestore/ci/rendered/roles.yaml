@@ -1521,6 +1521,20 @@ spec:
                 name: profiles-flamestore-distributor
                 port:
                   name: http2
+          - path: /profiling/v1/input
+            pathType: ImplementationSpecific
+            backend:
+              service:
+                name: profiles-flamestore-distributor
+                port:
+                  name: http2
+          - path: /api/v2/profile
+            pathType: ImplementationSpecific
+            backend:
+              service:
+                name: profiles-flamestore-distributor
+                port:
+                  name: http2
           - path: /push.v1.PusherService
             pathType: ImplementationSpecific
             backend:

@@ -1607,6 +1607,20 @@ spec:
     - matches:
         - path:
             type: PathPrefix
+            value: /profiling/v1/input
+      backendRefs:
+        - name: profiles-flamestore-distributor
+          port: 4040
+    - matches:
+        - path:
+            type: PathPrefix
+            value: /api/v2/profile
+      backendRefs:
+        - name: profiles-flamestore-distributor
+          port: 4040
+    - matches:
+        - path:
+            type: PathPrefix
             value: /push.v1.PusherService
       backendRefs:
         - name: profiles-flamestore-distributor

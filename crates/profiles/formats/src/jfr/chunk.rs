@@ -17,7 +17,7 @@ use flamestore_model::Fault;
 use crate::jfr::cursor::Cursor;
 
 const HEADER_BYTES: usize = 68;
-const MAGIC: [u8; 4] = *b"FLR\0";
+pub(crate) const MAGIC: [u8; 4] = *b"FLR\0";
 
 /// The reason why decoding stops.
 #[derive(Debug)]

@@ -48,8 +48,12 @@ pub(super) enum Slot {
     JvmUser,
     JvmSystem,
     HardwareThreads,
+    CpuInterval,
+    WallInterval,
+    Age,
     ContextId,
     SpanId,
+    RootSpanId,
     SpanName,
     TraceIdHi,
     TraceIdLo,
@@ -86,6 +90,10 @@ fn slot(name: &str) -> Option<Slot> {
         "jvmUser" => Slot::JvmUser,
         "jvmSystem" => Slot::JvmSystem,
         "hwThreads" => Slot::HardwareThreads,
+        "cpuInterval" => Slot::CpuInterval,
+        "wallInterval" => Slot::WallInterval,
+        "age" => Slot::Age,
+        "localRootSpanId" => Slot::RootSpanId,
         "contextId" => Slot::ContextId,
         "spanId" => Slot::SpanId,
         "spanName" => Slot::SpanName,
@@ -95,7 +103,7 @@ fn slot(name: &str) -> Option<Slot> {
         "lineNumber" => Slot::LineNumber,
         "id" => Slot::Id,
         "type" => Slot::Type,
-        "name" | "javaName" => Slot::Name,
+        "name" | "javaName" | "endpoint" => Slot::Name,
         "value" | "osName" => Slot::Value,
         "string" => Slot::Text,
         "frames" => Slot::Frames,
@@ -104,13 +112,19 @@ fn slot(name: &str) -> Option<Slot> {
 }
 
 /// The needed field values of one event or pool entry.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Record<'a> {
     numbers: [i64; SLOTS],
     /// The texts of the fields `name`, `value` and `string`.
     texts: [Text<'a>; 3],
     /// Method key and line of each frame, the leaf first.
     pub(super) frames: Vec<(i64, i64)>,
+}
+
+impl Default for Record<'_> {
+    fn default() -> Self {
+        Record { numbers: [0; SLOTS], texts: Default::default(), frames: Vec::new() }
+    }
 }
 
 impl<'a> Record<'a> {

@@ -1,6 +1,7 @@
 //! Aggregates events by series, stack and labels.
 
 use std::borrow::Cow;
+use std::collections::BTreeMap;
 
 use flamestore_model::frame::synthetic;
 use flamestore_model::labels::names;
@@ -13,15 +14,18 @@ use hashbrown::HashMap;
 
 use crate::assumed::Assumed;
 use crate::caps::{DecodeLimits, TruncatedStack, or_unlimited, profile_too_large};
+use crate::datadog;
 use crate::ingest::{DEFAULT_PERIOD_NANOS, Lasted, PERF_EVENT, Upload};
 use crate::ingested::{Ingested, Notes, RawProfile};
-use crate::jfr::allocations::{ALLOCATION_SAMPLE, largest_later_weight};
+use crate::jfr::allocations::largest_later_weight;
 use crate::jfr::chunk::{Broken, Chunk};
+use crate::jfr::datadog::{DatadogChunk, objects_and_bytes};
+use crate::jfr::kinds::{CPU_TIME_SAMPLE, Event, ProfileKind};
 use crate::jfr::labels::LabelsSnapshot;
 use crate::jfr::load::MeasuredLoad;
 use crate::jfr::metadata::{Record, Slot, Types};
 use crate::jfr::pools::Pools;
-use crate::jfr::sampling::{EXECUTION_SAMPLE, Sampling, Settings, WALL_CLOCK_SAMPLE, Weight};
+use crate::jfr::sampling::{Sampling, Settings, Weight};
 use crate::jfr::threads::{self, OTHER_POOLS};
 
 type Map<K, V> = HashMap<K, V, foldhash::fast::RandomState>;
@@ -36,114 +40,6 @@ const KNOWN_BYTES: usize = 32;
 /// A profile is marked if this share of its events has a stack that the profiler has cut.
 const MIN_CUT_SHARE: f64 = 0.01;
 const JFR_EVENT: &str = "jfr_event";
-/// Available since JDK 25. If these events exist, CPU time is computed from them only.
-const CPU_TIME_SAMPLE: &str = "jdk.CPUTimeSample";
-
-/// The profile type of an event type.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-enum ProfileKind {
-    Cpu,
-    Wall,
-    AllocInNewTlab,
-    AllocOutsideTlab,
-    AllocSample,
-    MonitorEnter,
-    ThreadPark,
-    Live,
-    LiveBytes,
-    Malloc,
-    MethodTrace,
-    MethodCalls,
-    PerfEvents,
-}
-
-/// Names and units of a profile type.
-struct Shape {
-    /// `__name__`.
-    name: &'static str,
-    /// Types and units of one or two columns.
-    columns: &'static [(&'static str, &'static str)],
-    period_type: (&'static str, &'static str),
-}
-
-impl ProfileKind {
-    fn shape(self) -> Shape {
-        type Columns = &'static [(&'static str, &'static str)];
-        let (name, columns, period_type): (_, Columns, _) = match self {
-            ProfileKind::Cpu => ("process_cpu", &[("cpu", "nanoseconds")], ("cpu", "nanoseconds")),
-            ProfileKind::Wall => ("wall", &[("wall", "nanoseconds")], ("wall", "nanoseconds")),
-            ProfileKind::AllocInNewTlab => (
-                "memory",
-                &[("alloc_in_new_tlab_objects", "count"), ("alloc_in_new_tlab_bytes", "bytes")],
-                ("space", "bytes"),
-            ),
-            ProfileKind::AllocOutsideTlab => (
-                "memory",
-                &[("alloc_outside_tlab_objects", "count"), ("alloc_outside_tlab_bytes", "bytes")],
-                ("space", "bytes"),
-            ),
-            ProfileKind::AllocSample => {
-                ("memory", &[("alloc_sample_objects", "count"), ("alloc_sample_bytes", "bytes")], ("space", "bytes"))
-            }
-            ProfileKind::MonitorEnter => {
-                ("mutex", &[("contentions", "count"), ("delay", "nanoseconds")], ("mutex", "count"))
-            }
-            ProfileKind::ThreadPark => {
-                ("block", &[("contentions", "count"), ("delay", "nanoseconds")], ("block", "count"))
-            }
-            ProfileKind::Live => ("memory", &[("live", "count")], ("objects", "count")),
-            ProfileKind::LiveBytes => ("memory", &[("inuse_space", "bytes")], ("space", "bytes")),
-            ProfileKind::MethodTrace => ("method", &[("calls", "count"), ("duration", "nanoseconds")], ("", "")),
-            ProfileKind::MethodCalls => ("method", &[("calls", "count")], ("", "")),
-            ProfileKind::PerfEvents => ("perf", &[("events", "count")], ("", "")),
-            ProfileKind::Malloc => ("memory", &[("malloc_objects", "count"), ("malloc_bytes", "bytes")], ("", "")),
-        };
-        Shape { name, columns, period_type }
-    }
-}
-
-/// An event type that is read.
-#[derive(Debug, Clone, Copy)]
-enum Event {
-    ExecutionSample,
-    /// A sample with its CPU time.
-    CpuTimeSample,
-    CpuTimeSamplesLost,
-    WallClockSample,
-    AllocationSample,
-    /// Counts one, and the amount in a field.
-    Amount(ProfileKind, Slot),
-    /// Counts one, and its duration in ticks.
-    Lasting(ProfileKind),
-    /// Counts one, and the bytes that it stands for as another profile type.
-    LiveObject,
-    CpuLoad,
-    CpuInformation,
-    /// It can have a stack, but has no profile type.
-    Ignored,
-}
-
-impl Event {
-    fn of(name: &str) -> Option<Event> {
-        Some(match name {
-            EXECUTION_SAMPLE => Event::ExecutionSample,
-            CPU_TIME_SAMPLE => Event::CpuTimeSample,
-            "jdk.CPUTimeSamplesLost" => Event::CpuTimeSamplesLost,
-            WALL_CLOCK_SAMPLE => Event::WallClockSample,
-            "jdk.ObjectAllocationInNewTLAB" => Event::Amount(ProfileKind::AllocInNewTlab, Slot::TlabSize),
-            "jdk.ObjectAllocationOutsideTLAB" => Event::Amount(ProfileKind::AllocOutsideTlab, Slot::AllocationSize),
-            ALLOCATION_SAMPLE => Event::AllocationSample,
-            "profiler.Malloc" => Event::Amount(ProfileKind::Malloc, Slot::Size),
-            "jdk.JavaMonitorEnter" | "profiler.NativeLock" => Event::Lasting(ProfileKind::MonitorEnter),
-            "jdk.MethodTrace" => Event::Lasting(ProfileKind::MethodTrace),
-            "jdk.ThreadPark" => Event::Lasting(ProfileKind::ThreadPark),
-            "profiler.LiveObject" => Event::LiveObject,
-            "jdk.CPULoad" => Event::CpuLoad,
-            "jdk.CPUInformation" => Event::CpuInformation,
-            _ => return None,
-        })
-    }
-}
 
 /// Distinguishes samples with the same stack.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -151,6 +47,8 @@ struct Correlation {
     context: i64,
     span_id: i64,
     span_name: i64,
+    /// The index of the name that Datadog's profiler has for the span.
+    endpoint: Option<u32>,
     trace_id: (i64, i64),
     thread: Thread,
 }
@@ -173,6 +71,8 @@ pub(super) struct Recording<'c> {
     /// Start and end of each chunk.
     spans: Vec<(i64, i64)>,
     load: MeasuredLoad,
+    /// The number of requests by the index of their endpoint's name.
+    requests: Map<u32, i64>,
     series: Vec<Series>,
     by_key: Map<(ProfileKind, String), usize>,
     /// The frame names of all chunks.
@@ -189,6 +89,7 @@ impl<'c> Recording<'c> {
             sampling: Settings::default().sampling(period_nanos.unwrap_or(DEFAULT_PERIOD_NANOS)),
             spans: Vec::new(),
             load: MeasuredLoad::default(),
+            requests: Map::default(),
             series: Vec::new(),
             by_key: Map::default(),
             names: Vec::new(),
@@ -204,10 +105,16 @@ impl<'c> Recording<'c> {
         let mut types = Types::read(&chunk)?;
         let pools = Pools::read(&chunk, &mut types)?;
         let mut kinds: Map<i64, Option<Event>> = Map::default();
+        let datadog = DatadogChunk::read(&chunk, &mut types, &pools, |endpoint| self.count_request(endpoint))?;
+        if datadog.has_live_objects {
+            // Snapshots must not add up, so the last one counts.
+            self.series.iter_mut().filter(|it| it.profile_kind == ProfileKind::DatadogHeap).for_each(Series::clear);
+        }
         // Caches names and stacks of this chunk by key.
         let mut cache = ChunkCache {
             pools: &pools,
             chunk,
+            datadog,
             has_cpu_time: has_event(&chunk, &types, CPU_TIME_SAMPLE),
             max_weight: self.spans.is_empty().then(|| largest_later_weight(&chunk, &mut types)).flatten(),
             methods: Map::default(),
@@ -241,6 +148,13 @@ impl<'c> Recording<'c> {
             }
         }
         Ok(())
+    }
+
+    fn count_request(&mut self, endpoint: String) -> Result<u32, Broken> {
+        self.spend(KNOWN_BYTES)?;
+        let name = self.intern(endpoint)?;
+        *self.requests.entry(name).or_default() += 1;
+        Ok(name)
     }
 
     fn event<'a>(
@@ -281,6 +195,19 @@ impl<'c> Recording<'c> {
                 let bytes = record.number(Slot::AllocationSize).max(self.sampling.alloc_bytes);
                 self.count(ProfileKind::LiveBytes, [bytes, 0], cache, record)?;
                 self.count(ProfileKind::Live, [1, 0], cache, record)?;
+            }
+            Event::DatadogSample(profile_kind) => {
+                let period = cache.datadog_period(profile_kind).unwrap_or(DEFAULT_PERIOD_NANOS);
+                let time = record.number(Slot::Weight).max(1).saturating_mul(period);
+                self.count(profile_kind, [time, 0], cache, record)?;
+            }
+            Event::DatadogAllocation => {
+                self.count(ProfileKind::DatadogAllocations, objects_and_bytes(record), cache, record)?;
+            }
+            // Nearly all objects that have not yet seen a collection are garbage.
+            Event::DatadogLiveObject if record.number(Slot::Age) == 0 => {}
+            Event::DatadogLiveObject => {
+                self.count(ProfileKind::DatadogHeap, objects_and_bytes(record), cache, record)?
             }
             Event::CpuLoad => self.load.add(record),
             Event::CpuInformation => self.load.set_machine(record),
@@ -343,7 +270,7 @@ impl<'c> Recording<'c> {
         if values == [0, 0] {
             return Ok(());
         }
-        let series = self.series(profile_kind)?;
+        let series = self.series(profile_kind, cache)?;
         self.series[series].is_assumed |= self.assumes_period(profile_kind, cache);
         self.series[series].is_of_jdk_sampler |=
             profile_kind == ProfileKind::Cpu && self.sampling.event.is_empty() && !cache.has_cpu_time;
@@ -352,9 +279,16 @@ impl<'c> Recording<'c> {
         // No stack has the key 0.
         let key = if record.number(Slot::Failed) == 0 { record.number(Slot::StackTrace) } else { 0 };
         let stack = self.stack(series, key, cache)?;
+        let span_id = match profile_kind {
+            // The spans of live objects have ended long ago.
+            ProfileKind::DatadogHeap => 0,
+            _ if profile_kind.is_of_datadog() => record.number(Slot::RootSpanId),
+            _ => record.number(Slot::SpanId),
+        };
         let correlation = Correlation {
             context: record.number(Slot::ContextId),
-            span_id: record.number(Slot::SpanId),
+            span_id,
+            endpoint: cache.datadog.endpoints.get(&span_id).copied(),
             span_name: record.number(Slot::SpanName),
             trace_id: (record.number(Slot::TraceIdHi), record.number(Slot::TraceIdLo)),
             thread: self.thread(record.number(Slot::Thread), cache)?,
@@ -384,6 +318,7 @@ impl<'c> Recording<'c> {
         let is_known = match profile_kind {
             ProfileKind::Cpu if self.sampling.event != "wall" => cache.has_cpu_time || self.sampling.knows_execution,
             ProfileKind::Cpu | ProfileKind::Wall => self.sampling.knows_wall,
+            ProfileKind::DatadogCpu | ProfileKind::DatadogWall => cache.datadog_period(profile_kind).is_some(),
             _ => true,
         };
         !is_known && self.period_nanos.is_none()
@@ -403,7 +338,7 @@ impl<'c> Recording<'c> {
     }
 
     /// Returns the series of a profile type for the active event.
-    fn series(&mut self, profile_kind: ProfileKind) -> Result<usize, Broken> {
+    fn series(&mut self, profile_kind: ProfileKind, cache: &ChunkCache<'_, '_>) -> Result<usize, Broken> {
         // Most events belong to one of the recently added series.
         let is_it = |s: &Series| s.profile_kind == profile_kind && s.event == self.sampling.event;
         if let Some(at) = self.series.iter().rev().take(4).position(is_it) {
@@ -419,6 +354,7 @@ impl<'c> Recording<'c> {
             Weight::Nanos(nanos) if profile_kind != ProfileKind::Wall => nanos,
             _ => self.sampling.wall_nanos,
         };
+        let period = cache.datadog_period(profile_kind).unwrap_or(period);
         self.series.push(Series::new(profile_kind, self.sampling.event.clone(), period));
         Ok(at)
     }
@@ -532,8 +468,14 @@ impl<'c> Recording<'c> {
         // Profiles with equal labels get their ids by their order. Version 0.3 has no bytes of live objects, so they come
         // last, and a retry across the upgrade keeps the ids of the others.
         self.series.sort_by_key(|series| series.profile_kind == ProfileKind::LiveBytes);
-        for series in std::mem::take(&mut self.series).into_iter().filter(|series| !series.samples.is_empty()) {
+        let kinds = Vec::from_iter(self.series.iter().map(|series| series.profile_kind));
+        let is_replaced = |series: &Series| series.profile_kind.replacement().is_some_and(|kind| kinds.contains(&kind));
+        self.series.retain(|series| !series.samples.is_empty() && !is_replaced(series));
+        let is_of_datadog = kinds.iter().any(|kind| kind.is_of_datadog());
+        let scope = datadog::scope_label(upload, "java").filter(|_| is_of_datadog);
+        for series in std::mem::take(&mut self.series) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
+            labels.extend(scope.clone());
             if !series.event.is_empty() {
                 labels.push((JFR_EVENT.to_owned(), series.event.clone()));
             }
@@ -548,7 +490,7 @@ impl<'c> Recording<'c> {
                 _ => OTHER_POOLS,
             };
             let pprof = series
-                .finish(upload.from_nanos, duration_nanos, |it| it.texts(snapshot, pool_name), max_bytes)
+                .finish(upload.from_nanos, duration_nanos, |it| it.texts(snapshot, &self.names, pool_name), max_bytes)
                 .filter(|pprof| pprof.len() <= max_bytes);
             let Some(pprof) = pprof else { return Err(profile_too_large(self.caps)) };
             built += pprof.len();
@@ -564,6 +506,13 @@ impl<'c> Recording<'c> {
                 identity: crate::Identity::Clock,
             });
         }
+        let named = |(name, count): (&u32, &i64)| Some((self.names.get(*name as usize)?.clone(), *count));
+        datadog::push_requests(
+            upload,
+            duration_nanos,
+            &BTreeMap::from_iter(self.requests.iter().filter_map(named)),
+            out,
+        );
         Ok(())
     }
 }
@@ -572,6 +521,7 @@ impl<'c> Recording<'c> {
 struct ChunkCache<'p, 'a> {
     pools: &'p Pools<'a>,
     chunk: Chunk<'a>,
+    datadog: DatadogChunk,
     /// Whether the chunk has events with their CPU time.
     has_cpu_time: bool,
     /// The limit for the weight of an allocation sample. Only the first chunk has one.
@@ -580,6 +530,16 @@ struct ChunkCache<'p, 'a> {
     methods: Map<i64, Option<u32>>,
     stacks: Map<(usize, i64), u32>,
     threads: Map<i64, Thread>,
+}
+
+impl ChunkCache<'_, '_> {
+    fn datadog_period(&self, profile_kind: ProfileKind) -> Option<i64> {
+        match profile_kind {
+            ProfileKind::DatadogCpu => self.datadog.cpu_nanos,
+            ProfileKind::DatadogWall => self.datadog.wall_nanos,
+            _ => None,
+        }
+    }
 }
 
 /// Returns whether a chunk has an event with this name.
@@ -648,6 +608,11 @@ impl Series {
             samples: Vec::new(),
             by_stack: Map::default(),
         }
+    }
+
+    fn clear(&mut self) {
+        self.samples.clear();
+        self.by_stack.clear();
     }
 
     fn assumed(&self, load: &MeasuredLoad) -> Assumed {
@@ -727,6 +692,7 @@ impl Correlation {
     fn texts<'s>(
         &self,
         snapshot: &'s LabelsSnapshot,
+        all_names: &'s [String],
         pool_name: impl Fn(u32) -> &'s str,
     ) -> Vec<(&'s str, Cow<'s, str>)> {
         let mut texts: Vec<(&str, Cow<'_, str>)> =
@@ -734,7 +700,8 @@ impl Correlation {
         if self.span_id != 0 {
             texts.push((names::PROFILE_ID, Cow::Owned(format!("{:016x}", self.span_id))));
         }
-        if let Some(name) = snapshot.text(self.span_name).filter(|_| self.span_name != 0) {
+        let endpoint = self.endpoint.and_then(|name| all_names.get(name as usize)).map(String::as_str);
+        if let Some(name) = snapshot.text(self.span_name).filter(|_| self.span_name != 0).or(endpoint) {
             texts.push((names::SPAN_NAME, Cow::Borrowed(name)));
         }
         if self.trace_id != (0, 0) {

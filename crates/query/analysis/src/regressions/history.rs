@@ -15,7 +15,7 @@ use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::measure::Measure;
-use flamestore_model::senders::{MarkFinder, has_gc_profile};
+use flamestore_model::senders::{MarkFinder, has_gc_profile, process_id};
 use flamestore_model::short_types::{StoredTypes, TypePart, word_for};
 use flamestore_model::{
     Fault, LabelQuery, LabelSet, Labels, LabelsWanted, Matcher, ProfileType, Select, Selector, SeriesPoints, TimeRange,
@@ -78,6 +78,8 @@ pub(super) struct StoredHistory<'a> {
     pub(super) other_labels: Vec<String>,
     /// The stored sampling period. The screen leaves this unset.
     period: Option<f64>,
+    /// It is false only if the ids of processes show that.
+    has_restarts: bool,
     /// A type that adds to that of the subject.
     further_part: Option<ProfileType>,
     /// No profile is older.
@@ -200,6 +202,7 @@ impl Session {
             has_endpoints: false,
             misses_leaks: false,
             period: None,
+            has_restarts: true,
             warms_up_slowly: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
@@ -239,6 +242,7 @@ impl StoredHistory<'_> {
             self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, &candidates);
+        self.has_restarts = may_have_restarts(series, self.instance_label.as_deref());
         self.has_endpoints = has_endpoints(series);
         let further_part = self.subject.profile_type.further_part();
         self.further_part = further_part.filter(|_| series.iter().any(|set| has_gc_profile(&labels_of(set))));
@@ -302,6 +306,7 @@ impl StoredHistory<'_> {
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
             period: self.period,
+            has_restarts: self.has_restarts,
         }
     }
 
@@ -470,6 +475,16 @@ pub(super) fn version_series(series: &QuantitySeries) -> VersionSeries {
 
 fn misses_leaks(series: &LabelSet) -> bool {
     MarkFinder::default().marks_of(&labels_of(series)).iter().any(|mark| mark == Mark::NEW_LIVE_OBJECTS)
+}
+
+/// Returns whether an instance may be several processes.
+fn may_have_restarts(series: &[LabelSet], instance_label: Option<&str>) -> bool {
+    let mut processes = BTreeMap::new();
+    series.iter().any(|set| {
+        let Some(id) = process_id(&labels_of(set)).map(str::to_owned) else { return true };
+        let instance = instance_label.and_then(|name| value_of(set, name));
+        *processes.entry(instance).or_insert_with(|| id.clone()) != id
+    })
 }
 
 fn labels_of(series: &LabelSet) -> Labels {

@@ -195,8 +195,14 @@ impl Plan {
         let machines = (0..machines).map(|_| ((0.1 * self.random.normal()).exp(), self.normals(self.deviations[1])));
         let (machines, builds) = (machines.collect(), self.builds(&varying));
         let Plan { random, samples, extras, .. } = self;
-        let labelled =
-            Service { seed: random.0, has_versions: true, has_pods: true, profile_ms: 15_000, ..Service::default() };
+        let labelled = Service {
+            seed: random.0,
+            has_versions: true,
+            has_pods: true,
+            has_restarts: true,
+            profile_ms: 15_000,
+            ..Service::default()
+        };
         Service { samples, load, varying, waves, mix, machines, builds, pods, extras, ..labelled }
     }
 

@@ -202,7 +202,13 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
     let scenarios = case["scenarios"].as_array().map(|all| all.iter().filter_map(Value::as_str).collect());
     let judge = |scenario: &str| {
         let history = Recorded::new(folder, case, scenario, cores, &mut random);
-        let measure = ValueMeaning { method: SHARES, unit_seconds: Some(1e-9), unit_bytes: None, period: None };
+        let measure = ValueMeaning {
+            method: SHARES,
+            unit_seconds: Some(1e-9),
+            unit_bytes: None,
+            period: None,
+            has_restarts: true,
+        };
         let found = now(detect(&history, measure, ms(history.changed - 10), ms(history.end), 32 << 20)).regressions;
         let version = ["rolling", "canary"].contains(&scenario).then_some("2");
         let is_right = match case["kind"] == "harmless" {

@@ -461,6 +461,13 @@ fn a_leak_has_the_version_that_brought_it_despite_restarts() {
 }
 
 #[test]
+fn a_heap_that_falls_again_and_again_within_one_process_has_no_leak() {
+    let (service, name) = heap(|hours| 0.5 * (hours % 4.0), |_| {});
+    assert_eq!(only(&service, 0..DAY).function, name);
+    assert_eq!(Service { has_restarts: false, ..service }.detect(0..DAY).regressions.len(), 0);
+}
+
+#[test]
 fn a_leak_without_a_deploy_has_its_start_and_is_screened() {
     let (service, name) = heap(|hours| 0.05 * hours, |plan| plan.extras[0].times[0].start = 11 * HOUR);
     let found = only(&Service { has_pods: false, ..service }, 0..DAY);

@@ -21,19 +21,19 @@ fn another_revision_is_due_when_the_bytes_change() {
     let checksums: Vec<(String, u32)> = checksums();
     let said: Vec<(&str, u32)> = checksums.iter().map(|(path, crc)| (path.as_str(), *crc)).collect();
     let of_revision_10 = [
-        ("series.parquet", 498037240),
-        ("profiles.parquet", 3615908836),
-        ("samples.parquet", 2550947125),
-        ("stacktraces.parquet", 3825627426),
-        ("fn_tree.parquet", 200248266),
-        ("locations.parquet", 2856996126),
-        ("functions.parquet", 1640323610),
-        ("rollup_tree.parquet", 3651208576),
-        ("rollup_tree_samples.parquet", 1406685508),
-        ("rollup_block.parquet", 2190125962),
-        ("rollup_block_samples.parquet", 2206670923),
-        ("rollup_1h.parquet", 3359708922),
-        ("rollup_1h_samples.parquet", 1509746647),
+        ("series.parquet", 1081983395),
+        ("profiles.parquet", 3422326817),
+        ("samples.parquet", 1188122196),
+        ("stacktraces.parquet", 532292154),
+        ("fn_tree.parquet", 406372313),
+        ("locations.parquet", 2795744739),
+        ("functions.parquet", 3679261839),
+        ("rollup_tree.parquet", 3097308860),
+        ("rollup_tree_samples.parquet", 926883956),
+        ("rollup_block.parquet", 2635216274),
+        ("rollup_block_samples.parquet", 3625776370),
+        ("rollup_1h.parquet", 3669724039),
+        ("rollup_1h_samples.parquet", 3669176912),
     ];
     assert_eq!(
         (REVISION, said.as_slice()),

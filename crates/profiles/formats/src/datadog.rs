@@ -1,0 +1,164 @@
+//! Decodes the uploads of Datadog's profilers. See ADR 49.
+//!
+//! An upload is a form. Its part `event` has the time, the tags and the counts of requests. The other parts are compressed pprofs,
+//! a flight recording, and files that are no profiles.
+
+mod fit;
+mod pprof;
+mod tags;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use flamestore_model::senders::{DATADOG_SCOPE_PREFIX, SCOPE};
+use flamestore_model::{Fault, requests, time_text};
+use flamestore_pprof::{Profile, Spy, encode_requests};
+use serde::Deserialize;
+
+use crate::caps::DecodeLimits;
+use crate::ingest::{IngestRequest, Upload, without_content_encoding};
+use crate::ingested::{Identity, Ingested, RawProfile};
+use crate::multipart::{self, Part};
+use crate::{inflate, jfr};
+pub(crate) use pprof::is_its_pprof;
+pub use tags::AgentTags;
+
+const VERSION: &str = "4";
+const MAX_EVENT_BYTES: usize = 4 << 20;
+const LZ4_MAGIC: &[u8] = b"\x04\x22\x4d\x18";
+
+#[derive(Deserialize)]
+struct Event {
+    start: String,
+    end: String,
+    /// The language.
+    #[serde(default)]
+    family: String,
+    #[serde(default)]
+    tags_profiler: String,
+    endpoint_counts: Option<BTreeMap<String, i64>>,
+}
+
+impl Event {
+    fn of(parts: &[Part]) -> Result<Event, Fault> {
+        #[derive(Deserialize)]
+        struct Versioned {
+            version: String,
+        }
+
+        let Some(part) = parts.iter().find(|part| matches!(part.name.as_str(), "event" | "event.json")) else {
+            return Err(Fault::unprocessable(
+                "the form has no part event (event.json): only the uploads of Datadog's current profilers are read",
+            ));
+        };
+        if part.body.len() > MAX_EVENT_BYTES {
+            return Err(Fault::unprocessable(format!("event.json has more than {MAX_EVENT_BYTES} bytes")));
+        }
+        let malformed = |error| Fault::unprocessable(format!("event.json cannot be read: {error}"));
+        let Versioned { version } = serde_json::from_slice(&part.body).map_err(malformed)?;
+        if version != VERSION {
+            return Err(Fault::unprocessable(format!(
+                "event.json has the version {version:.20}, and only {VERSION} is known: upgrade Flamestore"
+            )));
+        }
+        serde_json::from_slice(&part.body).map_err(malformed)
+    }
+}
+
+/// Decodes an upload. The parameters of the request have no effect.
+///
+/// Errors: `Unprocessable` if the form or one of its profiles is damaged, or has an unknown version; `Invalid` for a wrong time;
+/// `TooLarge` if its profiles together inflate to more than [`DecodeLimits::max_inflated_bytes`].
+pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Ingested, Fault> {
+    if !multipart::is_multipart(request.content_type) {
+        return Err(Fault::unprocessable("the body must be a form (multipart/form-data): send files to /ingest"));
+    }
+    let max_bytes = request.caps.max_inflated_bytes;
+    let body = inflate::inflated(&without_content_encoding(request)?, max_bytes, "the body")?;
+    let parts = multipart::parts(request.content_type, &body)?;
+    let event = Event::of(&parts)?;
+    let from_nanos = time_text::parse_parameter("start", &event.start, request.now_nanos)?;
+    let until_nanos = time_text::parse_parameter("end", &event.end, request.now_nanos)?;
+    let mut name = tags::labels_of(&event.tags_profiler, agent_tags);
+    name.labels.push((SCOPE.to_owned(), scope_of(&event.family)));
+    // `fit` applies the limits of a profile, after the rows are merged.
+    let caps = DecodeLimits { max_profile_bytes: max_bytes, ..request.caps };
+    let upload = Upload {
+        from_nanos,
+        duration_nanos: until_nanos.saturating_sub(from_nanos).max(0),
+        spy_name: "datadog",
+        marks_assumed: true,
+        ..Upload::named(name, caps)
+    };
+
+    let mut out = Ingested::default();
+    let mut bytes_left = max_bytes;
+    for part in parts.iter().filter(|part| is_profile(&part.name)) {
+        let file = inflated(part, bytes_left)?;
+        bytes_left = bytes_left.saturating_sub(file.len());
+        if file.starts_with(&jfr::MAGIC) {
+            jfr::read(&upload, "", &file, &mut out)?;
+        } else if !file.is_empty() {
+            let profile = flamestore_pprof::decode(&file, max_bytes).map_err(|fault| fault.at(&part.name))?;
+            pprof::read_part(&upload, &part.name, profile, &mut out);
+        }
+    }
+    push_requests(&upload, upload.duration_nanos, &event.endpoint_counts.unwrap_or_default(), &mut out);
+    fit::to_limits(&mut out, &request.caps)?;
+    Ok(out)
+}
+
+/// Decodes a pprof of such a profiler that comes without its form.
+pub(crate) fn read_file(upload: &Upload<'_>, profile: Profile, out: &mut Ingested) -> Result<(), Fault> {
+    pprof::read_file(upload, profile, out);
+    fit::to_limits(out, &upload.caps)
+}
+
+/// The other parts have metrics, traces and the paths of libraries.
+fn is_profile(part_name: &str) -> bool {
+    part_name == "main" || part_name.ends_with(".pprof") || part_name.ends_with(".jfr")
+}
+
+fn inflated(part: &Part, max_bytes: usize) -> Result<Bytes, Fault> {
+    let what = format!("the part {:.100}", part.name);
+    if part.body.starts_with(LZ4_MAGIC) {
+        return Err(Fault::unprocessable(format!("{what} is compressed with LZ4: upgrade the profiler")));
+    }
+    inflate::inflated(&part.body, max_bytes, &what)
+}
+
+fn scope_of(family: &str) -> String {
+    format!("{DATADOG_SCOPE_PREFIX}{family}")
+}
+
+/// Returns the label of the profiler for a file, unless its upload has one.
+pub(crate) fn scope_label(upload: &Upload<'_>, family: &str) -> Option<(String, String)> {
+    upload.derived(SCOPE, &scope_of(family))
+}
+
+/// Adds the counts of requests, if there are any.
+pub(crate) fn push_requests(
+    upload: &Upload<'_>,
+    duration_nanos: i64,
+    by_endpoint: &BTreeMap<String, i64>,
+    out: &mut Ingested,
+) {
+    if !by_endpoint.is_empty() {
+        let labels = upload.labels_with_service(requests::NAME, &upload.name.app);
+        push(upload, labels, encode_requests(upload.from_nanos, duration_nanos, by_endpoint), out);
+    }
+}
+
+/// A retry converts to the same bytes, and so gets the same id.
+fn push(upload: &Upload<'_>, labels: Vec<(String, String)>, pprof: Vec<u8>, out: &mut Ingested) {
+    out.profiles.push(RawProfile {
+        labels: labels.into(),
+        pprof: pprof.into(),
+        spy: Spy::Other,
+        arrival: upload.arrival(),
+        decoded: None,
+        identity: Identity::Clock,
+    });
+}

@@ -1,0 +1,261 @@
+//! Converts a pprof of Datadog's profilers to the usual types and labels.
+//!
+//! Such a file has a row for each sample, and a column for each measure. The rows are merged, and the columns become several profiles.
+
+use flamestore_model::labels::names::{SPAN_ID, SPAN_NAME};
+use flamestore_model::senders::INTERVAL_LABEL;
+use flamestore_model::time::SECOND_NANOS;
+use flamestore_pprof::{Profile, Sample, SampleLabel, StrRef, ValueType, shrink};
+
+use crate::ingest::Upload;
+use crate::ingested::{Ingested, Notes};
+
+const ROOT_SPAN_LABEL: &str = "local root span id";
+const SPAN_LABEL: &str = "span id";
+const ENDPOINT_LABEL: &str = "trace endpoint";
+/// Only the profiler for Node.js has it.
+const NODE_LABEL: &str = "os thread id";
+/// Only the profiler for Python has it.
+const PYTHON_COLUMN: &str = "lock-acquire-wait";
+
+/// A profile as it is stored.
+struct Kind {
+    name: &'static str,
+    period_type: (&'static str, &'static str),
+    columns: &'static [Column],
+}
+
+struct Column {
+    name: &'static str,
+    unit: &'static str,
+    /// Its names in the profilers.
+    sent: &'static [&'static str],
+}
+
+const CONTENTION: &[Column] = &[
+    Column { name: "contentions", unit: "count", sent: &["contentions"] },
+    Column { name: "delay", unit: "nanoseconds", sent: &["delay"] },
+];
+
+const KINDS: [Kind; 8] = [
+    Kind {
+        name: "process_cpu",
+        period_type: ("cpu", "nanoseconds"),
+        columns: &[Column { name: "cpu", unit: "nanoseconds", sent: &["cpu", "cpu-time"] }],
+    },
+    Kind {
+        name: "wall",
+        period_type: ("wall", "nanoseconds"),
+        columns: &[Column { name: "wall", unit: "nanoseconds", sent: &["wall", "wall-time"] }],
+    },
+    Kind {
+        name: "memory",
+        period_type: ("space", "bytes"),
+        columns: &[
+            Column { name: "alloc_objects", unit: "count", sent: &["alloc_objects", "alloc-samples"] },
+            Column { name: "alloc_space", unit: "bytes", sent: &["alloc_space", "alloc-space"] },
+            Column { name: "inuse_objects", unit: "count", sent: &["inuse_objects", "heap-live-samples"] },
+            Column { name: "inuse_space", unit: "bytes", sent: &["inuse_space", "heap-space"] },
+        ],
+    },
+    Kind { name: "mutex", period_type: ("contentions", "count"), columns: CONTENTION },
+    Kind { name: "block", period_type: ("contentions", "count"), columns: CONTENTION },
+    Kind {
+        name: "goroutine",
+        period_type: ("goroutine", "count"),
+        columns: &[Column { name: "goroutine", unit: "count", sent: &["goroutine"] }],
+    },
+    Kind {
+        name: "goroutine_leak",
+        period_type: ("goroutineleak", "count"),
+        columns: &[Column { name: "goroutineleak", unit: "count", sent: &["goroutineleak"] }],
+    },
+    Kind {
+        name: "exceptions",
+        period_type: ("exceptions", "count"),
+        columns: &[Column { name: "samples", unit: "count", sent: &["exception-samples"] }],
+    },
+];
+
+/// These count the samples of another column, or are events for a timeline. Python records one lock in a hundred, and does not
+/// scale its times up.
+const UNUSED_COLUMNS: [&str; 9] = [
+    "sample",
+    "samples",
+    "cpu-samples",
+    "wall-samples",
+    "timeline",
+    PYTHON_COLUMN,
+    "lock-acquire",
+    "lock-release",
+    "lock-release-hold",
+];
+
+/// With `DD_PROFILING_DELTA=false`, Go sends these parts, whose rates count from the start of the process.
+const CUMULATIVE_PARTS: [&str; 3] = ["heap.pprof", "mutex.pprof", "block.pprof"];
+
+fn has_label(profile: &Profile, key: &str) -> bool {
+    profile.labels.iter().any(|label| profile.bytes_of(label.key) == key.as_bytes())
+}
+
+/// Returns the language of the profiler that has written a file, if it needs a conversion.
+fn family_of(profile: &Profile) -> Option<&'static str> {
+    if profile.sample_types.iter().any(|column| profile.str(column.kind) == PYTHON_COLUMN) {
+        Some("python")
+    } else if has_label(profile, NODE_LABEL) {
+        Some("node")
+    } else {
+        has_label(profile, SPAN_LABEL).then_some("go")
+    }
+}
+
+pub(crate) fn is_its_pprof(profile: &Profile) -> bool {
+    family_of(profile).is_some()
+}
+
+/// Converts a file that comes alone. It keeps its own time.
+pub(super) fn read_file(upload: &Upload<'_>, profile: Profile, out: &mut Ingested) {
+    let scope = family_of(&profile).and_then(|family| super::scope_label(upload, family));
+    convert(upload, "", profile, scope, out);
+}
+
+/// Converts a part of a form. It gets the time of the form, because the profilers give some files their end as the time.
+pub(super) fn read_part(upload: &Upload<'_>, part_name: &str, mut profile: Profile, out: &mut Ingested) {
+    // Go can profile the CPU for a part of each period.
+    let rest_nanos = upload.duration_nanos.saturating_sub(profile.duration_nanos);
+    let pauses = part_name == "cpu.pprof" && profile.duration_nanos > 0 && rest_nanos > upload.duration_nanos / 10;
+    let seconds = upload.duration_nanos.saturating_add(SECOND_NANOS / 2) / SECOND_NANOS;
+    let interval = pauses.then(|| upload.derived(INTERVAL_LABEL, &format!("{seconds}s"))).flatten();
+    profile.time_nanos = upload.from_nanos;
+    if !pauses {
+        profile.duration_nanos = upload.duration_nanos;
+    }
+    convert(upload, part_name, profile, interval, out);
+}
+
+fn convert(
+    upload: &Upload<'_>,
+    part_name: &str,
+    mut profile: Profile,
+    label: Option<(String, String)>,
+    out: &mut Ingested,
+) {
+    relabel(&mut profile);
+    let sent = SentColumns::take(&mut profile);
+    let mut stored = Vec::new();
+    for kind in KINDS.iter().filter(|kind| kind.is_in(part_name)) {
+        let is_exact = |column: &&Column| !CUMULATIVE_PARTS.contains(&part_name) || column.name.starts_with("inuse_");
+        let found = kind.columns.iter().filter(is_exact).filter_map(|column| Some((column, sent.index_of(column)?)));
+        let columns = Vec::from_iter(found);
+        if columns.is_empty() {
+            continue;
+        }
+        stored.extend(columns.iter().map(|(_, index)| *index));
+        sent.select(kind, &columns, &mut profile);
+        let mut labels = upload.labels_with_service(kind.name, &upload.name.app);
+        labels.extend(label.clone());
+        super::push(upload, labels, shrink(&[&profile], usize::MAX).pprof, out);
+    }
+    sent.note_others(&stored, &mut out.notes);
+}
+
+impl Kind {
+    /// Go's mutex and block profiles differ only in the names of their parts.
+    fn is_in(&self, part_name: &str) -> bool {
+        self.period_type.0 != "contentions" || part_name.contains(self.name)
+    }
+}
+
+/// The values of a file as they were sent.
+struct SentColumns {
+    /// The name and the unit of each column.
+    types: Vec<(String, String)>,
+    samples: Vec<Sample>,
+    values: Vec<i64>,
+    period_type: (String, String),
+    period: i64,
+}
+
+impl SentColumns {
+    fn take(profile: &mut Profile) -> Self {
+        let texts = |of: &ValueType| (profile.str(of.kind).to_owned(), profile.str(of.unit).to_owned());
+        SentColumns {
+            types: profile.sample_types.iter().map(texts).collect(),
+            period_type: texts(&profile.period_type),
+            period: profile.period,
+            samples: std::mem::take(&mut profile.samples),
+            values: std::mem::take(&mut profile.values),
+        }
+    }
+
+    fn rows(&self) -> impl Iterator<Item = &[i64]> {
+        self.values.chunks_exact(self.types.len().max(1))
+    }
+
+    fn count_values(&self, index: usize) -> usize {
+        self.rows().filter(|row| row[index] > 0).count()
+    }
+
+    /// Returns the position of a column, if it has values.
+    fn index_of(&self, column: &Column) -> Option<usize> {
+        let is_it = |(name, unit): &(String, String)| column.sent.contains(&name.as_str()) && unit == column.unit;
+        self.types.iter().position(is_it).filter(|index| self.count_values(*index) > 0)
+    }
+
+    /// Gives a profile some of the columns, and the rows that have a value in them.
+    fn select(&self, kind: &Kind, columns: &[(&Column, usize)], profile: &mut Profile) {
+        let mut value_type =
+            |name: &str, unit: &str| ValueType { kind: profile.add_text(name), unit: profile.add_text(unit) };
+        let sample_types = columns.iter().map(|(column, _)| value_type(column.name, column.unit)).collect();
+        let (period_name, period_unit) = kind.period_type;
+        profile.period_type = value_type(period_name, period_unit);
+        profile.sample_types = sample_types;
+        profile.default_sample_type = StrRef::default();
+        let has_period = self.period_type.0.ends_with(period_name) && self.period_type.1 == period_unit;
+        profile.period = if has_period { self.period } else { 0 };
+        profile.samples.clear();
+        profile.values.clear();
+        for (sample, row) in self.samples.iter().zip(self.rows()) {
+            if columns.iter().any(|(_, index)| row[*index] > 0) {
+                profile.samples.push(*sample);
+                profile.values.extend(columns.iter().map(|(_, index)| row[*index]));
+            }
+        }
+    }
+
+    fn note_others(&self, stored: &[usize], notes: &mut Notes) {
+        for (index, (name, _)) in self.types.iter().enumerate() {
+            let count = self.count_values(index);
+            if count > 0 && !stored.contains(&index) && !UNUSED_COLUMNS.contains(&name.as_str()) {
+                notes.ignore_events(&format!("{name:.100}"), count as u64);
+            }
+        }
+    }
+}
+
+/// Renames the labels of spans, and removes the others of the profiler, which have spaces in their names. Those of the user stay.
+fn relabel(profile: &mut Profile) {
+    let [span_id, span_name] = [SPAN_ID, SPAN_NAME].map(|name| profile.add_text(name));
+    for row in 0..profile.samples.len() {
+        let sample = profile.samples[row];
+        let root = span_of(profile, &sample, ROOT_SPAN_LABEL).or_else(|| span_of(profile, &sample, SPAN_LABEL));
+        let mut id_text = root.map(|id| profile.add_text(&format!("{id:016x}")));
+        for at in sample.first_label as usize..sample.end_label as usize {
+            let label = profile.labels[at];
+            let (key, text) = match profile.str(label.key) {
+                ENDPOINT_LABEL => (span_name, label.text),
+                ROOT_SPAN_LABEL | SPAN_LABEL => (span_id, id_text.take().unwrap_or_default()),
+                name if name.contains(' ') => (label.key, StrRef::default()),
+                _ => continue,
+            };
+            // A label without text is dropped.
+            profile.labels[at] = SampleLabel { key, text, ..label };
+        }
+    }
+}
+
+/// Go has its ids as decimal text.
+fn span_of(profile: &Profile, sample: &Sample, key: &str) -> Option<u64> {
+    let label = profile.labels_of(sample).iter().find(|label| profile.str(label.key) == key)?;
+    Some(profile.str(label.text).parse().unwrap_or(label.num.cast_unsigned())).filter(|id| *id != 0)
+}

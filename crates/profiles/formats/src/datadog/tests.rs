@@ -1,0 +1,152 @@
+//! Tests with generated forms. `tests/senders` has real uploads.
+
+use flamestore_model::{FaultId, Kind};
+use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
+use serde_json::json;
+
+use super::*;
+use crate::testing::{NOW, duration, folded, ingest, sum};
+
+const START_NANOS: i64 = 1_795_000_140_000_000_000;
+const MINUTE_NANOS: i64 = 60_000_000_000;
+
+fn event(version: &str, tags: &str) -> (&'static str, Vec<u8>) {
+    let event = json!({
+        "version": version, "start": "2026-11-18T11:09:00Z", "end": "2026-11-18T11:10:00Z", "family": "go", "tags_profiler": tags,
+    });
+    ("event", event.to_string().into_bytes())
+}
+
+fn form(parts: &[(&str, Vec<u8>)]) -> Vec<u8> {
+    let head = |name: &str| format!("--B\r\nContent-Disposition: form-data; name=\"{name}\"\r\n\r\n").into_bytes();
+    let parts = parts.iter().flat_map(|(name, body)| [head(name), body.clone(), b"\r\n".to_vec()].concat());
+    parts.chain(*b"--B--").collect()
+}
+
+fn send(body: Vec<u8>, agent_tags: &AgentTags, caps: DecodeLimits) -> Result<Ingested, Fault> {
+    let params = &crate::IngestParams::from_pairs::<&str, &str>([]);
+    let content_type = "multipart/form-data; boundary=B";
+    read(
+        &IngestRequest { params, content_type, content_encoding: "", body: body.into(), now_nanos: NOW, caps },
+        agent_tags,
+    )
+}
+
+fn upload(part: &str, pprof: Vec<u8>, caps: DecodeLimits) -> Ingested {
+    send(form(&[event("4", "service:shop"), (part, pprof)]), &AgentTags::default(), caps).unwrap()
+}
+
+/// Has one sample for each span, which costs its id. `functions` stacks take turns.
+fn cpu(spans: i64, functions: i64, duration_nanos: i64) -> Vec<u8> {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("samples", "count");
+    writer.sample_type("cpu", "nanoseconds");
+    writer.duration_nanos(duration_nanos);
+    for span in 1..=spans {
+        let frame = writer.frame(&format!("f{}", span % functions));
+        let id = span.to_string();
+        let labels = [("span id", id.as_str()), ("trace endpoint", "GET /"), ("thread id", &id), ("tier", "gold")];
+        writer.sample(&[frame], &[1, span], &labels.map(|(key, text)| EncodedLabel::Text { key, text }));
+    }
+    writer.finish()
+}
+
+fn sample_labels(raw: &RawProfile) -> Vec<String> {
+    let profile = flamestore_pprof::decode(&raw.pprof, 0).unwrap();
+    let text =
+        |label: &flamestore_pprof::SampleLabel| format!("{}={}", profile.str(label.key), profile.str(label.text));
+    let of_sample = |sample| Vec::from_iter(profile.labels_of(sample).iter().map(text)).join(",");
+    profile.samples.iter().map(of_sample).collect()
+}
+
+#[test]
+fn tags_become_labels_and_those_of_the_profiler_come_before_the_agents() {
+    let tags = "service:shop,env:prod,runtime-id:r1,profile_seq:7,team/name:a:b,team/name:c,_dd.x:1,alone,empty:";
+    let agent = AgentTags {
+        container: "pod_name:shop-1,kube_namespace:web,image_tag:1".to_owned(),
+        additional: "host:node-1,default_env:staging,agent_version:7".to_owned(),
+    };
+    let read = send(form(&[event("4", tags), ("cpu.pprof", cpu(1, 1, 0))]), &agent, DecodeLimits::default()).unwrap();
+    let mut labels = Vec::from_iter(read.profiles[0].labels.iter().map(|(name, value)| format!("{name}={value}")));
+    labels.sort();
+    let expected = "__delta__=false __name__=process_cpu env=prod host=node-1 instance=r1 namespace=web \
+                    otel.scope.name=com.datadoghq/go pod=shop-1 pyroscope_spy=datadog service_name=shop team_name=a:b";
+    assert_eq!(labels.join(" "), expected);
+}
+
+#[test]
+fn a_profile_has_the_time_of_its_form_and_spans_in_hexadecimal() {
+    let read = upload("cpu.pprof", cpu(26, 1, MINUTE_NANOS - 5), DecodeLimits::default());
+    let profile = flamestore_pprof::decode(&read.profiles[0].pprof, 0).unwrap();
+    assert_eq!([profile.time_nanos, profile.duration_nanos], [START_NANOS, MINUTE_NANOS]);
+    assert_eq!(sample_labels(&read.profiles[0])[25], "span_id=000000000000001a,span_name=GET /,tier=gold");
+}
+
+#[test]
+fn a_short_cpu_profile_stands_for_its_period() {
+    let read = upload("cpu.pprof", cpu(1, 1, MINUTE_NANOS / 4), DecodeLimits::default());
+    assert_eq!(duration(&read.profiles[0]), MINUTE_NANOS / 4);
+    assert_eq!(read.profiles[0].label("profile_interval"), Some("60s"));
+}
+
+#[test]
+fn counters_since_the_start_of_a_process_are_left_out() {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("alloc_space", "bytes");
+    writer.sample_type("inuse_space", "bytes");
+    let frame = writer.frame("keep");
+    writer.sample(&[frame], &[900, 40], &[]);
+    let read = upload("heap.pprof", writer.finish(), DecodeLimits::default());
+    assert_eq!(folded(&read.profiles[0]), "shop memory:inuse_space:bytes:space:bytes keep 40");
+    assert_eq!(read.notes.to_string(), "1 events without a profile type (alloc_space)");
+}
+
+#[test]
+fn a_busy_process_keeps_its_total_and_the_ids_of_its_dearest_spans() {
+    let caps = DecodeLimits { max_samples: 400, ..DecodeLimits::default() };
+    for (functions, kept_ids) in [(10, 100), (1000, 0)] {
+        let read = upload("cpu.pprof", cpu(1000, functions, 0), caps);
+        let labels = sample_labels(&read.profiles[0]);
+        assert!(labels.len() <= 400);
+        assert_eq!(sum(&read.profiles[0]), 1000 * 1001 / 2);
+        assert_eq!(labels.iter().filter(|labels| labels.contains("span_id")).count(), kept_ids);
+        assert_eq!(labels.iter().any(|labels| labels.contains("span_id=00000000000003e8")), kept_ids > 0);
+        assert_eq!(read.notes.span_ids_dropped, 1000 - kept_ids as u64);
+    }
+}
+
+#[test]
+fn a_file_without_its_form_is_converted_too() {
+    let read = ingest("shop", "pprof", "", "", cpu(1, 1, 0).into()).unwrap();
+    assert_eq!(sample_labels(&read.profiles[0]), ["span_id=0000000000000001,span_name=GET /,tier=gold"]);
+    assert_eq!(read.profiles[0].label(SCOPE), Some("com.datadoghq/go"));
+}
+
+#[test]
+fn a_bad_form_gets_its_reason() {
+    let good = form(&[event("4", ""), ("cpu.pprof", cpu(1, 1, 0))]);
+    let zstd = |bytes: &[u8]| zstd::encode_all(bytes, 1).unwrap();
+    for (body, reason) in [
+        (form(&[("cpu.pprof", cpu(1, 1, 0))]), "the form has no part event"),
+        (form(&[event("5", "")]), "has the version 5, and only 4 is known"),
+        (form(&[("event", b"{".to_vec())]), "event.json cannot be read"),
+        (good[..good.len() - 20].to_vec(), "its last boundary is missing"),
+        (
+            form(&[event("4", ""), ("cpu.pprof", zstd(&cpu(50, 5, 0))[..60].to_vec())]),
+            "cpu.pprof is not a whole zstd file",
+        ),
+        (form(&[event("4", ""), ("main", LZ4_MAGIC.to_vec())]), "LZ4"),
+    ] {
+        let fault = send(body, &AgentTags::default(), DecodeLimits::default()).unwrap_err();
+        assert!(fault.kind == Kind::Unprocessable && fault.message.contains(reason), "{reason}: {fault}");
+    }
+}
+
+#[test]
+fn the_parts_together_have_the_limit_of_inflation() {
+    let pprof = cpu(1000, 1, 0);
+    let caps = DecodeLimits { max_inflated_bytes: pprof.len() * 3 / 2, ..DecodeLimits::default() };
+    let part = ("cpu.pprof", zstd::encode_all(&pprof[..], 1).unwrap());
+    let fault = send(form(&[event("4", ""), part.clone(), part]), &AgentTags::default(), caps).unwrap_err();
+    assert_eq!(fault.id, FaultId::UnfoldsTooLarge);
+}
