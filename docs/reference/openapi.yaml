@@ -2243,6 +2243,7 @@ components:
       required: [unit, profileType, seconds, compareMs, matched, omittedServices, rows]
       properties:
         compareMs: { type: integer, format: int64, description: "The distance to the earlier range." }
+        marks: { type: array, items: { $ref: "#/components/schemas/Mark" } }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
         omittedServices: { type: integer, format: int64, description: "The number of services beyond the 50 most expensive ones. They are not read." }
         profileType: { type: string, description: "The type in whose unit the values of spans are." }

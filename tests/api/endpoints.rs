@@ -66,3 +66,11 @@ fn a_service_that_has_just_started_has_no_earlier_cost() {
     let has_earlier = |service| past.get(&client, "endpoints", 4..8, service)["rows"][0]["earlier"].is_number();
     assert_eq!(["old", "young"].map(has_earlier), [true, false]);
 }
+
+#[test]
+fn the_list_has_the_caveats_of_its_profiler() {
+    let server = Server::start(&FLAGS);
+    let past = Past::start();
+    push(&server.client(), "shop%7Botel.scope.name=com.datadoghq/python%7D", past.time_ms(0), &[("GET /", 60)]);
+    assert_eq!(past.get(&server.client(), "endpoints", 0..1, "")["marks"][1]["id"], "rough-endpoints");
+}

@@ -122,6 +122,12 @@ fn a_query_adds_up_several_files_and_names_no_range() {
     desk.write("long.pb.gz", &run_of(90));
     let long = desk.run(&["query", "long.pb.gz"]);
     assert!(!long.text().contains("range"), "{long:?}");
+    let mut heap = PprofWriter::new();
+    heap.sample_type("inuse_space", "bytes");
+    let keep = heap.frame("keep");
+    heap.sample(&[keep], &[4096], &[]);
+    desk.write("heap.pb.gz", &heap.finish());
+    desk.run(&["query", "before.pb.gz", "heap.pb.gz"]).failed(2, "heap.pb.gz has no cpu");
     desk.run(&["query", "shop", "cart"]).failed(2, "give one selector in quotes, or files");
 }
 
@@ -132,7 +138,7 @@ fn a_recording_of_the_jdk_says_how_it_is_inexact() {
     desk.write("deep.jfr.gz", include_bytes!("../../crates/profiles/formats/tests/fixtures/jfr/jdk-17-deep.jfr.gz"));
     let ran = desk.run(&["query", "deep.jfr.gz"]);
     assert!(ran.text().contains("[Rough CPU time, Cut stacks]") && ran.text().contains("[truncated]"), "{ran:?}");
-    for note in ["measured 0.18 cores", "45 events without a profile type (jdk.ThreadSleep)", "stackdepth"] {
+    for note in ["measured 0.18 cores", "45 events or samples without a profile type (jdk.ThreadSleep)", "stackdepth"] {
         assert!(ran.err.contains(note), "{ran:?}");
     }
 }

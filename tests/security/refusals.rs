@@ -42,6 +42,28 @@ fn requests_are_refused_before_their_body() {
 }
 
 #[test]
+fn the_key_of_datadogs_agent_is_a_token_with_its_tenant() {
+    let (_files, server) = start(&[]);
+    let event = json!({
+        "version": "4", "start": "now-1m", "end": "now", "tags_profiler": "service:shop", "endpoint_counts": {"GET /": 3},
+    });
+    let form = format!("--B\r\nContent-Disposition: form-data; name=event\r\n\r\n{event}\r\n--B--");
+    for (key, status) in [("wrong".to_owned(), 401), (token("grafana"), 403), (token("app"), 200)] {
+        let headers = [("DD-API-KEY", key.as_str()), ("X-Datadog-Container-Tags", "pod_name:shop-1")];
+        let sent =
+            server.client().post("/api/v2/profile", "multipart/form-data; boundary=B", &headers, form.as_bytes());
+        assert_eq!(sent.unwrap().0, status);
+    }
+    let reader = format!("Bearer {}", token("grafana"));
+    let question =
+        json!({"name": "pod", "matchers": ["{__name__=\"requests\"}"], "start": 1, "end": now() * 1000 + 1000});
+    let path = "/querier.v1.QuerierService/LabelValues";
+    let read =
+        server.client().post(path, "application/json", &[("Authorization", &reader)], question.to_string().as_bytes());
+    assert_eq!(read.unwrap(), (200, r#"{"names":["shop-1"]}"#.to_owned()));
+}
+
+#[test]
 fn answers_have_the_format_of_their_protocol_and_stay_out_of_shared_caches() {
     let (_files, server) = start(&["-server.path-prefix=/profiles"]);
     let (wire, reader) = (Wire::plain(server.http()), bearer(&token("grafana")));

@@ -55,7 +55,7 @@ pub(crate) fn run(client: &Client, args: &Endpoints) -> Result<Exit, Failure> {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
-            if let Some(note) = report.note() {
+            for note in report.note().into_iter().chain(report.marks.notes()) {
                 eprintln!("{note}");
             }
             let titles = report.columns().map(str::to_uppercase);

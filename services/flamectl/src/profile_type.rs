@@ -87,6 +87,18 @@ pub(crate) fn of_file(
     Ok(named.or_else(|| most_useful(&all)).filter(|_| !has_usual).map(ToString::to_string))
 }
 
+/// Returns the stored type that a query of some profiles would show. The word `None` is the default of services.
+pub(crate) fn shown(
+    client: &Client,
+    word: Option<&str>,
+    labels: &str,
+    range: MillisRange,
+) -> Result<Option<ProfileType>, Failure> {
+    let stored = stored(client, labels, range)?;
+    let chosen = TypeWanted::parse(word).ok().and_then(|wanted| choose(&wanted, &stored).ok());
+    Ok(chosen.map(|chosen| chosen.profile_type))
+}
+
 /// Returns the failure for a selector without profiles whose service is the value of a stored label `service`.
 fn hidden_label(client: &Client, labels: &str, range: MillisRange) -> Option<Failure> {
     let hidden = hidden_selector(&labels.replace("service_name=", "service="))?;

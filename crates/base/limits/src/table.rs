@@ -169,7 +169,7 @@ limits! {
     /// Gives the samples of Java flight recordings the label `thread_pool`, which names at most this many pools of a profile, and
     /// calls the rest `other`. 0: no such label.
     max_thread_pools: u64 = 0, Some("distributor.max-thread-pools"), ENFORCED;
-    /// Fails queries with 503 instead of returning partial results, which Grafana does not mark.
+    /// Fails queries with 503 instead of returning partial results, which Grafana marks only in their names and labels.
     fail_partial_queries: bool = false, Some("querier.fail-partial-queries"), ENFORCED;
     /// Moves the start of `SelectSeries` back to a whole minute or hour if its step is a multiple of that, and at least five
     /// minutes. It is rarely needed, because summaries answer steps with any start.

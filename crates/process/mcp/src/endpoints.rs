@@ -37,7 +37,7 @@ impl Toolbox {
             "spans and usual count only the spans that have samples. id is the slowest one."
         };
         let mut notes = vec![format!("Costs from {period}. {columns}")];
-        notes.extend(report.note());
+        notes.extend(report.note().into_iter().chain(report.marks.notes()));
         if report.omitted_services > 0 {
             notes.push(format!("{} cheaper services are left out: select them.", report.omitted_services));
         }

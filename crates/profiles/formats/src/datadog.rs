@@ -14,17 +14,18 @@ use std::collections::BTreeMap;
 use bytes::Bytes;
 use flamestore_model::senders::{DATADOG_SCOPE_PREFIX, SCOPE};
 use flamestore_model::{Fault, requests, time_text};
-use flamestore_pprof::{Profile, Spy, encode_requests};
+use flamestore_pprof::{Spy, encode_requests};
 use serde::Deserialize;
 
-use crate::caps::DecodeLimits;
 use crate::ingest::{IngestRequest, Upload, without_content_encoding};
 use crate::ingested::{Identity, Ingested, RawProfile};
 use crate::multipart::{self, Part};
 use crate::{inflate, jfr};
-pub(crate) use pprof::is_its_pprof;
+pub(crate) use pprof::{is_datadog_pprof, read_file};
 pub use tags::AgentTags;
 
+/// The value of the label `pyroscope_spy`.
+pub(crate) const SPY: &str = "datadog";
 const VERSION: &str = "4";
 const MAX_EVENT_BYTES: usize = 4 << 20;
 const LZ4_MAGIC: &[u8] = b"\x04\x22\x4d\x18";
@@ -70,7 +71,7 @@ impl Event {
 /// Decodes an upload. The parameters of the request have no effect.
 ///
 /// Errors: `Unprocessable` if the form or one of its profiles is damaged, or has an unknown version; `Invalid` for a wrong time;
-/// `TooLarge` if its profiles together inflate to more than [`DecodeLimits::max_inflated_bytes`].
+/// `TooLarge` if its profiles together inflate to more than [`crate::DecodeLimits::max_inflated_bytes`].
 pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Ingested, Fault> {
     if !multipart::is_multipart(request.content_type) {
         return Err(Fault::unprocessable("the body must be a form (multipart/form-data): send files to /ingest"));
@@ -83,14 +84,12 @@ pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Inges
     let until_nanos = time_text::parse_parameter("end", &event.end, request.now_nanos)?;
     let mut name = tags::labels_of(&event.tags_profiler, agent_tags);
     name.labels.push((SCOPE.to_owned(), scope_of(&event.family)));
-    // `fit` applies the limits of a profile, after the rows are merged.
-    let caps = DecodeLimits { max_profile_bytes: max_bytes, ..request.caps };
     let upload = Upload {
         from_nanos,
         duration_nanos: until_nanos.saturating_sub(from_nanos).max(0),
-        spy_name: "datadog",
+        spy_name: SPY,
         marks_assumed: true,
-        ..Upload::named(name, caps)
+        ..Upload::named(name, request.caps)
     };
 
     let mut out = Ingested::default();
@@ -102,18 +101,11 @@ pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Inges
             jfr::read(&upload, "", &file, &mut out)?;
         } else if !file.is_empty() {
             let profile = flamestore_pprof::decode(&file, max_bytes).map_err(|fault| fault.at(&part.name))?;
-            pprof::read_part(&upload, &part.name, profile, &mut out);
+            pprof::read_part(&upload, &part.name, profile, &mut out)?;
         }
     }
-    push_requests(&upload, upload.duration_nanos, &event.endpoint_counts.unwrap_or_default(), &mut out);
-    fit::to_limits(&mut out, &request.caps)?;
+    push_requests(&upload, None, upload.duration_nanos, &event.endpoint_counts.unwrap_or_default(), &mut out)?;
     Ok(out)
-}
-
-/// Decodes a pprof of such a profiler that comes without its form.
-pub(crate) fn read_file(upload: &Upload<'_>, profile: Profile, out: &mut Ingested) -> Result<(), Fault> {
-    pprof::read_file(upload, profile, out);
-    fit::to_limits(out, &upload.caps)
 }
 
 /// The other parts have metrics, traces and the paths of libraries.
@@ -141,24 +133,34 @@ pub(crate) fn scope_label(upload: &Upload<'_>, family: &str) -> Option<(String, 
 /// Adds the counts of requests, if there are any.
 pub(crate) fn push_requests(
     upload: &Upload<'_>,
+    scope: Option<(String, String)>,
     duration_nanos: i64,
     by_endpoint: &BTreeMap<String, i64>,
     out: &mut Ingested,
-) {
-    if !by_endpoint.is_empty() {
-        let labels = upload.labels_with_service(requests::NAME, &upload.name.app);
-        push(upload, labels, encode_requests(upload.from_nanos, duration_nanos, by_endpoint), out);
+) -> Result<(), Fault> {
+    if by_endpoint.is_empty() {
+        return Ok(());
     }
+    let mut labels = upload.labels_with_service(requests::NAME, &upload.name.app);
+    labels.extend(scope);
+    push(upload, labels, encode_requests(upload.from_nanos, duration_nanos, by_endpoint), out)
 }
 
-/// A retry converts to the same bytes, and so gets the same id.
-fn push(upload: &Upload<'_>, labels: Vec<(String, String)>, pprof: Vec<u8>, out: &mut Ingested) {
+/// Adds a converted profile, within the limits of the tenant. A retry converts to the same bytes, and so gets the same id.
+pub(crate) fn push(
+    upload: &Upload<'_>,
+    labels: Vec<(String, String)>,
+    pprof: Vec<u8>,
+    out: &mut Ingested,
+) -> Result<(), Fault> {
+    let (pprof, decoded) = fit::to_limits(pprof, &upload.caps, &mut out.notes)?;
     out.profiles.push(RawProfile {
         labels: labels.into(),
         pprof: pprof.into(),
         spy: Spy::Other,
         arrival: upload.arrival(),
-        decoded: None,
+        decoded: decoded.map(Box::new),
         identity: Identity::Clock,
     });
+    Ok(())
 }

@@ -81,7 +81,7 @@ pub(crate) fn read(
     }
     let profile = flamestore_pprof::decode(pprof, upload.caps.max_profile_bytes).map_err(|fault| fault.at("pprof"))?;
     // The samples of an SDK can have the labels of Datadog's tracer too.
-    if matches!(upload.spy_name, "" | "unknown") && datadog::is_its_pprof(&profile) {
+    if matches!(upload.spy_name, "" | "unknown") && datadog::is_datadog_pprof(&profile) {
         return datadog::read_file(upload, profile, out);
     }
     let spy = spy(upload.spy_name, configs.as_ref());

@@ -195,7 +195,7 @@ impl fmt::Display for Notes {
         let chunks =
             format!("incomplete or damaged chunks of the recording ({} bytes)", self.bytes_of_chunks_unreadable);
         let form_parts = format!("form parts that no format reads ({} bytes)", self.bytes_of_parts_ignored);
-        let ignored = format!("events without a profile type ({})", self.ignored_event_names());
+        let ignored = format!("events or samples without a profile type ({})", self.ignored_event_names());
         let parts = [
             (self.chunks_unreadable, chunks.as_str()),
             (self.samples_cut, "samples in which the file ends"),

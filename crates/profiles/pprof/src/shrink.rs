@@ -6,7 +6,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashMap;
 
 use crate::encode::{EncodedLabel, PprofWriter};
-use crate::profile::{Location, Profile};
+use crate::profile::{Location, Profile, StrRef};
 use crate::repair::CUT_FRAME;
 
 /// Its multiples spread evenly between 0 and 1, without a period that stacks could share.
@@ -34,12 +34,13 @@ pub fn shrink(profiles: &[&Profile], max_samples: usize) -> Shrunk {
     // This writer only gives equal locations of all profiles the same id.
     let mut interner = PprofWriter::new();
     let cut = interner.frame(CUT_FRAME);
-    let mut origins: HashMap<u64, (&Profile, &Location), RandomState> = HashMap::default();
+    let mut origins: HashMap<u64, (usize, &Location), RandomState> = HashMap::default();
     let mut rows = Rows::new();
-    for &profile in profiles {
-        let ids: Vec<u64> = profile.locations.iter().map(|it| write_location(profile, it, &mut interner)).collect();
+    for (source, &profile) in profiles.iter().enumerate() {
+        let mut locations = LocationWriter::of(profile);
+        let ids: Vec<u64> = profile.locations.iter().map(|it| locations.write(it, &mut interner)).collect();
         for (id, location) in ids.iter().zip(&profile.locations) {
-            origins.insert(*id, (profile, location));
+            origins.insert(*id, (source, location));
         }
         for (row, sample) in profile.samples.iter().enumerate() {
             let frames = profile.locations_of(sample).iter().rev();
@@ -55,12 +56,13 @@ pub fn shrink(profiles: &[&Profile], max_samples: usize) -> Shrunk {
     }
 
     let mut writer = profiles.first().copied().map_or_else(PprofWriter::new, writer_like);
+    let mut sources = Vec::from_iter(profiles.iter().copied().map(LocationWriter::of));
     let mut written: HashMap<u64, u64, RandomState> = HashMap::default();
     for (key, values) in rows {
         let mut stack = Vec::with_capacity(key.stack.len());
         for id in key.stack.iter().rev() {
             stack.push(*written.entry(*id).or_insert_with(|| match origins.get(id) {
-                Some((profile, location)) => write_location(profile, location, &mut writer),
+                Some((source, location)) => sources[*source].write(location, &mut writer),
                 None => writer.frame(CUT_FRAME),
             }));
         }
@@ -145,19 +147,34 @@ fn writer_like(profile: &Profile) -> PprofWriter {
     writer
 }
 
-fn write_location(profile: &Profile, location: &Location, writer: &mut PprofWriter) -> u64 {
-    let mapping = profile.mappings.get(location.mapping as usize).map_or(0, |mapping| {
-        let filename = writer.string(profile.str(mapping.filename));
-        let build_id = writer.string(profile.str(mapping.build_id));
-        writer.mapping(mapping, filename, build_id)
-    });
-    let mut lines = Vec::new();
-    for line in &profile.lines[location.first_line as usize..location.end_line as usize] {
-        let Some(function) = profile.functions.get(line.function as usize) else { continue };
-        let name = writer.string(profile.str(function.name));
-        let system_name = writer.string(profile.str(function.system_name));
-        let filename = writer.string(profile.str(function.filename));
-        lines.push((writer.function(name, system_name, filename, function.start_line), line.line));
+/// Copies locations to a writer. It reads each string once, because many lines can share a long name.
+struct LocationWriter<'a> {
+    profile: &'a Profile,
+    strings: HashMap<StrRef, u32, RandomState>,
+}
+
+impl<'a> LocationWriter<'a> {
+    fn of(profile: &'a Profile) -> Self {
+        LocationWriter { profile, strings: HashMap::default() }
     }
-    writer.location(mapping, location.address, &lines, location.is_folded)
+
+    fn string(&mut self, text: StrRef, writer: &mut PprofWriter) -> u32 {
+        *self.strings.entry(text).or_insert_with(|| writer.string(self.profile.str(text)))
+    }
+
+    fn write(&mut self, location: &Location, writer: &mut PprofWriter) -> u64 {
+        let profile = self.profile;
+        let mapping = profile.mappings.get(location.mapping as usize).map_or(0, |mapping| {
+            let [filename, build_id] = [mapping.filename, mapping.build_id].map(|text| self.string(text, writer));
+            writer.mapping(mapping, filename, build_id)
+        });
+        let mut lines = Vec::new();
+        for line in &profile.lines[location.first_line as usize..location.end_line as usize] {
+            let Some(function) = profile.functions.get(line.function as usize) else { continue };
+            let [name, system_name, filename] =
+                [function.name, function.system_name, function.filename].map(|text| self.string(text, writer));
+            lines.push((writer.function(name, system_name, filename, function.start_line), line.line));
+        }
+        writer.location(mapping, location.address, &lines, location.is_folded)
+    }
 }

@@ -96,6 +96,7 @@ impl Session {
             // Otherwise a service that has just started would seem to have grown.
             let has_earlier = names.earlier_total.is_some_and(|total| total > 0.0)
                 && seconds(&running_earlier) >= MIN_EARLIER_TIME * seconds(&running);
+            report.marks |= names.marks;
             report.matched += names.matched - names.rows.iter().filter(|row| row.name.is_empty()).count();
             report.rows.extend(names.rows.into_iter().filter(|row| !row.name.is_empty()).map(|row| EndpointRow {
                 service: service.clone(),

@@ -152,7 +152,7 @@ pub struct ValueMeaning {
     /// The stored sampling period, in the unit of the values.
     pub period: Option<f64>,
     /// Whether an instance can be several processes in turn. If not, a fall of its heap is a garbage collection.
-    pub has_restarts: bool,
+    pub may_restart: bool,
 }
 
 /// The search that suits a profile type.

@@ -284,7 +284,7 @@ impl<H: History> Ranker<'_, H> {
         let points = &timeline.whole.points;
         let profiles: Vec<LoadPoint> = points.iter().step_by((step_ms / timeline.step_ms) as usize).copied().collect();
         let mut falls = Vec::new();
-        if self.measure.has_restarts {
+        if self.measure.may_restart {
             falls.extend(restarts(points, timeline.step_ms));
             falls.extend(sudden_falls(&profiles, self.demands.max_remaining, self.shortest_life()));
         }

@@ -1,12 +1,14 @@
 //! The response of `/api/v1/endpoints`.
 
 use flamestore_model::ProfileType;
+use flamestore_model::marks::{Marks, described};
 use flamestore_model::meaning::Meaning;
 use flamestore_model::meaning::table::{CPU_TIME, WALL_TIME};
 use flamestore_model::measure::{Column, Gauge, Measure};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::model_schemas::Mark;
 use crate::spans::{BELOW_SAMPLE, SpanRow};
 use crate::wording::gauge_of;
 
@@ -19,6 +21,9 @@ pub struct EndpointReport {
     pub profile_type: String,
     /// The length of time over which the costs are means.
     pub seconds: f64,
+    #[serde(default, with = "described", skip_serializing_if = "Marks::is_empty")]
+    #[schemars(with = "Vec<Mark>")]
+    pub marks: Marks,
     /// The distance to the earlier range.
     pub compare_ms: i64,
     /// The number of rows before `limit`.

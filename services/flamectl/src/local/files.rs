@@ -9,6 +9,7 @@ use flamestore_model::time::{MILLISECOND_NANOS, MINUTE_MS};
 use flamestore_proto::types::v1::{GetProfileStatsRequest, GetProfileStatsResponse};
 
 use super::PrivateServer;
+use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
 use crate::push::{FileOptions, LocalFile};
@@ -66,9 +67,7 @@ pub(crate) fn load(
         }
         for (number, file) in side.iter().enumerate() {
             let mut labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
-            // Otherwise, equal files would count as one and its retry.
-            labels
-                .extend((side.len() > 1).then(|| ("file".to_owned(), format!("{}: {}", number + 1, file.base_name()))));
+            labels.extend((side.len() > 1).then(|| file_label(number, file)));
             for note in file.push(&client, &service, labels, start_ms)? {
                 eprintln!("flamectl: {}", plain(&note));
             }
@@ -87,6 +86,9 @@ pub(crate) fn load(
             Some(word) => Some(word.to_owned()),
             None => profile_type::of_file(&client, &file.default_sample_type, &selector, range)?,
         };
+        if side.len() > 1 {
+            check_same_type(&client, &service, side, profile_type.as_deref(), range)?;
+        }
         let name = match side.len() {
             1 => file.name.clone(),
             count => format!("{count} files from {}", file.name),
@@ -102,6 +104,32 @@ pub(crate) fn load(
     let of_otlp = loaded.iter_mut().zip(&files).filter(|(_, file)| file.is_otlp());
     extend_apart(of_otlp.map(|(one, _)| &mut one.range).collect())?;
     Ok(loaded)
+}
+
+/// Refuses merged files of which a query would show only some.
+fn check_same_type(
+    client: &Client,
+    service: &str,
+    files: &[LocalFile],
+    word: Option<&str>,
+    range: MillisRange,
+) -> Result<(), Failure> {
+    let shown = |labels: &[(String, String)]| {
+        profile_type::shown(client, word, &links::selector(service, labels).to_string(), range)
+    };
+    let Some(of_all) = shown(&[])? else { return Ok(()) };
+    for (number, file) in files.iter().enumerate() {
+        if !shown(&[file_label(number, file)])?.is_some_and(|own| own.is_comparable_with(&of_all)) {
+            let lacking = &of_all.sample_type;
+            return Err(Failure::usage(format!("{} has no {lacking}, so the files cannot be added up", file.name)));
+        }
+    }
+    Ok(())
+}
+
+/// Tells merged files apart. Otherwise, equal ones would count as one and its retry.
+fn file_label(number: usize, file: &LocalFile) -> (String, String) {
+    ("file".to_owned(), format!("{}: {}", number + 1, file.base_name()))
 }
 
 /// Returns the path of a file. A pipe is first copied to `copy`.

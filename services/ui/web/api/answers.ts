@@ -452,6 +452,7 @@ export interface EndpointChange {
 export interface EndpointReport {
   /** The distance to the earlier range. */
   compareMs: number;
+  marks?: Mark[];
   /** The number of rows before `limit`. */
   matched: number;
   /** The number of services beyond the 50 most expensive ones. They are not read. */

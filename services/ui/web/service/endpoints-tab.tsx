@@ -1,6 +1,7 @@
 import { loadEndpoints } from '../api/endpoints';
 import { loadSpans } from '../api/spans';
 import { EndpointTable } from '../components/endpoint-table';
+import { Marks } from '../components/marks';
 import { Answer } from '../components/notices';
 import { RequestField } from '../components/request-field';
 import { SpanTable } from '../components/span-table';
@@ -84,6 +85,7 @@ function EndpointList({ query, range, choice }: Question & { choice: Choice }) {
                   {describeValues(profileType(endpoints.profileType))} Usual is the mean of the requests that have
                   samples.
                 </span>
+                <Marks of={[endpoints]} />
                 {endpoints.omittedServices > 0 && (
                   <p class="incomplete">
                     {countOf(endpoints.omittedServices, 'cheaper service')} left out. Choose a service to see its

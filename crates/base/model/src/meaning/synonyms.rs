@@ -29,7 +29,10 @@ impl ProfileType {
     /// Whether the two measure the same in the same unit, so that they can be the sides of a comparison.
     pub fn is_comparable_with(&self, other: &ProfileType) -> bool {
         let meaning = Meaning::of(self).filter(|meaning| !meaning.title.is_empty());
-        self == other || (meaning.is_some() && meaning == Meaning::of(other) && self.sample_unit == other.sample_unit)
+        let is_same = meaning.is_some() && meaning == Meaning::of(other) && self.sample_unit == other.sample_unit;
+        // Such a part, as the CPU time of a garbage collector, is other work.
+        let has_further_part = self.first_part().is_some() || other.first_part().is_some();
+        self == other || (is_same && !has_further_part)
     }
 }
 

@@ -713,3 +713,14 @@ fn a_restart_of_a_go_process_draws_no_spike_and_no_dip() {
         assert_eq!(points(&found.total), expected, "{restart} {next_pod}");
     }
 }
+
+#[test]
+fn the_mean_up_to_now_has_the_processes_whose_next_snapshot_is_not_yet_due() {
+    let mut store = Store::of(&[("pyroscope_spy", "gospy"), ("__period_type__", "goroutine")]);
+    for (pod, first) in [("a", 15), ("b", 20), ("c", 25)] {
+        store.pod(pod, every(15, first, 118), 15, 1000);
+    }
+    let options = QuantityOptions { ends_now: true, ..QuantityOptions::default() };
+    let summary = store.sum(QuantityKind::Level, &[58_000, 118_000], options).finish().total.summary;
+    assert_eq!(summary.mean.round(), 3000.0);
+}

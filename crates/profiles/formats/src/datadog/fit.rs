@@ -5,29 +5,34 @@
 
 use std::cmp::Reverse;
 
-use flamestore_model::Fault;
 use flamestore_model::labels::names::{PROFILE_ID, SPAN_ID};
+use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::{Profile, StrRef, decode, shrink};
 use hashbrown::HashMap;
 
 use crate::caps::{DecodeLimits, or_unlimited, profile_too_large};
-use crate::ingested::{Ingested, Notes};
+use crate::ingested::Notes;
 
 /// The spans that keep their ids have at most one in so many of the allowed samples.
 const SPAN_SHARE: usize = 4;
 /// A profile is refused if so few samples are still too large.
 const MIN_SAMPLES: usize = 100;
 
-pub(super) fn to_limits(out: &mut Ingested, caps: &DecodeLimits) -> Result<(), Fault> {
-    for raw in &mut out.profiles {
-        let profile = decode(&raw.pprof, caps.max_inflated_bytes)?;
-        if profile.samples.len() > or_unlimited(caps.max_samples)
-            || raw.pprof.len() > or_unlimited(caps.max_profile_bytes)
-        {
-            raw.pprof = smaller(profile, caps, &mut out.notes)?.into();
-        }
+/// Returns a pprof within the limits, and its decoded form if it is unchanged.
+pub(super) fn to_limits(
+    pprof: Vec<u8>,
+    caps: &DecodeLimits,
+    notes: &mut Notes,
+) -> Result<(Vec<u8>, Option<Profile>), Fault> {
+    if pprof.len() > caps.max_inflated_bytes {
+        let limit = format_args!("{} bytes", caps.max_inflated_bytes);
+        return Err(Fault::over(FaultId::UnfoldsTooLarge, "a converted profile takes more than allowed", limit));
     }
-    Ok(())
+    let profile = decode(&pprof, caps.max_inflated_bytes)?;
+    if profile.samples.len() <= or_unlimited(caps.max_samples) && pprof.len() <= or_unlimited(caps.max_profile_bytes) {
+        return Ok((pprof, Some(profile)));
+    }
+    Ok((smaller(profile, caps, notes)?, None))
 }
 
 /// Drops the ids of the cheapest spans. If that is not enough, it drops all ids and resamples the lightest stacks, because that
@@ -61,7 +66,7 @@ struct Span {
     labels: Vec<usize>,
 }
 
-/// Keeps the ids of the dearest spans, in at most `max_samples` samples. Returns the number of the other spans.
+/// Keeps the ids of the most expensive spans, in at most `max_samples` samples. Returns the number of the other spans.
 fn drop_span_ids(profile: &mut Profile, max_samples: usize) -> u64 {
     let mut by_id: HashMap<StrRef, Span, foldhash::fast::RandomState> = HashMap::default();
     for (row, sample) in profile.samples.iter().enumerate() {

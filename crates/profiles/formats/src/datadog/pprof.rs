@@ -2,6 +2,7 @@
 //!
 //! Such a file has a row for each sample, and a column for each measure. The rows are merged, and the columns become several profiles.
 
+use flamestore_model::Fault;
 use flamestore_model::labels::names::{SPAN_ID, SPAN_NAME};
 use flamestore_model::senders::INTERVAL_LABEL;
 use flamestore_model::time::SECOND_NANOS;
@@ -17,6 +18,9 @@ const ENDPOINT_LABEL: &str = "trace endpoint";
 const NODE_LABEL: &str = "os thread id";
 /// Only the profiler for Python has it.
 const PYTHON_COLUMN: &str = "lock-acquire-wait";
+
+/// Longer labels of samples are dropped, because merging rows compares them.
+const MAX_LABEL_BYTES: u32 = 1024;
 
 /// A profile as it is stored.
 struct Kind {
@@ -54,8 +58,8 @@ const KINDS: [Kind; 8] = [
         columns: &[
             Column { name: "alloc_objects", unit: "count", sent: &["alloc_objects", "alloc-samples"] },
             Column { name: "alloc_space", unit: "bytes", sent: &["alloc_space", "alloc-space"] },
-            Column { name: "inuse_objects", unit: "count", sent: &["inuse_objects", "heap-live-samples"] },
-            Column { name: "inuse_space", unit: "bytes", sent: &["inuse_space", "heap-space"] },
+            Column { name: "inuse_objects", unit: "count", sent: &["inuse_objects", "objects", "heap-live-samples"] },
+            Column { name: "inuse_space", unit: "bytes", sent: &["inuse_space", "space", "heap-space"] },
         ],
     },
     Kind { name: "mutex", period_type: ("contentions", "count"), columns: CONTENTION },
@@ -100,8 +104,10 @@ fn has_label(profile: &Profile, key: &str) -> bool {
 
 /// Returns the language of the profiler that has written a file, if it needs a conversion.
 fn family_of(profile: &Profile) -> Option<&'static str> {
-    if profile.sample_types.iter().any(|column| profile.str(column.kind) == PYTHON_COLUMN) {
+    if profile.sample_types.iter().any(|column| profile.bytes_of(column.kind) == PYTHON_COLUMN.as_bytes()) {
         Some("python")
+    } else if !has_only_known_columns(profile) {
+        None
     } else if has_label(profile, NODE_LABEL) {
         Some("node")
     } else {
@@ -109,18 +115,33 @@ fn family_of(profile: &Profile) -> Option<&'static str> {
     }
 }
 
-pub(crate) fn is_its_pprof(profile: &Profile) -> bool {
+/// Other profilers can have the same labels. Their files must lose no measure.
+fn has_only_known_columns(profile: &Profile) -> bool {
+    let is_stored = |of: &ValueType| {
+        let mut columns = KINDS.iter().filter(|kind| kind.is_in("")).flat_map(|kind| kind.columns);
+        columns.any(|column| column.matches(profile.str(of.kind), profile.str(of.unit)))
+    };
+    let is_unused = |of: &ValueType| UNUSED_COLUMNS.contains(&profile.str(of.kind));
+    profile.sample_types.iter().all(|of| is_stored(of) || is_unused(of)) && profile.sample_types.iter().any(is_stored)
+}
+
+pub(crate) fn is_datadog_pprof(profile: &Profile) -> bool {
     family_of(profile).is_some()
 }
 
 /// Converts a file that comes alone. It keeps its own time.
-pub(super) fn read_file(upload: &Upload<'_>, profile: Profile, out: &mut Ingested) {
+pub(crate) fn read_file(upload: &Upload<'_>, profile: Profile, out: &mut Ingested) -> Result<(), Fault> {
     let scope = family_of(&profile).and_then(|family| super::scope_label(upload, family));
-    convert(upload, "", profile, scope, out);
+    convert(upload, "", profile, scope, out)
 }
 
 /// Converts a part of a form. It gets the time of the form, because the profilers give some files their end as the time.
-pub(super) fn read_part(upload: &Upload<'_>, part_name: &str, mut profile: Profile, out: &mut Ingested) {
+pub(super) fn read_part(
+    upload: &Upload<'_>,
+    part_name: &str,
+    mut profile: Profile,
+    out: &mut Ingested,
+) -> Result<(), Fault> {
     // Go can profile the CPU for a part of each period.
     let rest_nanos = upload.duration_nanos.saturating_sub(profile.duration_nanos);
     let pauses = part_name == "cpu.pprof" && profile.duration_nanos > 0 && rest_nanos > upload.duration_nanos / 10;
@@ -130,7 +151,7 @@ pub(super) fn read_part(upload: &Upload<'_>, part_name: &str, mut profile: Profi
     if !pauses {
         profile.duration_nanos = upload.duration_nanos;
     }
-    convert(upload, part_name, profile, interval, out);
+    convert(upload, part_name, profile, interval, out)
 }
 
 fn convert(
@@ -139,7 +160,8 @@ fn convert(
     mut profile: Profile,
     label: Option<(String, String)>,
     out: &mut Ingested,
-) {
+) -> Result<(), Fault> {
+    out.notes.attributes_dropped += drop_long_labels(&mut profile);
     relabel(&mut profile);
     let sent = SentColumns::take(&mut profile);
     let mut stored = Vec::new();
@@ -154,9 +176,16 @@ fn convert(
         sent.select(kind, &columns, &mut profile);
         let mut labels = upload.labels_with_service(kind.name, &upload.name.app);
         labels.extend(label.clone());
-        super::push(upload, labels, shrink(&[&profile], usize::MAX).pprof, out);
+        super::push(upload, labels, shrink(&[&profile], usize::MAX).pprof, out)?;
     }
     sent.note_others(&stored, &mut out.notes);
+    Ok(())
+}
+
+impl Column {
+    fn matches(&self, name: &str, unit: &str) -> bool {
+        self.sent.contains(&name) && unit == self.unit
+    }
 }
 
 impl Kind {
@@ -178,7 +207,8 @@ struct SentColumns {
 
 impl SentColumns {
     fn take(profile: &mut Profile) -> Self {
-        let texts = |of: &ValueType| (profile.str(of.kind).to_owned(), profile.str(of.unit).to_owned());
+        let text = |of: StrRef| if of.len > MAX_LABEL_BYTES { String::new() } else { profile.str(of).to_owned() };
+        let texts = |of: &ValueType| (text(of.kind), text(of.unit));
         SentColumns {
             types: profile.sample_types.iter().map(texts).collect(),
             period_type: texts(&profile.period_type),
@@ -198,8 +228,10 @@ impl SentColumns {
 
     /// Returns the position of a column, if it has values.
     fn index_of(&self, column: &Column) -> Option<usize> {
-        let is_it = |(name, unit): &(String, String)| column.sent.contains(&name.as_str()) && unit == column.unit;
-        self.types.iter().position(is_it).filter(|index| self.count_values(*index) > 0)
+        self.types
+            .iter()
+            .position(|(name, unit)| column.matches(name, unit))
+            .filter(|index| self.count_values(*index) > 0)
     }
 
     /// Gives a profile some of the columns, and the rows that have a value in them.
@@ -227,10 +259,21 @@ impl SentColumns {
         for (index, (name, _)) in self.types.iter().enumerate() {
             let count = self.count_values(index);
             if count > 0 && !stored.contains(&index) && !UNUSED_COLUMNS.contains(&name.as_str()) {
-                notes.ignore_events(&format!("{name:.100}"), count as u64);
+                notes.ignore_events(name, count as u64);
             }
         }
     }
+}
+
+/// Returns their number.
+fn drop_long_labels(profile: &mut Profile) -> u64 {
+    let mut count = 0;
+    for label in profile.labels.iter_mut().filter(|label| label.key.len.max(label.text.len) > MAX_LABEL_BYTES) {
+        label.key = StrRef::default();
+        label.text = StrRef::default();
+        count += 1;
+    }
+    count
 }
 
 /// Renames the labels of spans, and removes the others of the profiler, which have spaces in their names. Those of the user stay.

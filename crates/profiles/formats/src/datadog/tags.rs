@@ -57,17 +57,19 @@ fn pairs(tags: &str) -> impl Iterator<Item = (&str, &str)> {
     pairs.map(|(name, value)| (name.trim(), value.trim())).filter(|(_, value)| !value.is_empty()).take(MAX_TAGS)
 }
 
-/// Returns the service and the labels. If a name has several values, the first one counts, and the profiler's come first.
+/// Returns the service and the labels. If a name has several values, the first one counts: a renamed tag, another one of
+/// the profiler, or that of the Agent.
 pub(super) fn labels_of(profiler_tags: &str, agent: &AgentTags) -> AppName {
     let service = pairs(profiler_tags).find(|(name, _)| *name == "service");
     let app = service.map_or(names::UNKNOWN_SERVICE, |(_, value)| value).to_owned();
-    let own = pairs(profiler_tags).filter_map(|(name, value)| Some((label_name(name)?, value)));
+    let renamed = pairs(profiler_tags).filter_map(|(name, value)| Some((new_name(name)?.to_owned(), value)));
+    let others = pairs(profiler_tags).filter_map(|(name, value)| Some((label_name(name)?, value)));
     let of_agent = OF_AGENT.into_iter().filter_map(|(tag, label)| {
         let (_, value) = pairs(&agent.container).chain(pairs(&agent.additional)).find(|(name, _)| *name == tag)?;
         (value != "none").then(|| (label.to_owned(), value))
     });
     let mut name = AppName { app, labels: Vec::new(), labels_ignored: 0 };
-    for (label, value) in own.chain(of_agent) {
+    for (label, value) in renamed.chain(others).chain(of_agent) {
         if name.label(&label).is_none() {
             name.labels.push((label, value.to_owned()));
         }
@@ -75,11 +77,13 @@ pub(super) fn labels_of(profiler_tags: &str, agent: &AgentTags) -> AppName {
     name
 }
 
+fn new_name(tag: &str) -> Option<&'static str> {
+    RENAMED.iter().find(|(known, _)| *known == tag).map(|(_, label)| *label)
+}
+
 /// A tag can have dots, dashes and slashes. Those that start with an underscore are internal.
 fn label_name(tag: &str) -> Option<String> {
-    if let Some((_, label)) = RENAMED.iter().find(|(known, _)| *known == tag) {
-        return Some((*label).to_owned());
-    }
-    let is_kept = tag.starts_with(|c: char| c.is_ascii_alphabetic()) && tag != "service" && !DROPPED.contains(&tag);
+    let is_used = tag == "service" || new_name(tag).is_some();
+    let is_kept = tag.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_used && !DROPPED.contains(&tag);
     is_kept.then(|| tag.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
 }

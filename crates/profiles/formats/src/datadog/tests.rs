@@ -5,6 +5,7 @@ use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use serde_json::json;
 
 use super::*;
+use crate::DecodeLimits;
 use crate::testing::{NOW, duration, folded, ingest, sum};
 
 const START_NANOS: i64 = 1_795_000_140_000_000_000;
@@ -61,7 +62,8 @@ fn sample_labels(raw: &RawProfile) -> Vec<String> {
 
 #[test]
 fn tags_become_labels_and_those_of_the_profiler_come_before_the_agents() {
-    let tags = "service:shop,env:prod,runtime-id:r1,profile_seq:7,team/name:a:b,team/name:c,_dd.x:1,alone,empty:";
+    let tags =
+        "service:shop,env:prod,instance:web,runtime-id:r1,profile_seq:7,team/name:a:b,team/name:c,_dd.x:1,alone,empty:";
     let agent = AgentTags {
         container: "pod_name:shop-1,kube_namespace:web,image_tag:1".to_owned(),
         additional: "host:node-1,default_env:staging,agent_version:7".to_owned(),
@@ -98,11 +100,11 @@ fn counters_since_the_start_of_a_process_are_left_out() {
     writer.sample(&[frame], &[900, 40], &[]);
     let read = upload("heap.pprof", writer.finish(), DecodeLimits::default());
     assert_eq!(folded(&read.profiles[0]), "shop memory:inuse_space:bytes:space:bytes keep 40");
-    assert_eq!(read.notes.to_string(), "1 events without a profile type (alloc_space)");
+    assert_eq!(read.notes.to_string(), "1 events or samples without a profile type (alloc_space)");
 }
 
 #[test]
-fn a_busy_process_keeps_its_total_and_the_ids_of_its_dearest_spans() {
+fn a_busy_process_keeps_its_total_and_the_ids_of_its_most_expensive_spans() {
     let caps = DecodeLimits { max_samples: 400, ..DecodeLimits::default() };
     for (functions, kept_ids) in [(10, 100), (1000, 0)] {
         let read = upload("cpu.pprof", cpu(1000, functions, 0), caps);
@@ -120,6 +122,16 @@ fn a_file_without_its_form_is_converted_too() {
     let read = ingest("shop", "pprof", "", "", cpu(1, 1, 0).into()).unwrap();
     assert_eq!(sample_labels(&read.profiles[0]), ["span_id=0000000000000001,span_name=GET /,tier=gold"]);
     assert_eq!(read.profiles[0].label(SCOPE), Some("com.datadoghq/go"));
+}
+
+#[test]
+fn a_file_of_another_profiler_with_such_labels_stays_as_it_is() {
+    let mut writer = PprofWriter::new();
+    writer.sample_type("samples", "count");
+    let frame = writer.frame("work");
+    writer.sample(&[frame], &[5], &[EncodedLabel::Text { key: "span id", text: "7" }]);
+    let file = writer.finish();
+    assert_eq!(ingest("shop", "pprof", "", "", file.clone().into()).unwrap().profiles[0].pprof, file);
 }
 
 #[test]

@@ -471,7 +471,7 @@ impl<'c> Recording<'c> {
         let kinds = Vec::from_iter(self.series.iter().map(|series| series.profile_kind));
         let is_replaced = |series: &Series| series.profile_kind.replacement().is_some_and(|kind| kinds.contains(&kind));
         self.series.retain(|series| !series.samples.is_empty() && !is_replaced(series));
-        let is_of_datadog = kinds.iter().any(|kind| kind.is_of_datadog());
+        let is_of_datadog = upload.spy_name == datadog::SPY || kinds.iter().any(|kind| kind.is_of_datadog());
         let scope = datadog::scope_label(upload, "java").filter(|_| is_of_datadog);
         for series in std::mem::take(&mut self.series) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
@@ -483,7 +483,9 @@ impl<'c> Recording<'c> {
                 labels.push((PERF_EVENT.to_owned(), series.event.clone()));
             }
             upload.assume(series.assumed(&self.load), &mut labels, out);
-            let max_bytes = or_unlimited(self.caps.max_profile_bytes);
+            // Datadog's profiles are made smaller afterwards.
+            let max_bytes =
+                if is_of_datadog { self.caps.max_inflated_bytes } else { or_unlimited(self.caps.max_profile_bytes) };
             let pools = series.largest_pools(self.caps.max_thread_pools);
             let pool_name = |pool: u32| match self.names.get(pool as usize) {
                 Some(name) if pools.binary_search(&pool).is_ok() => name.as_str(),
@@ -492,10 +494,16 @@ impl<'c> Recording<'c> {
             let pprof = series
                 .finish(upload.from_nanos, duration_nanos, |it| it.texts(snapshot, &self.names, pool_name), max_bytes)
                 .filter(|pprof| pprof.len() <= max_bytes);
-            let Some(pprof) = pprof else { return Err(profile_too_large(self.caps)) };
+            let Some(pprof) = pprof else {
+                return Err(if is_of_datadog { self.too_large() } else { profile_too_large(self.caps) });
+            };
             built += pprof.len();
             if built > self.caps.max_inflated_bytes {
                 return Err(self.too_large());
+            }
+            if is_of_datadog {
+                datadog::push(upload, labels, pprof, out)?;
+                continue;
             }
             out.profiles.push(RawProfile {
                 labels: labels.into(),
@@ -507,13 +515,8 @@ impl<'c> Recording<'c> {
             });
         }
         let named = |(name, count): (&u32, &i64)| Some((self.names.get(*name as usize)?.clone(), *count));
-        datadog::push_requests(
-            upload,
-            duration_nanos,
-            &BTreeMap::from_iter(self.requests.iter().filter_map(named)),
-            out,
-        );
-        Ok(())
+        let by_endpoint = BTreeMap::from_iter(self.requests.iter().filter_map(named));
+        datadog::push_requests(upload, scope, duration_nanos, &by_endpoint, out)
     }
 }
 

@@ -79,7 +79,7 @@ pub(super) struct StoredHistory<'a> {
     /// The stored sampling period. The screen leaves this unset.
     period: Option<f64>,
     /// It is false only if the ids of processes show that.
-    has_restarts: bool,
+    may_restart: bool,
     /// A type that adds to that of the subject.
     further_part: Option<ProfileType>,
     /// No profile is older.
@@ -202,7 +202,7 @@ impl Session {
             has_endpoints: false,
             misses_leaks: false,
             period: None,
-            has_restarts: true,
+            may_restart: true,
             warms_up_slowly: false,
             mixes_workloads: false,
             other_labels: Vec::new(),
@@ -242,7 +242,7 @@ impl StoredHistory<'_> {
             self.versions = versions - self.digests.initial.len();
         }
         self.instance_label = instance_label(series, &candidates);
-        self.has_restarts = may_have_restarts(series, self.instance_label.as_deref());
+        self.may_restart = may_restart(series, self.instance_label.as_deref());
         self.has_endpoints = has_endpoints(series);
         let further_part = self.subject.profile_type.further_part();
         self.further_part = further_part.filter(|_| series.iter().any(|set| has_gc_profile(&labels_of(set))));
@@ -306,7 +306,7 @@ impl StoredHistory<'_> {
             unit_seconds: measure.unit_seconds(),
             unit_bytes: measure.unit_bytes(),
             period: self.period,
-            has_restarts: self.has_restarts,
+            may_restart: self.may_restart,
         }
     }
 
@@ -478,7 +478,7 @@ fn misses_leaks(series: &LabelSet) -> bool {
 }
 
 /// Returns whether an instance may be several processes.
-fn may_have_restarts(series: &[LabelSet], instance_label: Option<&str>) -> bool {
+fn may_restart(series: &[LabelSet], instance_label: Option<&str>) -> bool {
     let mut processes = BTreeMap::new();
     series.iter().any(|set| {
         let Some(id) = process_id(&labels_of(set)).map(str::to_owned) else { return true };

@@ -199,7 +199,7 @@ impl Plan {
             seed: random.0,
             has_versions: true,
             has_pods: true,
-            has_restarts: true,
+            may_restart: true,
             profile_ms: 15_000,
             ..Service::default()
         };

@@ -207,7 +207,7 @@ fn is_right(folder: &Path, case: &Value, seed: u64) -> bool {
             unit_seconds: Some(1e-9),
             unit_bytes: None,
             period: None,
-            has_restarts: true,
+            may_restart: true,
         };
         let found = now(detect(&history, measure, ms(history.changed - 10), ms(history.end), 32 << 20)).regressions;
         let version = ["rolling", "canary"].contains(&scenario).then_some("2");

@@ -84,7 +84,7 @@ pub(crate) struct Service {
     pub(crate) own_function: Option<String>,
     pub(crate) has_versions: bool,
     pub(crate) has_pods: bool,
-    pub(crate) has_restarts: bool,
+    pub(crate) may_restart: bool,
     /// The samples that a pod takes in a minute at the load 1.
     pub(crate) samples: f64,
     pub(crate) profile_ms: i64,
@@ -112,7 +112,7 @@ impl Service {
     pub(crate) fn measure(&self) -> ValueMeaning {
         ValueMeaning {
             period: None,
-            has_restarts: self.has_restarts,
+            may_restart: self.may_restart,
             method: if self.is_level { Method::Growth } else { self.method.unwrap_or(SHARES) },
             unit_seconds: (!self.is_level).then_some(1e-9),
             unit_bytes: self.is_level.then_some(1.0),

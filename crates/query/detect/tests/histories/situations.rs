@@ -464,7 +464,7 @@ fn a_leak_has_the_version_that_brought_it_despite_restarts() {
 fn a_heap_that_falls_again_and_again_within_one_process_has_no_leak() {
     let (service, name) = heap(|hours| 0.5 * (hours % 4.0), |_| {});
     assert_eq!(only(&service, 0..DAY).function, name);
-    assert_eq!(Service { has_restarts: false, ..service }.detect(0..DAY).regressions.len(), 0);
+    assert_eq!(Service { may_restart: false, ..service }.detect(0..DAY).regressions.len(), 0);
 }
 
 #[test]
