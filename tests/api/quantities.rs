@@ -415,6 +415,33 @@ fn all_views_of_a_gauge_agree_for_grafana() {
 }
 
 #[test]
+fn grafana_draws_the_estimate_of_short_profiles_and_spreads_those_of_datadog() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    (0..120).step_by(15).for_each(|from| scene.cpu("pod=short,profile_interval=15s", [from, from + 5], 5, "main", 1));
+    scene.cpu("pod=long,pyroscope_spy=datadog", [0, 120], 60, "main", 1);
+    let grafana = server.client().with_header("X-Flamestore-Client", "grafana");
+    for pod in ["short", "long"] {
+        let request = scene.request(CPU, [0, 120], &json!({"step": 15, "labelSelector": format!("{{pod={pod:?}}}")}));
+        let series = &grafana.call(&format!("{QUERIER}/SelectSeries"), &request)["series"][0];
+        assert_eq!(scene.points(series, 15e9), Vec::from_iter((1..=8).map(|step| (15 * step, 1.0))), "{pod}");
+    }
+}
+
+#[test]
+fn the_lines_of_a_gauge_have_its_mean() {
+    let server = Server::start(&[]);
+    let scene = Scene::of(&server);
+    scene.memory("", [0, 600], 15, "main;keep");
+    let [from, until] = [0, 600].map(|second| (scene.start + second).to_string());
+    let ran = crate::flamectl::run(
+        &server,
+        &["lines", "shop", "keep", "--type", "inuse_space", "--from", &from, "--until", &until],
+    );
+    assert!(String::from_utf8_lossy(&ran.out).contains("self 100 MiB"), "{ran:?}");
+}
+
+#[test]
 fn a_range_within_a_profile_has_its_share_only_for_grafana() {
     let server = Server::start(&[]);
     let scene = Scene::of(&server);

@@ -303,3 +303,14 @@ fn counts_create_no_service_or_version_and_are_no_received_profiles() {
     let services = call(&client, "services", json!({}));
     assert!(services.contains("shop") && !services.contains("unprofiled") && !services.contains(" 8"), "{services}");
 }
+
+#[test]
+fn the_counts_of_a_profiler_cover_its_idle_minutes() {
+    let scene = Scene::new(&[]);
+    let labels = "version=1,otel.scope.name=com.datadoghq/go";
+    scene.profiles("shop", labels, 0..20, USUAL);
+    scene.counts("shop", labels, 0..10, USUAL);
+    let report = scene.past.get(&scene.server.client(), "endpoints", 0..20, "");
+    let requests = report["rows"].as_array().unwrap().iter().map(|row| row["requests"].as_f64().unwrap());
+    assert_eq!(requests.sum::<f64>().round(), 3.0 * 120.0 / 2.0, "{report}");
+}

@@ -9,6 +9,7 @@ mod texts;
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
+use flamestore_model::QuantityKind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -74,6 +75,20 @@ struct Report {
     omitted_builds: usize,
     has_lines: bool,
     functions_only: bool,
+}
+
+impl Report {
+    /// Turns the sums of a gauge's snapshots into their mean.
+    fn scale_to(&mut self, mean: f64) {
+        let factor = mean / self.total.max(1) as f64;
+        let scale = |value: &mut i64| *value = (*value as f64 * factor).round() as i64;
+        scale(&mut self.total);
+        for build in &mut self.builds {
+            let lines = build.files.iter_mut().flat_map(|file| &mut file.lines);
+            let of_lines = lines.flat_map(|line| [&mut line.own, &mut line.total]);
+            of_lines.chain([&mut build.own, &mut build.total]).for_each(scale);
+        }
+    }
 }
 
 #[derive(Debug, Default, Deserialize)]
@@ -149,6 +164,11 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     match args.output {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table => {
+            if QuantityKind::of(&selection.profile_type) == QuantityKind::Level {
+                let quantity = selection.functions(client, Weights::Time, Naming::Names)?.quantity;
+                query::note_sums(Weights::Time, quantity);
+                quantity.inspect(|quantity| report.scale_to(quantity.mean));
+            }
             let warnings = texts::add(client, &mut report, args.source.as_deref())?;
             let listing = Listing { report: &report, context: args.context.into(), paint: Paint::for_stdout(color) };
             listing.write(&mut out, &selection)?;

@@ -87,6 +87,8 @@ pub const PROCESS_LABELS: [&str; 10] = [
 pub const SCOPE: &str = "otel.scope.name";
 /// The server gives the profiles of Datadog's profilers this scope, followed by their language.
 pub const DATADOG_SCOPE_PREFIX: &str = "com.datadoghq/";
+/// The value of [`names::SPY`] for their uploads.
+pub const DATADOG_SPY: &str = "datadog";
 const DATADOG_JAVA_LABELS: &[&[(&str, &str)]] = &[&[(SCOPE, "com.datadoghq/java")]];
 /// The label of the profiles whose CPU time `flamectl record` has measured itself.
 pub const RECORDER_LABEL: (&str, &str) = (SCOPE, "flamectl/record");
@@ -215,7 +217,7 @@ const SENDERS: &[Sender] = &[
         labels: &[&[(SCOPE, "com.datadoghq/go")]],
         timing: SILENT_WHEN_IDLE,
         marks: &[],
-        types: "The types of the Go SDK.",
+        types: "The types of the Go SDK. It does not upload the last part of a minute when the program exits.",
     },
     Sender {
         name: "Datadog: Java",

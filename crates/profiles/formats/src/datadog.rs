@@ -12,7 +12,7 @@ mod tests;
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use flamestore_model::senders::{DATADOG_SCOPE_PREFIX, SCOPE};
+use flamestore_model::senders::{DATADOG_SCOPE_PREFIX, DATADOG_SPY, SCOPE};
 use flamestore_model::{Fault, requests, time_text};
 use flamestore_pprof::{Spy, encode_requests};
 use serde::Deserialize;
@@ -24,8 +24,6 @@ use crate::{inflate, jfr};
 pub(crate) use pprof::{is_datadog_pprof, read_file};
 pub use tags::AgentTags;
 
-/// The value of the label `pyroscope_spy`.
-pub(crate) const SPY: &str = "datadog";
 const VERSION: &str = "4";
 const MAX_EVENT_BYTES: usize = 4 << 20;
 const LZ4_MAGIC: &[u8] = b"\x04\x22\x4d\x18";
@@ -87,7 +85,7 @@ pub fn read(request: &IngestRequest<'_>, agent_tags: &AgentTags) -> Result<Inges
     let upload = Upload {
         from_nanos,
         duration_nanos: until_nanos.saturating_sub(from_nanos).max(0),
-        spy_name: SPY,
+        spy_name: DATADOG_SPY,
         marks_assumed: true,
         ..Upload::named(name, request.caps)
     };

@@ -7,7 +7,7 @@ use flamestore_contract::DroppedLabels;
 use flamestore_limits::Limits;
 use flamestore_model::kubernetes::{CONTAINER_LABELS, NAMESPACE_LABELS, POD_LABELS, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
-use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL, PROCESS_LABELS, THREAD_LABELS};
+use flamestore_model::senders::{ASSUMED_LABEL, DATADOG_SPY, INTERVAL_LABEL, PROCESS_LABELS, THREAD_LABELS};
 use flamestore_model::{Label, LabelsBuilder};
 
 use crate::labels::SeriesLabels;
@@ -74,7 +74,8 @@ fn count_of_series(labels: &LabelsBuilder, series: &SeriesLabels) -> usize {
 /// Returns whether labels were dropped: first ids, and then the last ones by name. Sample labels stay.
 pub(crate) fn drop_surplus(labels: &mut LabelsBuilder, series: &SeriesLabels, limits: &Limits) -> bool {
     let max = usize::try_from(max_of_series(series, limits)).unwrap_or(usize::MAX);
-    if max == 0 || labels.len() <= max || !is_of_pod(labels) {
+    let has_copied_labels = || is_of_pod(labels) || labels.get(names::SPY) == Some(DATADOG_SPY);
+    if max == 0 || labels.len() <= max || !has_copied_labels() {
         return false;
     }
     let can_go = |label: &&Label| series.get(&label.name).is_some() && !is_needed(&label.name, limits);

@@ -64,8 +64,7 @@ pub(crate) struct Rates {
 }
 
 impl Rates {
-    fn of(quantities: &Quantities) -> Rates {
-        let seconds = quantities.total.summary.covered_seconds;
+    fn of(quantities: &Quantities, seconds: f64) -> Rates {
         let named = quantities.groups.iter().filter_map(|group| {
             let (_, name) = group.labels.first().filter(|(_, name)| !name.is_empty())?;
             Some((name.clone(), group.summary.amount / seconds))
@@ -79,6 +78,11 @@ impl Rates {
 }
 
 impl StoredCounts {
+    /// A profiler sends the counts with its profiles, so a time without counts had no requests.
+    fn are_of_profiler(&self) -> bool {
+        self.label_names.contains(senders::SCOPE)
+    }
+
     /// Returns the conditions of a selector that the counts can have.
     fn selector_within(&self, selector: &Selector) -> Selector {
         let is_known = |matcher: &&Matcher| {
@@ -117,7 +121,10 @@ impl Session {
         let selector = counts.selector_within(&asked.selector);
         let counted = CheckedSelect::new(counts.profile_type.clone(), selector.clone());
         let requests = self.by_endpoint(&counted, time_of(&whole).cut(range), &[SPAN_NAME]).await?;
-        let of_requests = requests.total.summary;
+        let mut of_requests = requests.total.summary;
+        if counts.are_of_profiler() {
+            of_requests = Summary { amount: of_requests.amount, profiles: of_requests.profiles, ..whole };
+        }
         let awaited_ms = whole.last_ms - of_requests.last_ms.max(self.limits.now_ms - MAX_DELAY_MS);
         let due_seconds = whole.covered_seconds - awaited_ms.max(0) as f64 / 1e3;
         if of_requests.amount <= 0.0 || of_requests.covered_seconds < MIN_COVERAGE * due_seconds {
@@ -130,11 +137,12 @@ impl Session {
             futures::try_join!(self.by_endpoint(&wanted, range, &[SPAN_NAME]), self.by_endpoint(asked, range, &[]))?;
         let profiles = costs.total.summary;
         let is_covered = profiles.amount > 0.0 && own.total.summary.amount >= MIN_COVERAGE * profiles.amount;
-        let requests = Rates::of(&requests);
+        let requests = Rates::of(&requests, of_requests.covered_seconds);
         // A number for more than an hour is stored in parts.
         let max_parts = (of_requests.covered_seconds / 3600.0).ceil();
         let is_one_number = of_requests.profiles as f64 <= max_parts && requests.by_endpoint.is_empty();
-        Ok(is_covered.then(|| Traffic { wanted, range, profiles, is_one_number, requests, costs: Rates::of(&costs) }))
+        let costs = Rates::of(&costs, profiles.covered_seconds);
+        Ok(is_covered.then_some(Traffic { wanted, range, profiles, is_one_number, requests, costs }))
     }
 
     /// Returns `None` unless the counts cover both sides, and their profiles are exact enough for a verdict.

@@ -9,7 +9,9 @@ use flamestore_analysis::series::{SeriesRequest, step_ms};
 use flamestore_analysis::stacktraces::{MergeAnswer, MergeForm, MergeRequest, WeightedRequest};
 use flamestore_flamegraph::quantity::{QuantityKind, QuantityOptions, QuantityPoint, QuantitySeries};
 use flamestore_flamegraph::series::{Aggregation, Exemplar, Series, SeriesOptions, SeriesPoint};
-use flamestore_model::senders::LONGEST_PROFILE_NANOS;
+use flamestore_model::labels::names;
+use flamestore_model::meaning::table::CPU_TIME;
+use flamestore_model::senders::{DATADOG_SPY, INTERVAL_LABEL, LONGEST_PROFILE_NANOS};
 use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, ProfileType};
 use flamestore_rpc::Capabilities;
@@ -18,6 +20,9 @@ use crate::remark;
 
 /// Grafana takes every other type in bytes for a rate, and divides its series by the step.
 const KNOWN_IN_BYTES: &str = "memory:inuse_space:bytes:space:bytes";
+
+/// The usual length of the profiles of Datadog's profilers.
+const DATADOG_PERIOD_MS: i64 = 60_000;
 
 const ADD_HEADER: &str =
     "sum of all snapshots: for the mean, give the data source the header X-Flamestore-Client: grafana";
@@ -124,16 +129,41 @@ pub(super) async fn diff(
     Ok(answer)
 }
 
-/// Returns time series. Each point of a gauge has the mean of its step if the client wants that.
+/// Returns time series. For Grafana, a point has the mean of its step if a sum would be drawn at a wrong height.
 pub(super) async fn series(
     caller: &Caller,
     client: &http::Extensions,
     request: SeriesRequest,
 ) -> Result<Vec<Series>, Fault> {
-    let is_wanted = wants_means(client, &request.wanted) && request.options.aggregation == Aggregation::Sum;
-    let Some(step_ms) = step_ms(request.step_seconds).ok().flatten().filter(|_| is_wanted) else {
-        return caller.run(request).await;
+    let is_plain =
+        request.options.aggregation == Aggregation::Sum && request.wanted.word.is_none() && !request.wanted.has_ids();
+    let step_ms = step_ms(request.step_seconds).ok().flatten().filter(|_| is_plain && capabilities(client).is_grafana);
+    let Some(step_ms) = step_ms else { return caller.run(request).await };
+    if is_gauge(&request.wanted) {
+        return means(caller, request, step_ms).await;
+    }
+    let (sums, are_wrong) =
+        futures::try_join!(caller.run(request.clone()), has_uneven_sums(caller, &request, step_ms))?;
+    if are_wrong { means(caller, request, step_ms).await } else { Ok(sums) }
+}
+
+/// Returns whether a profiler has measured only a part of each interval, or sends profiles that are longer than a step. The labels
+/// show that, and summaries have the values of each.
+async fn has_uneven_sums(caller: &Caller, request: &SeriesRequest, step_ms: i64) -> Result<bool, Fault> {
+    // The query for the sums reports a wrong range.
+    let Ok(Some(range)) = caller.limits.checked(request.start_ms, request.end_ms) else { return Ok(false) };
+    let values = async |name: &str, is_needed: bool| match is_needed {
+        true => caller.label_values(request.wanted.over(range).select, name).await,
+        false => Ok(Vec::new()),
     };
+    let (intervals, spies) = futures::try_join!(
+        values(INTERVAL_LABEL, CPU_TIME.includes(&request.wanted.profile_type)),
+        values(names::SPY, step_ms < DATADOG_PERIOD_MS),
+    )?;
+    Ok(intervals.iter().any(|interval| interval != "0") || spies.iter().any(|spy| spy == DATADOG_SPY))
+}
+
+async fn means(caller: &Caller, request: SeriesRequest, step_ms: i64) -> Result<Vec<Series>, Fault> {
     let SeriesRequest { wanted, start_ms, end_ms, options: SeriesOptions { group_by, limit, exemplars, .. }, .. } =
         request;
     let factor = if is_divided_by_step(&wanted.profile_type) { step_ms as f64 / 1e3 } else { 1.0 };
@@ -162,5 +192,6 @@ pub(super) async fn series(
 }
 
 fn is_divided_by_step(profile_type: &ProfileType) -> bool {
-    profile_type.sample_unit == "bytes" && profile_type.to_string() != KNOWN_IN_BYTES
+    QuantityKind::of(profile_type) == QuantityKind::Rate
+        || (profile_type.sample_unit == "bytes" && profile_type.to_string() != KNOWN_IN_BYTES)
 }

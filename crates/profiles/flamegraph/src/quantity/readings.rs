@@ -137,33 +137,37 @@ pub(super) fn of_instance(
         for at in 0..readings.len() {
             readings[at].extent.until = continued_until(&readings, at);
         }
-        if let Some(present) = present {
-            hold_newest_snapshots(&mut readings, present);
-        }
+        hold_last_snapshots(&mut readings, present);
     }
     readings
 }
 
-/// A snapshot that holds backwards also holds until the present, while the next one is not yet due. Otherwise the newest seconds
-/// would lack the processes that upload later. The readings must be sorted by their start.
-fn hold_newest_snapshots(readings: &mut [Reading], present: i64) {
+/// A snapshot that holds backwards also holds forwards while the next one is not yet due: until the start of a process that
+/// replaces its own, or until the present. Otherwise a restart and the newest seconds would lack that process. The readings must be
+/// sorted by their start.
+fn hold_last_snapshots(readings: &mut [Reading], present: Option<i64>) {
     for at in 0..readings.len() {
         let Reading { time, extent, .. } = readings[at];
-        let is_newest = extent.until == time && (0..extent.nanos()).contains(&present.saturating_sub(time));
-        if is_newest && !readings[at + 1..].iter().any(|later| is_near(later.extent.from, time)) {
-            readings[at].extent.until = present;
+        if extent.until != time {
+            continue;
+        }
+        let mut starts = readings[at + 1..].iter().map(|later| later.extent.from);
+        // A gap of a whole length is a missing profile.
+        let (until, max_gap) = match starts.find(|start| *start > time.saturating_sub(SNAPSHOT_JITTER)) {
+            Some(start) => (Some(start), extent.nanos() - SNAPSHOT_JITTER),
+            None => (present, extent.nanos()),
+        };
+        if let Some(until) = until.filter(|until| (0..max_gap).contains(&until.saturating_sub(time))) {
+            readings[at].extent.until = until;
         }
     }
-}
-
-fn is_near(a: i64, b: i64) -> bool {
-    a.abs_diff(b) < SNAPSHOT_JITTER.unsigned_abs()
 }
 
 /// The Go SDK rounds the start of its first upload down to a multiple of its interval, so that snapshot would overlap the last one
 /// of a process that it replaces. A snapshot that continues none holds only as long as the one that continues it. The readings must
 /// be sorted by their time.
 fn shorten_first_snapshots(readings: &mut [Reading]) {
+    let is_near = |a: i64, b: i64| a.abs_diff(b) < SNAPSHOT_JITTER.unsigned_abs();
     for at in 0..readings.len() {
         let Reading { time, extent, .. } = readings[at];
         let mut earlier = readings[..at].iter().rev().take_while(|it| it.time > extent.from - SNAPSHOT_JITTER);

@@ -724,3 +724,12 @@ fn the_mean_up_to_now_has_the_processes_whose_next_snapshot_is_not_yet_due() {
     let summary = store.sum(QuantityKind::Level, &[58_000, 118_000], options).finish().total.summary;
     assert_eq!(summary.mean.round(), 3000.0);
 }
+
+#[test]
+fn a_process_that_exits_without_a_last_snapshot_holds_until_it_is_replaced() {
+    let mut store = Store::of(&[("pyroscope_spy", "gospy"), ("__period_type__", "goroutine")]);
+    store.pod("steady", every(15, 15, 181), 15, 1000);
+    store.pod("restarted", every(15, 15, 61).chain(every(15, 87, 181)), 15, 1000);
+    let found = store.ask(QuantityKind::Level, [0, 165], 15, &[]);
+    assert_eq!(points(&found.total), Vec::from_iter(every(15, 0, 165).map(|second| (second, 2000.0))));
+}

@@ -6,6 +6,8 @@ use crate::app_name::AppName;
 
 /// Further tags are ignored. No tenant accepts so many labels.
 const MAX_TAGS: usize = 256;
+/// Longer tags are ignored. By default, a tenant would refuse all profiles of the process.
+const MAX_VALUE_BYTES: usize = 2048;
 
 const RENAMED: [(&str, &str); 4] = [
     ("runtime-id", "instance"),
@@ -15,8 +17,9 @@ const RENAMED: [(&str, &str); 4] = [
 ];
 
 /// These describe the profiler and its runtime. Some differ in each upload, and would make a series each.
-const DROPPED: [&str; 17] = [
+const DROPPED: [&str; 18] = [
     "format",
+    "go_execution_traced",
     "language",
     "library_version",
     "pgo",
@@ -54,7 +57,10 @@ pub struct AgentTags {
 
 fn pairs(tags: &str) -> impl Iterator<Item = (&str, &str)> {
     let pairs = tags.split(',').filter_map(|tag| tag.split_once(':'));
-    pairs.map(|(name, value)| (name.trim(), value.trim())).filter(|(_, value)| !value.is_empty()).take(MAX_TAGS)
+    pairs
+        .map(|(name, value)| (name.trim(), value.trim()))
+        .filter(|(_, value)| (1..=MAX_VALUE_BYTES).contains(&value.len()))
+        .take(MAX_TAGS)
 }
 
 /// Returns the service and the labels. If a name has several values, the first one counts: a renamed tag, another one of
@@ -83,7 +89,7 @@ fn new_name(tag: &str) -> Option<&'static str> {
 
 /// A tag can have dots, dashes and slashes. Those that start with an underscore are internal.
 fn label_name(tag: &str) -> Option<String> {
-    let is_used = tag == "service" || new_name(tag).is_some();
+    let is_used = matches!(tag, "service" | names::SERVICE_NAME) || new_name(tag).is_some();
     let is_kept = tag.starts_with(|c: char| c.is_ascii_alphabetic()) && !is_used && !DROPPED.contains(&tag);
     is_kept.then(|| tag.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
 }

@@ -62,8 +62,7 @@ fn sample_labels(raw: &RawProfile) -> Vec<String> {
 
 #[test]
 fn tags_become_labels_and_those_of_the_profiler_come_before_the_agents() {
-    let tags =
-        "service:shop,env:prod,instance:web,runtime-id:r1,profile_seq:7,team/name:a:b,team/name:c,_dd.x:1,alone,empty:";
+    let tags = "service:shop,service_name:other,env:prod,instance:web,runtime-id:r1,profile_seq:7,team/name:a:b,team/name:c,_dd.x:1,alone,empty:";
     let agent = AgentTags {
         container: "pod_name:shop-1,kube_namespace:web,image_tag:1".to_owned(),
         additional: "host:node-1,default_env:staging,agent_version:7".to_owned(),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use flamestore_model::frame::synthetic;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
-use flamestore_model::senders::{THREAD_ID_LABEL, THREAD_POOL_LABEL};
+use flamestore_model::senders::{DATADOG_SPY, THREAD_ID_LABEL, THREAD_POOL_LABEL};
 use flamestore_model::{Fault, FaultId};
 use flamestore_pprof::encode::{EncodedLabel, PprofWriter};
 use flamestore_pprof::{CUT_FRAME, Mapping, Spy};
@@ -471,7 +471,7 @@ impl<'c> Recording<'c> {
         let kinds = Vec::from_iter(self.series.iter().map(|series| series.profile_kind));
         let is_replaced = |series: &Series| series.profile_kind.replacement().is_some_and(|kind| kinds.contains(&kind));
         self.series.retain(|series| !series.samples.is_empty() && !is_replaced(series));
-        let is_of_datadog = upload.spy_name == datadog::SPY || kinds.iter().any(|kind| kind.is_of_datadog());
+        let is_of_datadog = upload.spy_name == DATADOG_SPY || kinds.iter().any(|kind| kind.is_of_datadog());
         let scope = datadog::scope_label(upload, "java").filter(|_| is_of_datadog);
         for series in std::mem::take(&mut self.series) {
             let mut labels = upload.labels_with_service(series.profile_kind.shape().name, &upload.name.app);
@@ -624,7 +624,8 @@ impl Series {
             assumed.inexact.insert(Mark::JDK_SAMPLER);
             assumed.measured_millicores = load.millicores();
         }
-        if self.cut_events as f64 >= MIN_CUT_SHARE * self.events as f64 {
+        // Datadog's profiler keeps 512 frames. Its cut stacks are those of native code that it cannot unwind.
+        if !self.profile_kind.is_of_datadog() && self.cut_events as f64 >= MIN_CUT_SHARE * self.events as f64 {
             assumed.inexact.insert(Mark::CUT_STACKS);
         }
         assumed
