@@ -16,13 +16,17 @@ fn ask(server: &Server, now: i64) -> (Vec<u8>, BTreeMap<String, u64>) {
     let answer = server.client().exchange(path, "application/json", &[], body.to_string().as_bytes());
     let answer = answer.expect("an answer");
     assert_eq!(answer.status(), 200);
+    let numbers = statistics(&answer);
+    (answer.into_body(), numbers)
+}
+
+fn statistics(answer: &http::Response<Vec<u8>>) -> BTreeMap<String, u64> {
     let header = answer.headers().get("x-flamestore-query-stats").expect("what was read");
     let numbers = header.to_str().expect("text").split(", ").map(|pair| {
         let (name, number) = pair.split_once('=').expect("a name and a number");
         (name.to_owned(), number.parse().expect("a number"))
     });
-    let numbers = numbers.collect();
-    (answer.into_body(), numbers)
+    numbers.collect()
 }
 
 #[test]
@@ -52,4 +56,21 @@ fn responses_and_metrics_have_the_same_read_statistics() {
     assert_eq!(sum("flamestore_query_bucket_bytes_sum"), first["bytes"] as f64);
     assert_eq!(sum("flamestore_query_cache_hits_total{cache=\"results\"}"), 1.0);
     assert_eq!(sum("flamestore_query_cache_lookups_total{cache=\"results\"}"), 2.0);
+}
+
+#[test]
+fn costs_by_function_load_the_symbols_of_a_service_once_if_the_cache_is_full() {
+    const SERVICES: u64 = 60;
+    let mut server = Server::start(&["-querier.block-cache-bytes=4000000"]);
+    let now = SystemClock::default().now_nanos() / 1_000_000_000;
+    for service in 0..SERVICES {
+        let stacks: String = (0..1000).map(|i| format!("main;handler_{};work_{service}_{i} 1\n", i % 50)).collect();
+        assert_eq!(server.client().push_folded(&format!("shop{service}"), now - 60, &stacks).unwrap().0, 200);
+    }
+    server.stop();
+    server.start_again();
+    let answer = server.client().fetch("/api/v1/costs?by=function&from=now-10m").unwrap();
+    let stats = statistics(&answer);
+    // Each service has its series and its symbols, and the block has some footers.
+    assert!(stats["tables"] - stats["cached-tables"] < 2 * SERVICES + 30, "{stats:?}");
 }

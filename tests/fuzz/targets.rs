@@ -96,7 +96,9 @@ fn datadog_form(body: Vec<u8>) {
     let Ok(ingested) = datadog::read(&request, &datadog::AgentTags::default()) else { return };
     for profile in ingested.profiles {
         let profile = decode(&profile.pprof, 0).expect("the converted profile is valid");
-        assert!(profile.samples.len() <= caps.max_samples);
+        // Resampling cannot keep a total beyond the largest number. The check of a push refuses such a profile.
+        let total = profile.values.iter().try_fold(0_i64, |sum, value| sum.checked_add(*value));
+        assert!(profile.samples.len() <= caps.max_samples || total.is_none_or(|total| total == i64::MAX));
     }
 }
 

@@ -263,13 +263,16 @@ impl Block {
     ) -> Result<(), Fault> {
         let filter = &Filter::new(&query.select);
         for batch in self.candidate_batches(filter, Keeps::Series) {
-            let load: Load<_> = |block, batch| block.symbols_of(batch).boxed();
-            let batch = self.sums_with(&batch, filter, Joining::Series, place, load).await?;
+            let batch = self.with_matching_series(&batch, filter).await?;
+            let (by_dataset, symbols) = futures::try_join!(
+                self.stack_sums_at(&batch, filter, Joining::Series, place).boxed(),
+                self.symbols_at(&batch, place).boxed(),
+            )?;
             let mut sums = std::mem::take(into);
             let stacks = query.stacks.clone();
             let meta = self.meta.clone();
             *into = try_blocking(move || {
-                for (dataset, values, all) in batch {
+                for ((dataset, values), all) in batch.into_iter().zip(by_dataset).zip(symbols) {
                     let Some(values) = values.by_stack() else { continue };
                     let sum = of_service(&mut sums, &meta.datasets[dataset].service_name);
                     sum.add(&all.symbols, all.translate(values), &stacks);

@@ -1,9 +1,11 @@
 //! Sums the samples of a block for several trees or profiles in one pass.
 //!
 //! The merges of a read are computed one after the other, so that only one is in memory. Their sums are computed ahead, in all
-//! blocks at the same time, and their names are loaded into the cache. The merges then wait for no request.
+//! blocks at the same time, and their names are loaded into the cache. The merges then wait for no request. A full cache evicts
+//! new entries first, so the symbols for profiles, which are large, are also held here.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::Arc;
 
 use flamestore_memory::Reservation;
 use flamestore_model::{Fault, Filter, TreeQuery};
@@ -12,12 +14,13 @@ use parking_lot::Mutex;
 
 use crate::read::Block;
 use crate::read::batches::Keeps;
+use crate::read::naming::NameSources;
 use crate::read::rollup::Joining;
 use crate::read::sums::StackSums;
+use crate::read::symbols::AllSymbols;
 use crate::ulid::Ulid;
 
 /// The sums that wait for the queries of one read.
-#[derive(Debug)]
 pub struct SumsAhead {
     state: Mutex<State>,
     max_bytes: usize,
@@ -25,11 +28,13 @@ pub struct SumsAhead {
     max_bytes_of_each: usize,
 }
 
-#[derive(Debug)]
 struct State {
     sums: HashMap<SumsKey, Stored>,
+    /// By block and dataset.
+    symbols: HashMap<(Ulid, usize), (Arc<AllSymbols>, NameSources)>,
     /// Counts the stored sums, and those that are being computed.
     memory: Reservation,
+    memory_of_symbols: Reservation,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -61,7 +66,8 @@ pub struct QueryPlace<'a> {
 impl SumsAhead {
     /// `count` is the number of pairs of a query and a block.
     pub fn new(max_bytes: usize, count: usize, memory: Reservation) -> Self {
-        let state = Mutex::new(State { sums: HashMap::new(), memory });
+        let memory_of_symbols = memory.budget().empty();
+        let state = Mutex::new(State { sums: HashMap::new(), symbols: HashMap::new(), memory, memory_of_symbols });
         SumsAhead { state, max_bytes, max_bytes_of_each: max_bytes / count.max(1) }
     }
 
@@ -71,7 +77,7 @@ impl SumsAhead {
     }
 
     fn take(&self, key: SumsKey) -> Option<StackSums> {
-        let State { sums, memory } = &mut *self.state.lock();
+        let State { sums, memory, .. } = &mut *self.state.lock();
         let Stored { sums, bytes } = sums.remove(&key)?;
         memory.set(memory.bytes() - bytes);
         Some(sums).filter(|sums| !matches!(sums, StackSums::Dropped))
@@ -110,12 +116,42 @@ impl Block {
             };
             futures::try_join!(
                 self.store_sums(&batch, queries, &filters, joining, ahead).boxed(),
-                self.load_in_parts(symbols, |block, part| block.symbols_of(part).boxed()).boxed(),
+                self.hold_symbols(symbols, ahead).boxed(),
                 self.load_in_parts(&names, |block, part| block.names_of(part).boxed()).boxed(),
                 self.load_in_parts(&with_origins, |block, part| block.names_with_origins_of(part).boxed()).boxed(),
             )?;
         }
         Ok(())
+    }
+
+    /// Holds at most as much as the cache could.
+    async fn hold_symbols(&self, datasets: &[usize], ahead: &SumsAhead) -> Result<(), Fault> {
+        let loaded = self.load_in_parts(datasets, |block, part| block.symbols_with_sources(part).boxed()).await?;
+        let State { symbols: held, memory_of_symbols: memory, .. } = &mut *ahead.state.lock();
+        for (dataset, (symbols, sources)) in datasets.iter().zip(loaded) {
+            let fits = (memory.bytes() + symbols.bytes()) as u64 <= self.cache.max_bytes();
+            if fits && memory.try_grow(symbols.bytes()) {
+                held.insert((self.meta.ulid, *dataset), (symbols, sources));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the symbols of each dataset for one query.
+    pub(crate) async fn symbols_at(
+        &self,
+        batch: &[usize],
+        place: Option<QueryPlace<'_>>,
+    ) -> Result<Vec<Arc<AllSymbols>>, Fault> {
+        let held: Option<(Vec<_>, Vec<_>)> = place.and_then(|place| {
+            let state = place.ahead.state.lock();
+            batch.iter().map(|dataset| state.symbols.get(&(self.meta.ulid, *dataset)).cloned()).collect()
+        });
+        let Some((symbols, sources)) = held else {
+            return self.load_in_parts(batch, |block, part| block.symbols_of(part).boxed()).await;
+        };
+        self.record_sources(&Vec::from_iter(&sources)).await?;
+        Ok(symbols)
     }
 
     async fn store_sums(

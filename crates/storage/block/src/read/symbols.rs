@@ -157,13 +157,23 @@ impl Block {
     }
 
     pub(crate) async fn symbols_of(&self, datasets: &[usize]) -> Result<Vec<Arc<AllSymbols>>, Fault> {
+        Ok(self.symbols_with_sources(datasets).await?.into_iter().map(|(symbols, _)| symbols).collect())
+    }
+
+    pub(crate) async fn symbols_with_sources(
+        &self,
+        datasets: &[usize],
+    ) -> Result<Vec<(Arc<AllSymbols>, NameSources)>, Fault> {
         let load = async |missing: Vec<usize>| {
             let symbols = self.load_all(&missing, Arc::new).await?;
             Ok(symbols.into_iter().map(|(symbols, sources)| Entry::Symbols(symbols, sources)).collect())
         };
         let entries =
             self.cached_symbols(datasets, |i| CachedItem::Symbols(i as u32), |missing| Box::pin(load(missing))).await?;
-        contents(entries, |entry| if let Entry::Symbols(symbols, _) = entry { Some(symbols) } else { None })
+        contents(
+            entries,
+            |entry| if let Entry::Symbols(symbols, sources) = entry { Some((symbols, sources)) } else { None },
+        )
     }
 
     /// The number of stack ids of a dataset: the root and one for each row.

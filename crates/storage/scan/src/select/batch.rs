@@ -55,8 +55,8 @@ fn shared_merge(query: &Query) -> Option<(MergeKind, &TreeQuery)> {
 }
 
 impl ReadContext {
-    /// Returns consecutive ranges of the queries. Symbols must stay in the cache until their query has its turn, so the further
-    /// services of a batch may fill only half of it.
+    /// Returns consecutive ranges of the queries. Symbols must stay in memory until their query has its turn, so the further
+    /// services of a batch may take only half as much as the cache.
     pub(crate) fn plan_batches(&self, queries: &[Query], blocks: &[Arc<Block>]) -> Vec<Range<usize>> {
         let mut batches = Vec::<Range<usize>>::new();
         let (mut services, mut bytes) = (0, 0);
