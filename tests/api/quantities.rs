@@ -426,6 +426,9 @@ fn grafana_draws_the_estimate_of_short_profiles_and_spreads_those_of_datadog() {
         let series = &grafana.call(&format!("{QUERIER}/SelectSeries"), &request)["series"][0];
         assert_eq!(scene.points(series, 15e9), Vec::from_iter((1..=8).map(|step| (15 * step, 1.0))), "{pod}");
     }
+    let more = json!({"step": 15, "labelSelector": r#"{pod="short"}"#, "exemplarType": "EXEMPLAR_TYPE_INDIVIDUAL"});
+    let found = grafana.call(&format!("{QUERIER}/SelectSeries"), &scene.request(CPU, [0, 120], &more));
+    assert_eq!(number(&found["series"][0]["points"][0]["exemplars"][0]["value"]), 5e9, "{found}");
 }
 
 #[test]

@@ -167,6 +167,8 @@ async fn means(caller: &Caller, request: SeriesRequest, step_ms: i64) -> Result<
     let SeriesRequest { wanted, start_ms, end_ms, options: SeriesOptions { group_by, limit, exemplars, .. }, .. } =
         request;
     let factor = if is_divided_by_step(&wanted.profile_type) { step_ms as f64 / 1e3 } else { 1.0 };
+    // The exemplar of a rate is the amount of its profile, as in a series of sums.
+    let exemplar_factor = if is_gauge(&wanted) { factor } else { 1.0 };
     // The mean of a longer step has the same height.
     let step_ms = step_ms * (end_ms.saturating_sub(start_ms).max(0) / step_ms / MAX_STEPS + 1);
     let is_grouped = !group_by.is_empty();
@@ -180,7 +182,7 @@ async fn means(caller: &Caller, request: SeriesRequest, step_ms: i64) -> Result<
         exemplar: point.exemplar.map(|exemplar| Exemplar {
             time_ms: exemplar.time_ms,
             profile_id: exemplar.profile_id,
-            value: (exemplar.total as f64 * factor) as i64,
+            value: (exemplar.total as f64 * exemplar_factor) as i64,
             labels: Vec::new(),
         }),
         annotations: point.annotations,
