@@ -63,6 +63,7 @@ pub fn repair(profile: &mut Profile, max_depth: u32) -> (Repairs, Option<Vec<u8>
             + drop_missing_mappings(profile)
             + name_functions(profile)
             + drop_empty_lines(profile)
+            + name_empty_functions(profile)
             + keep_addresses(profile),
     };
     let file = (repairs != Repairs::default()).then(|| encode_profile(profile));
@@ -201,6 +202,23 @@ fn drop_empty_lines(profile: &mut Profile) -> u64 {
         location.address != 0 && location.mapping != NO_MAPPING && matches!(lines, Some([line]) if is_empty(line))
     };
     profile.locations.iter_mut().filter(is_native).map(|location| location.end_line = location.first_line).count()
+        as u64
+}
+
+/// Names the functions that still have lines, but no name and no file. Go ends the stacks of its runtime's locks with
+/// such a frame, whose address is in no mapping.
+fn name_empty_functions(profile: &mut Profile) -> u64 {
+    let is_empty = |function: &Function| (function.name.len, function.filename.len) == (0, 0);
+    if !profile.functions.iter().any(is_empty) {
+        return 0;
+    }
+    let lines_of = |location: &Location| profile.lines.get(location.first_line as usize..location.end_line as usize);
+    let mut used = profile.locations.iter().filter_map(lines_of).flatten();
+    if !used.any(|line| profile.functions.get(line.function as usize).is_some_and(is_empty)) {
+        return 0;
+    }
+    let name = profile.add_text(synthetic::UNKNOWN);
+    profile.functions.iter_mut().filter(|function| is_empty(function)).map(|function| function.name = name).count()
         as u64
 }
 

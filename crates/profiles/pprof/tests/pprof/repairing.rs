@@ -75,6 +75,17 @@ fn a_frame_of_c_in_a_go_profile_loses_its_empty_line() {
 }
 
 #[test]
+fn the_last_frame_of_a_lock_of_the_go_runtime_gets_a_name() {
+    let mut w = PprofWriter::new();
+    w.sample_type("delay", "nanoseconds");
+    let nameless = w.function(0, 0, 0, 0);
+    let frames = [w.location(0, u64::MAX - 1, &[(nameless, 0)], false), w.frame("runtime.unlock")];
+    w.sample(&frames, &[7], &[]);
+    let (_, profile) = repaired(decode(&w.finish(), 0).unwrap(), 0);
+    assert_eq!(stack(&profile, 0), "runtime.unlock;[unknown]");
+}
+
+#[test]
 fn locations_without_symbols_keep_their_addresses() {
     let mut w = PprofWriter::new();
     w.sample_type("cpu", "nanoseconds");
