@@ -546,6 +546,25 @@ mod tests {
         assert_eq!(kind("gunicorn", "", "gunicorn"), Dependency);
     }
 
+    #[test]
+    fn an_installed_tool_is_own_code_whatever_its_command_and_its_service_are_called() {
+        let kind = |file: &str, others: &[(&str, &str)]| {
+            let frame = Frame { name: "f", file, ..Frame::default() };
+            let others = others.iter().map(|&(name, file)| Frame { name, file, ..Frame::default() });
+            let program = ProfiledProgram::of(others.chain([frame]).map(|frame| (frame, 0)));
+            Frame { program: Some(&program), ..frame }.origin(OwnCode { prefixes: &[], service: "build" }).kind
+        };
+        let compiler = "/app/node_modules/typescript/lib/_tsc.js";
+        let tsc = ("(anonymous)", "/app/node_modules/typescript/bin/tsc");
+        assert_eq!(kind(compiler, &[tsc]), Own);
+        assert_eq!(kind("/app/node_modules/semver/index.js", &[tsc]), Dependency);
+        assert_eq!(kind(compiler, &[tsc, ("visit", "/app/plugins/strip.js")]), Dependency);
+        assert_eq!(kind(compiler, &[("f", "/app/node_modules/typescript/lib/bin/read.js")]), Dependency);
+        let installed = |package: &str| format!("/venv/lib/python3.12/site-packages/{package}/run.py");
+        assert_eq!(kind(&installed("mkdocs"), &[("<module>", "/venv/bin/mkdocs-serve")]), Own);
+        assert_eq!(kind(&installed("gunicorn"), &[("<module>", "/venv/bin/gunicorn")]), Dependency);
+    }
+
     fn jvm_program() -> ProfiledProgram {
         ProfiledProgram::of([(Frame { name: "java/lang/Thread.run", ..Frame::default() }, 0)])
     }

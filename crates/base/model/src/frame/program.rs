@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::known::{PYTHON_COMMON, has, has_start_of};
-use super::languages::{CODE_HOSTS, go, is_installed_go, javascript, leading, python};
+use super::languages::{CODE_HOSTS, first, go, is_installed_go, javascript, leading, python};
 use super::origin::{CodeKind, CodeOrigin, Frame};
 use super::position::NamedPosition;
 
@@ -34,8 +34,8 @@ pub struct ProfiledProgram {
     has_go_versions: bool,
     /// The files of Python and JavaScript that are own code by their paths.
     own_scripts: BTreeSet<String>,
-    /// The installed package that `python -m` has started.
-    started_package: String,
+    /// The installed packages that `python -m` or their own command has started.
+    started_packages: BTreeSet<String>,
 }
 
 impl ProfiledProgram {
@@ -64,6 +64,9 @@ impl ProfiledProgram {
     }
 
     fn add_script(&mut self, name: &str, file: &str) {
+        if let Some(package) = package_of_command(name, file) {
+            self.add_started(&package);
+        }
         let origin_of = match file.rsplit_once('.').map_or("", |(_, extension)| extension) {
             "py" => python,
             "js" | "mjs" | "cjs" | "ts" => javascript,
@@ -75,7 +78,13 @@ impl ProfiledProgram {
         if kind == CodeKind::Own && name != "<module>" && self.own_scripts.len() < MAX_OWN_SCRIPTS {
             self.own_scripts.insert(file);
         } else if kind == CodeKind::Dependency && file.ends_with("/__main__.py") {
-            self.started_package = library;
+            self.add_started(&library);
+        }
+    }
+
+    fn add_started(&mut self, package: &str) {
+        if self.started_packages.len() < MAX_OWN_SCRIPTS {
+            self.started_packages.insert(package.to_owned());
         }
     }
 
@@ -86,7 +95,7 @@ impl ProfiledProgram {
         let has_name = plain(package) == plain(service.rsplit('/').next().unwrap_or_default());
         // Another version of the service may run from its sources.
         let is_of_package = |file: &String| file.split('/').any(|folder| folder == package);
-        (has_name || package == self.started_package)
+        (has_name || self.started_packages.contains(package))
             && !has(PYTHON_COMMON, package)
             && self.own_scripts.iter().all(is_of_package)
     }
@@ -109,6 +118,18 @@ impl ProfiledProgram {
     pub(super) fn is_bundle(&self, file: &str) -> bool {
         self.bundles.contains(file)
     }
+}
+
+/// Returns the package whose command a frame is in, such as `typescript` for `node_modules/typescript/bin/tsc`. Python
+/// installs commands apart from their packages, so the first word of the name must do, as in `bin/sphinx-build`.
+fn package_of_command(name: &str, file: &str) -> Option<String> {
+    let (folder, command) = file.rsplit_once("/bin/")?;
+    if folder.contains("node_modules/") {
+        let package = javascript(file).library;
+        return folder.ends_with(&format!("node_modules/{package}")).then_some(package);
+    }
+    let is_of_python = name == "<module>" && !command.contains(['/', '.']);
+    is_of_python.then(|| first(command, &['-']).to_owned())
 }
 
 pub(super) fn reveals_jvm(name: &str) -> bool {
