@@ -130,6 +130,20 @@ fn a_jvm_is_recorded_from_its_first_method_and_leaves_no_file() {
 }
 
 #[test]
+#[ignore = "needs a JDK and the real time"]
+fn a_short_run_of_javac_is_recorded_from_its_start() {
+    let dir = tempdir().unwrap();
+    if !tools::have("javac", "javac", &["-version"]) {
+        return;
+    }
+    let ran = record(&dir, &["-o", "out", "--", "javac", "-d", "."]).arg(source("Brief.java")).output().unwrap();
+    assert!(ran.status.success() && ran.stdout.is_empty(), "{ran:?}");
+    let (_, functions) = written(&dir);
+    let first_phases = ["JavaCompiler.instance", "JavaCompiler.parseFiles", "JavaCompiler.initModules"];
+    assert!(first_phases.iter().any(|phase| functions.contains(phase)), "{functions}");
+}
+
+#[test]
 #[ignore = "measures perf; needs a C++ compiler"]
 fn cpp_has_its_split_and_its_time() {
     let dir = tempdir().unwrap();

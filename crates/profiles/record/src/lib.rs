@@ -41,6 +41,6 @@ pub use recorder::{RecorderParts, TargetRecorder};
 pub use scrape::{Fetch, ProfileEndpoint, ScrapeMemory, ScrapeParts, ScrapeTarget, ScrapedBody, Scraper};
 pub use stacks::Stacks;
 pub use status::{Board, Status};
-pub use summary::CpuSummary;
+pub use summary::RecordingSummary;
 pub use system::host_name;
 pub use target::{DEFAULT_CPU_BUDGET, DEFAULT_INTERVAL, ProfileKind, RequestQuery, Target, TargetSource};

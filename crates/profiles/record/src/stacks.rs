@@ -141,8 +141,8 @@ impl Stacks {
         self.rows.values().flatten().copied().fold(0, i64::saturating_add)
     }
 
-    pub(crate) fn cpu_column(&self) -> Option<usize> {
-        self.columns.iter().position(|(kind, unit)| kind == "cpu" && unit == "nanoseconds")
+    pub(crate) fn time_column(&self, wanted: &str) -> Option<usize> {
+        self.columns.iter().position(|(kind, unit)| kind == wanted && unit == "nanoseconds")
     }
 
     /// Removes a label from all rows, and returns them by its values.

@@ -1,5 +1,7 @@
 //! The most expensive functions of a recording, and how much of its time is not fully known.
 
+mod parts;
+
 use std::collections::HashMap;
 use std::sync::Arc;
 
@@ -8,19 +10,27 @@ use flamestore_model::frame::{CodeKind, Frame, OwnCode, ProfiledProgram, label_o
 
 use crate::process::file_name;
 use crate::stacks::{Location, Stacks, frames};
+use crate::summary::parts::CallTree;
 
 /// With more, the cheaper half is forgotten.
 const MAX_FUNCTIONS: usize = 20_000;
 const SHOWN_FUNCTIONS: usize = 5;
+const SHOWN_PARTS: usize = 3;
+const MIN_PERCENT: f64 = 0.1;
+/// If no function has this share of the CPU time, the parts of the program are shown in place of its functions.
+const LARGE_PERCENT: f64 = 5.0;
 const SHOWN_CHARS: usize = 100;
 /// Stands for the stacks that have only the runtime, such as its collector and its compiler.
 const RUNTIME: &str = "[runtime]";
+/// Stands for the stacks of wall time that have only the runtime and the standard library. Most are idle threads.
+const OUTSIDE: &str = "[runtime and standard library]";
 
 #[derive(Debug, Default)]
-pub struct CpuSummary {
-    /// The time of each function, with its calls into the runtime and the standard library.
-    own_nanos: HashMap<String, i64>,
-    nanos: i64,
+pub struct RecordingSummary {
+    cpu: FunctionTimes,
+    cpu_calls: CallTree,
+    wall: FunctionTimes,
+    /// The parts of the CPU time that are not fully known.
     unnamed_nanos: i64,
     cut_nanos: i64,
     unsampled_nanos: i64,
@@ -28,29 +38,99 @@ pub struct CpuSummary {
     pub time: Option<TimeRange>,
 }
 
-impl CpuSummary {
-    /// Of other types than CPU time, only the time counts.
+impl RecordingSummary {
+    /// Of other types than CPU time and wall time, only the time counts.
     pub fn add(&mut self, stacks: &Stacks) {
         let own = TimeRange { from_nanos: stacks.start_nanos, to_nanos: stacks.start_nanos + stacks.duration_nanos };
         self.time = Some(self.time.map_or(own, |time| time.span(own)));
-        let Some(column) = stacks.cpu_column() else { return };
+        if let Some(column) = stacks.time_column("cpu") {
+            self.add_cpu(stacks, column);
+        }
+        if let Some(column) = stacks.time_column("wall") {
+            self.add_wall(stacks, column);
+        }
+    }
+
+    fn add_cpu(&mut self, stacks: &Stacks, column: usize) {
         let functions = functions_by_location(stacks);
         for (row, values) in &stacks.rows {
             let Some(leaf) = row.stack.first() else { continue };
             let nanos = values[column];
             let add = |sum: &mut i64, counts: bool| *sum = sum.saturating_add(if counts { nanos } else { 0 });
-            add(&mut self.nanos, true);
             add(&mut self.cut_nanos, row.stack.iter().any(|location| location.is(frames::TRUNCATED)));
             if leaf.is(frames::NOT_SAMPLED) || leaf.is(frames::START_UP) {
                 add(&mut self.unsampled_nanos, true);
+                add(&mut self.cpu.nanos, true);
                 continue;
             }
             let unnamed = name_of_unnamed(leaf);
             add(&mut self.unnamed_nanos, unnamed.is_some());
             let functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]);
-            let name = unnamed.unwrap_or_else(|| credited(functions).to_owned());
-            add(self.own_nanos.entry(name).or_default(), true);
+            self.cpu_calls.add(functions.clone().rev().map(|function| function.label.as_str()), nanos);
+            self.cpu.add(unnamed.unwrap_or_else(|| credited(functions).to_owned()), nanos);
         }
+        self.cpu.forget_cheapest();
+    }
+
+    fn add_wall(&mut self, stacks: &Stacks, column: usize) {
+        let functions = functions_by_location(stacks);
+        for (row, values) in &stacks.rows {
+            let mut functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]);
+            let function = functions.find(|function| !function.is_standard);
+            self.wall.add(function.map_or(OUTSIDE, |function| &function.label).to_owned(), values[column]);
+        }
+        self.wall.forget_cheapest();
+    }
+
+    /// Returns nothing if there was neither CPU time nor wall time.
+    pub fn lines(&self) -> Vec<String> {
+        let mut lines = Vec::new();
+        if self.cpu.nanos > 0 {
+            lines.push(format!(
+                "{:.2} s of CPU time: {:.0} % without a name, {:.0} % without a whole stack, {:.0} % not sampled",
+                self.cpu.seconds(),
+                self.cpu.percent(self.unnamed_nanos),
+                self.cpu.percent(self.cut_nanos),
+                self.cpu.percent(self.unsampled_nanos),
+            ));
+            lines.extend(self.cpu_rows());
+        }
+        if self.wall.nanos > 0 {
+            lines.push(format!("{:.2} s of wall time in all threads, running or waiting", self.wall.seconds()));
+            lines.extend(self.wall.rows(MIN_PERCENT));
+        }
+        lines
+    }
+
+    fn cpu_rows(&self) -> Vec<String> {
+        let cpu = &self.cpu;
+        let is_large = |(name, nanos): (&String, i64)| !name.starts_with('[') && cpu.percent(nanos) >= LARGE_PERCENT;
+        let parts = self.cpu_calls.largest_parts(SHOWN_PARTS);
+        if parts.is_empty() || cpu.largest(SHOWN_FUNCTIONS).any(is_large) {
+            return cpu.rows(MIN_PERCENT).collect();
+        }
+        let mut rows = Vec::from_iter(cpu.rows(LARGE_PERCENT));
+        rows.push("no function is large; these parts are the largest, with all that they call:".to_owned());
+        rows.extend(parts.into_iter().map(|(name, nanos)| cpu.row(name, nanos)));
+        rows
+    }
+}
+
+#[derive(Debug, Default)]
+struct FunctionTimes {
+    /// The time of each function, with its calls into the runtime and the standard library.
+    own_nanos: HashMap<String, i64>,
+    nanos: i64,
+}
+
+impl FunctionTimes {
+    fn add(&mut self, name: String, nanos: i64) {
+        self.nanos = self.nanos.saturating_add(nanos);
+        let own = self.own_nanos.entry(name).or_default();
+        *own = own.saturating_add(nanos);
+    }
+
+    fn forget_cheapest(&mut self) {
         if self.own_nanos.len() > MAX_FUNCTIONS {
             self.own_nanos = self.largest(MAX_FUNCTIONS / 2).map(|(name, nanos)| (name.clone(), nanos)).collect();
         }
@@ -62,24 +142,22 @@ impl CpuSummary {
         all.into_iter().take(count)
     }
 
-    /// Returns nothing if there was no CPU time.
-    pub fn lines(&self) -> Vec<String> {
-        if self.nanos <= 0 {
-            return Vec::new();
-        }
-        let percent = |nanos: i64| 100.0 * nanos as f64 / self.nanos as f64;
-        let first = format!(
-            "{:.2} s of CPU time: {:.0} % without a name, {:.0} % without a whole stack, {:.0} % not sampled",
-            self.nanos as f64 / 1e9,
-            percent(self.unnamed_nanos),
-            percent(self.cut_nanos),
-            percent(self.unsampled_nanos),
-        );
-        let functions = self
-            .largest(SHOWN_FUNCTIONS)
-            .filter(|(_, nanos)| percent(*nanos) >= 0.1)
-            .map(|(name, nanos)| format!("{:5.1} % {name}", percent(nanos)));
-        [first].into_iter().chain(functions).collect()
+    fn seconds(&self) -> f64 {
+        self.nanos as f64 / 1e9
+    }
+
+    fn percent(&self, nanos: i64) -> f64 {
+        100.0 * nanos as f64 / self.nanos as f64
+    }
+
+    fn rows(&self, min_percent: f64) -> impl Iterator<Item = String> {
+        self.largest(SHOWN_FUNCTIONS)
+            .filter(move |(_, nanos)| self.percent(*nanos) >= min_percent)
+            .map(|(name, nanos)| self.row(name, nanos))
+    }
+
+    fn row(&self, name: &str, nanos: i64) -> String {
+        format!("{:5.1} % {name}", self.percent(nanos))
     }
 }
 
@@ -152,7 +230,7 @@ mod tests {
         for (names, seconds) in rows {
             stacks.add(names.iter().map(|name| Location::named(name)).collect(), seconds * 1_000_000_000);
         }
-        let mut summary = CpuSummary::default();
+        let mut summary = RecordingSummary::default();
         summary.add(&stacks);
         let first = "10.00 s of CPU time: 30 % without a name, 10 % without a whole stack, 20 % not sampled";
         assert_eq!(summary.lines(), [first, " 50.0 % price", " 30.0 % [generated code]"]);
@@ -169,9 +247,43 @@ mod tests {
         for (names, seconds) in rows {
             stacks.add(names.iter().map(|name| Location::new(name, "a.go", 1)).collect(), seconds * 1_000_000_000);
         }
-        let mut summary = CpuSummary::default();
+        let mut summary = RecordingSummary::default();
         summary.add(&stacks);
         let expected = [" 50.0 % main.slug", " 30.0 % github.com/acme/db.Query", " 20.0 % [runtime]"];
         assert_eq!(summary.lines()[1..], expected);
+    }
+
+    #[test]
+    fn a_program_without_a_large_function_is_shown_by_its_parts() {
+        let mut stacks = Stacks::cpu();
+        let location = |name: &str| Location::new(name, "a.go", 1);
+        for (part, functions) in [("main.check", 24), ("main.parse", 16), ("main.emit", 10)] {
+            for function in 0..functions {
+                stacks.add([&format!("main.f{function}Of{}", &part[5..]), part, "main.main"].map(location).into(), 1);
+            }
+        }
+        stacks.add(vec![location("runtime.gcBgMarkWorker")], 50);
+        let mut summary = RecordingSummary::default();
+        summary.add(&stacks);
+        let lines = summary.lines();
+        assert_eq!(lines[1], " 50.0 % [runtime]");
+        assert_eq!(lines[3..], [" 24.0 % main.check", " 16.0 % main.parse", " 10.0 % main.emit"]);
+    }
+
+    #[test]
+    fn wall_time_names_the_callers_of_waits_and_sums_up_idle_threads() {
+        let mut stacks = Stacks::wall();
+        let rows: [(&[&str], i64); 3] = [
+            (&["java/lang/Thread.sleep", "com/acme/Quotes.fetch", "com/acme/Shop.main"], 4),
+            (&["java/lang/Object.wait", "java/lang/Thread.run"], 3),
+            (&["java/lang/ref/Reference.waitForReferencePendingList"], 3),
+        ];
+        for (names, seconds) in rows {
+            stacks.add(names.iter().map(|name| Location::named(name)).collect(), seconds * 1_000_000_000);
+        }
+        let mut summary = RecordingSummary::default();
+        summary.add(&stacks);
+        let first = "10.00 s of wall time in all threads, running or waiting";
+        assert_eq!(summary.lines(), [first, " 60.0 % [runtime and standard library]", " 40.0 % com/acme/Quotes.fetch"]);
     }
 }

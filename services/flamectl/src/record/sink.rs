@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use flamestore_model::TimeRange;
 use flamestore_proto::push::v1::{PushRequest, RawProfileSeries, RawSample};
 use flamestore_proto::types::v1::LabelPair;
-use flamestore_record::{CpuSummary, Recorded, Refusal, Sink, Stacks};
+use flamestore_record::{Recorded, RecordingSummary, Refusal, Sink, Stacks};
 
 use super::kept::KeptProfiles;
 use crate::client::Client;
@@ -45,9 +45,9 @@ pub(super) fn to_memory(kept: KeptProfiles) -> Sink {
     })
 }
 
-/// Adds up the CPU profiles of a recording. Clones share the sums.
+/// Adds up the profiles of a recording. Clones share the sums.
 #[derive(Clone, Default)]
-pub(super) struct Summary(Arc<Mutex<CpuSummary>>);
+pub(super) struct Summary(Arc<Mutex<RecordingSummary>>);
 
 impl Summary {
     pub(super) fn add(&self, profile: &Recorded) {

@@ -34,6 +34,9 @@ const HARMLESS: [&str; 12] = [
 /// Such options whose value is the next argument.
 const HARMLESS_WITH_VALUE: [&str; 7] =
     ["-cp", "-classpath", "--class-path", "-p", "--module-path", "--add-opens", "--add-exports"];
+/// The programs of a JDK that pass an option to their JVM if it has the prefix [`FOR_JVM`].
+const TOOLS: [&str; 6] = ["jar", "javac", "javadoc", "javap", "jdeps", "jlink"];
+const FOR_JVM: &str = "-J";
 /// The flight recorder needs about a quarter of this.
 const MIN_HEAP_MIB: u64 = 32;
 
@@ -51,7 +54,17 @@ impl FirstRecording {
         for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| target.wants(*kind)) {
             settings += &format!(",+{event}#enabled=true,+{event}#stackTrace=true,+{event}#{key}={value}");
         }
-        if settings.is_empty() || !has_only_harmless_options(arguments) || !has_flight_recorder(&release_of(program)?) {
+        let path = program.to_string_lossy();
+        let (prefix, is_harmless) = match file_name(&path) {
+            name if TOOLS.contains(&name) => (FOR_JVM, tool_has_only_harmless_options(arguments)),
+            name if Runtime::of_program(name) == Runtime::Jvm => ("", has_only_harmless_options(arguments)),
+            _ => return None,
+        };
+        if settings.is_empty()
+            || !is_harmless
+            || !has_harmless_variables()
+            || !has_flight_recorder(&release_of(program)?)
+        {
             return None;
         }
         // A JVM may pass its options on to others, as in JMH. In a folder, each writes a file of its own.
@@ -63,24 +76,33 @@ impl FirstRecording {
             format!("-XX:FlightRecorderOptions=stackdepth={STACK_DEPTH}"),
             format!("{START}{name},filename=/tmp/{name},duration={seconds}s,dumponexit=true,settings=none{settings}"),
         ];
-        Some(FirstRecording { options: options.map(OsString::from).into(), _folder: folder })
+        Some(FirstRecording {
+            options: options.map(|option| format!("{prefix}{option}").into()).into(),
+            _folder: folder,
+        })
     }
 }
 
 /// Returns the name of the recording that a JVM has in its options. Its folder in `/tmp` has the same name.
 pub(super) fn name_of_recording(process: Process) -> Option<String> {
     let options = process.list("cmdline");
-    let (name, _) = options.iter().find_map(|option| option.strip_prefix(START))?.split_once(',')?;
+    let settings = options.iter().find_map(|option| option.trim_start_matches(FOR_JVM).strip_prefix(START))?;
+    let (name, _) = settings.split_once(',')?;
     let is_ours = name.strip_prefix(NAME_PREFIX)?.chars().all(|letter| letter.is_ascii_alphanumeric());
     is_ours.then(|| name.to_owned())
 }
 
-fn has_only_harmless_options(arguments: &[OsString]) -> bool {
+fn has_harmless_variables() -> bool {
     let variables = ["JAVA_TOOL_OPTIONS", "JDK_JAVA_OPTIONS", "_JAVA_OPTIONS"].into_iter().filter_map(env::var_os);
     let mut variables = variables.map(|options| options.to_string_lossy().into_owned());
-    if !variables.all(|options| options.split_whitespace().all(is_harmless)) {
-        return false;
-    }
+    variables.all(|options| options.split_whitespace().all(is_harmless))
+}
+
+fn tool_has_only_harmless_options(arguments: &[OsString]) -> bool {
+    arguments.iter().all(|argument| argument.to_string_lossy().strip_prefix(FOR_JVM).is_none_or(is_harmless))
+}
+
+fn has_only_harmless_options(arguments: &[OsString]) -> bool {
     let mut arguments = arguments.iter().map(|argument| argument.to_string_lossy());
     while let Some(argument) = arguments.next() {
         let starts_program = ["-jar", "-m", "--module"].contains(&&*argument) || !argument.starts_with(['-', '@']);
@@ -107,9 +129,6 @@ fn is_harmless(option: &str) -> bool {
 
 /// Reads the file `release` of the JDK whose launcher a program is.
 fn release_of(program: &OsStr) -> Option<String> {
-    if Runtime::of_program(file_name(&program.to_string_lossy())) != Runtime::Jvm {
-        return None;
-    }
     let launcher = if program.as_encoded_bytes().contains(&b'/') {
         PathBuf::from(program)
     } else {
@@ -142,6 +161,14 @@ mod tests {
             ("JAVA_VERSION=\"21.0.2\"\nMODULES=\"java.base jdk.jfr\"\nJVM_VARIANT=\"Openj9\"", false),
         ] {
             assert_eq!(has_flight_recorder(release), expected, "{release}");
+        }
+    }
+
+    #[test]
+    fn a_tool_of_the_jdk_passes_only_prefixed_options_to_its_jvm() {
+        for (arguments, expected) in [("-Xlint @files", true), ("A.java -J-Xmx1g", true), ("A.java -J-Xmx4m", false)] {
+            let words = Vec::from_iter(arguments.split(' ').map(OsString::from));
+            assert_eq!(tool_has_only_harmless_options(&words), expected, "{arguments}");
         }
     }
 
