@@ -125,12 +125,11 @@ impl<'a> Destination<'a> {
             let decoded = flamestore_pprof::decode(&profile.pprof, 0).map_err(Failure::usage)?;
             debuginfo::upload_local(&server.client()?, &debuginfo::unnamed_binaries(&decoded));
         }
-        let link = links::to_graph(&server.url, None, &self.query, range.from_ms, Some(range.until_ms));
-        Err(open::show(&server, &link, true))
+        Err(open::show(&server, &links::to_run(&server.url, &self.query, range), true))
     }
 }
 
-/// The page gives a short recording in seconds only if its range is much longer than the recording.
+/// The page takes a short recording for a run only if its range is much longer than the recording.
 fn shown_range(recorded: MillisRange) -> MillisRange {
     let length_ms = recorded.until_ms - recorded.from_ms;
     let wide = MillisRange { from_ms: recorded.from_ms - length_ms, until_ms: recorded.until_ms + length_ms / 2 };
