@@ -4,8 +4,10 @@ use flamestore_flamegraph::tree::OTHER;
 use flamestore_flamegraph::{FunctionTable, Tree};
 use flamestore_model::frame::{function_of, may_be_label, selecting_name, without_position};
 
+use crate::client::Client;
 use crate::columns::plain;
 use crate::failure::Failure;
+use crate::latest::Latest;
 use crate::merged::Selection;
 use crate::quantity::{Quantity, Values};
 
@@ -38,6 +40,14 @@ impl Stacks {
 impl Functions {
     pub(crate) fn values(&self) -> Values<'_> {
         Values { profile_type: &self.selection.profile_type, quantity: self.quantity, whole: self.table.total }
+    }
+
+    /// Adds the latest value to the quantity of a gauge.
+    pub(crate) fn with_latest(mut self, client: &Client) -> Result<Functions, Failure> {
+        if let Some(quantity) = &mut self.quantity {
+            quantity.latest = Latest::fetch(client, &self.selection, None)?.map(|latest| latest.total);
+        }
+        Ok(self)
     }
 
     /// Returns the function with this name, or the only one whose name contains the text.

@@ -48,7 +48,8 @@ impl TakesFiles for Calls {
 pub(crate) fn run(client: &Client, args: &Calls) -> Result<Exit, Failure> {
     let (wanted, range) = args.subject.read()?;
     let selection = Selection { samples: args.samples.clone(), ..Selection::of(client, wanted, range)? };
-    let functions = query::functions(client, &selection, selection.weights(args.sums), Naming::Labels)?;
+    let functions =
+        query::functions(client, &selection, selection.weights(args.sums), Naming::Labels)?.with_latest(client)?;
     let function = function_of(&functions.whole_name(&args.subject.function)?).into_owned();
     let values = functions.values();
     let weights = if functions.quantity.is_some() { Weights::Time } else { Weights::Equal };

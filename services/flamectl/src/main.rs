@@ -23,6 +23,7 @@ mod growth;
 mod help;
 mod import;
 mod labels;
+mod latest;
 mod lines;
 mod links;
 mod local;

@@ -211,7 +211,7 @@ fn push_one(sender: &Sender<'_>, args: &Push) -> Result<Stored, Failure> {
     }
     let request = request::build(&args, name, format, is_gzip, times::now_nanos())?;
     let start_ms = start_nanos(&request, pprof.as_ref()) / MILLISECOND_NANOS;
-    let is_cumulative = pprof.is_some_and(|pprof| counts_since_start(&pprof));
+    let is_cumulative = pprof.is_some_and(|pprof| counts_since_start(name, &pprof));
     let (extent, kept) = if has_more && format == Format::PerfScript {
         let stream = sender.bar.wrap_read(bytes.as_slice().chain(&mut input));
         let converted = Converted::of_perf(name, &request, stream, is_gzip)?;
@@ -249,10 +249,13 @@ fn start_nanos(request: &Request, pprof: Option<&Profile>) -> i64 {
     request.start_nanos.or(own).unwrap_or_else(times::now_nanos)
 }
 
-/// Go gives its allocations and waits a duration only if they are the difference of two snapshots.
-fn counts_since_start(pprof: &Profile) -> bool {
+/// Go gives its allocations and waits a duration only if they are the difference of two snapshots. Datadog's profiler
+/// says that in the name of the file instead.
+fn counts_since_start(path: &str, pprof: &Profile) -> bool {
+    let is_delta = path.rsplit('/').next().is_some_and(|name| name.starts_with("delta-"));
     let is_counter = |name: &str| ["alloc_space", "contentions"].contains(&name);
-    pprof.duration_nanos == 0
+    !is_delta
+        && pprof.duration_nanos == 0
         && pprof.sample_types.iter().any(|of_type| is_counter(pprof.str(of_type.kind)))
         && pprof.functions.iter().any(|function| pprof.str(function.filename).ends_with(".go"))
 }

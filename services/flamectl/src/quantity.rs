@@ -16,6 +16,8 @@ pub(crate) struct Quantity {
     pub(crate) is_rate: bool,
     /// The mean of all instances together, over the time in which any of them ran.
     pub(crate) mean: f64,
+    /// The value of a gauge in the last step with data, if it was asked for.
+    pub(crate) latest: Option<f64>,
     pub(crate) per_instance: f64,
     pub(crate) instances: f64,
     pub(crate) coverage: f64,
@@ -36,6 +38,7 @@ impl Quantity {
         Quantity {
             is_rate: wire.kind() == QuantityKind::Rate,
             mean: summary.mean,
+            latest: None,
             per_instance: summary.per_instance,
             instances: summary.instances,
             coverage: summary.coverage,
@@ -93,7 +96,8 @@ impl Values<'_> {
     pub(crate) fn summary(&self) -> String {
         let Some(quantity) = self.quantity else { return format!("total {}", self.show(self.whole)) };
         let gauge = Gauge::of(self.profile_type, quantity.is_rate);
-        let mut text = format!("mean {}", gauge.show(quantity.mean));
+        let mut text = quantity.latest.map(|latest| format!("latest {}, ", gauge.show(latest))).unwrap_or_default();
+        let _ = write!(text, "mean {}", gauge.show(quantity.mean));
         if instances(quantity.instances) != instances(1.0) {
             let _ =
                 write!(text, " ({} with {} each)", instances(quantity.instances), gauge.show(quantity.per_instance));

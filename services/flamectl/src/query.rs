@@ -39,7 +39,7 @@ const EMPTY_PPROF_BYTES: usize = 5;
 /// Show which functions use the most time or memory.
 ///
 /// Merges all selected profiles of the time range. Tables, trees and flame graphs show means over the time with data: a
-/// rate such as cores, or a gauge such as memory in use.
+/// rate such as cores, or a gauge such as the live heap. The table of a gauge starts with its latest total.
 #[derive(Debug, Args)]
 #[command(
     after_help = "Examples:\n  flamectl query checkout --from now-15m\n  flamectl query cpu.pb.gz --file flame.svg"
@@ -193,7 +193,7 @@ pub(crate) fn run(client: &Client, args: &Query, color: ColorChoice) -> Result<E
             out.write_all(dot.as_bytes())?;
         }
         Form::Table => {
-            let functions = functions(client, &selection, weights, Naming::Labels)?;
+            let functions = functions(client, &selection, weights, Naming::Labels)?.with_latest(client)?;
             note_sums(weights, functions.quantity);
             note_marks(&selection, functions.quantity);
             table::write(&mut out, &functions, args.limit, paint)?;

@@ -4,6 +4,7 @@ use std::io::{self, Write};
 
 use clap::{Args, ValueEnum};
 use flamestore_model::MillisRange;
+use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::measure::{Column, Gauge, Measure};
 use flamestore_report::costs::{CostReport, CostRow};
 use flamestore_report::wording::gauge_of;
@@ -14,6 +15,8 @@ use serde_json::Value;
 use crate::client::Client;
 use crate::columns::{self, plain};
 use crate::failure::{Exit, Failure};
+use crate::latest::Latest;
+use crate::merged::Selection;
 use crate::output::Output;
 use crate::selector;
 use crate::selector::Wanted;
@@ -77,11 +80,22 @@ pub(crate) enum Form {
     Json,
 }
 
+impl Top {
+    /// Returns the label whose values are the rows.
+    fn label(&self) -> Option<&str> {
+        match &*self.by {
+            "function" | "library" => None,
+            "service" => Some(SERVICE_NAME),
+            label => Some(label),
+        }
+    }
+}
+
 pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
     let wanted = selector::read(args.selector.as_deref(), args.profile_type.as_deref())?;
     let range = args.range.read(times::now_nanos())?.back_by(wanted.back);
     let optional = [("function", &args.function), ("library", &args.library), ("compare", &args.compare)];
-    let query = text_query(wanted, range)
+    let query = text_query(wanted.clone(), range)
         .extend_pairs([("by", &args.by), ("sort", &args.sort), ("limit", &args.limit.to_string())])
         .extend_pairs((!args.exact).then_some(("round", "true")))
         .extend_pairs(optional.into_iter().filter_map(|(name, value)| Some((name, value.as_ref()?))))
@@ -98,18 +112,46 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
-            writeln!(out, "{} from {range}{}", report.show_total(), report.marks.clause())?;
+            let latest = fetch_latest(client, args, &report, wanted, range)?;
+            let lead = latest.as_ref().map(|it| format!("latest {}, mean ", gauge_of(&report.unit).show(it.total)));
+            let lead = lead.unwrap_or_default();
+            writeln!(out, "{lead}{} from {range}{}", report.show_total(), report.marks.clause())?;
             for note in report.marks.notes() {
                 eprintln!("flamectl: {note}");
             }
             if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
                 eprintln!("flamectl: {note}");
             }
-            write_rows(&mut out, &report, &args.by.to_uppercase())?;
+            let title = args.by.to_uppercase();
+            match latest.filter(|_| args.label().is_some()) {
+                Some(latest) => write_latest_rows(&mut out, &report, &latest, &title)?,
+                None => write_rows(&mut out, &report, &title)?,
+            }
         }
     }
     out.finish()?;
     if report.rows.is_empty() { Err(Failure::nothing(format!("nothing matches from {range}"))) } else { Ok(Exit::Done) }
+}
+
+/// Returns the latest values of a gauge in the unit of the report, unless that counts only some functions.
+fn fetch_latest(
+    client: &Client,
+    args: &Top,
+    report: &CostReport,
+    wanted: Wanted,
+    range: MillisRange,
+) -> Result<Option<Latest>, Failure> {
+    if !matches!(gauge_of(&report.unit), Gauge::Level(_)) || args.function.is_some() || args.library.is_some() {
+        return Ok(None);
+    }
+    // Summaries outlast the profiles, whose type is then unknown.
+    let Ok((selection, _)) = Selection::without_warning(client, wanted, range) else { return Ok(None) };
+    let Some(mut latest) = Latest::fetch(client, &selection, args.label())? else { return Ok(None) };
+    let measure = selection.measure();
+    let factor = measure.unit_bytes().or(measure.unit_seconds()).unwrap_or(1.0);
+    latest.total *= factor;
+    latest.groups.values_mut().for_each(|value| *value *= factor);
+    Ok(Some(latest))
 }
 
 /// Returns the parameters that select the profiles of a report.
@@ -128,6 +170,37 @@ pub(crate) fn fetch<T: DeserializeOwned>(client: &Client, path: &str) -> Result<
     Ok((response, report))
 }
 
+/// Writes the services or the values of a label with their gauge. The share, the change and the price are those of the mean.
+fn write_latest_rows(out: &mut impl Write, report: &CostReport, latest: &Latest, title: &str) -> io::Result<()> {
+    let latest_of = |row: &CostRow| latest.groups.get(&row.name).copied();
+    let values = report.rows.iter().flat_map(|row| [Some(row.cost.total), latest_of(row)]).flatten();
+    let column = Column::of(gauge_of(&report.unit), values);
+    let cells = |row: &CostRow| {
+        let mean = row.cost.total;
+        let note = report.running_note(row).map(|note| format!("  ({note})"));
+        [
+            latest_of(row).map_or("-".to_owned(), |value| column.show(value)),
+            format!("{}{}{}", estimate_sign(row), column.show(mean), report.price_of(mean).unwrap_or_default()),
+            share(report, mean),
+            row.earlier.map_or("-".to_owned(), |earlier| column.difference(earlier.total, mean)),
+            name_of(row) + &note.unwrap_or_default(),
+        ]
+    };
+    columns::write(out, ["LATEST", "MEAN", "MEAN %", "CHANGE", title], &Vec::from_iter(report.rows.iter().map(cells)))
+}
+
+fn name_of(row: &CostRow) -> String {
+    if row.name.is_empty() { "(unknown)".to_owned() } else { row.full_name() }
+}
+
+fn estimate_sign(row: &CostRow) -> &'static str {
+    if row.is_estimate { "~" } else { "" }
+}
+
+fn share(report: &CostReport, cost: f64) -> String {
+    format!("{:.1}%", 100.0 * cost / report.total.max(f64::MIN_POSITIVE))
+}
+
 /// All rows have the unit of the total: an amount if the whole selection is a short run, and otherwise a rate or a level.
 fn write_rows(out: &mut impl Write, report: &CostReport, title: &str) -> io::Result<()> {
     let gauge = match gauge_of(&report.unit) {
@@ -140,7 +213,7 @@ fn write_rows(out: &mut impl Write, report: &CostReport, title: &str) -> io::Res
         report.rows.iter().flat_map(|row| [row.cost.own, row.cost.total, row.earlier.unwrap_or_default().total]);
     let column = Column::of(gauge, costs.map(|cost| cost * factor));
     let cells = |row: &CostRow| {
-        let name = if row.name.is_empty() { "(unknown)".to_owned() } else { row.full_name() };
+        let name = name_of(row);
         let library = row.library.as_ref().filter(|library| !name.contains(&**library));
         let run = if row.is_short_run && !report.is_short_run {
             format!("  ({} in one short run)", report.show_of(row, row.cost.total))
@@ -149,16 +222,11 @@ fn write_rows(out: &mut impl Write, report: &CostReport, title: &str) -> io::Res
         };
         let show = |cost: f64| {
             let price = report.price_of(cost).filter(|_| !row.is_short_run);
-            format!(
-                "{}{}{}",
-                if row.is_estimate { "~" } else { "" },
-                column.show(cost * factor),
-                price.unwrap_or_default()
-            )
+            format!("{}{}{}", estimate_sign(row), column.show(cost * factor), price.unwrap_or_default())
         };
         [
             show(row.cost.own),
-            format!("{:.1}%", 100.0 * row.cost.own / report.total.max(f64::MIN_POSITIVE)),
+            share(report, row.cost.own),
             show(row.cost.total),
             row.earlier
                 .map_or("-".to_owned(), |earlier| column.difference(earlier.total * factor, row.cost.total * factor)),

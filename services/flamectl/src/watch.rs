@@ -105,7 +105,7 @@ fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<(Functions, Ve
     let until_now = MillisRange { from_ms: now_ms, until_ms: now_ms };
     let range = MillisRange { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
     let (selection, left_out) = Selection::without_warning(client, wanted.clone(), range.back_by(wanted.back))?;
-    Ok((query::functions(client, &selection, args.weights(), Naming::Labels)?, left_out))
+    Ok((query::functions(client, &selection, args.weights(), Naming::Labels)?.with_latest(client)?, left_out))
 }
 
 fn is_passing(exit: Exit) -> bool {
