@@ -172,7 +172,7 @@ const SENDERS: &[Sender] = &[
         ],
         timing: Timing { time: Time::End, ..CONTINUOUS },
         marks: &[],
-        types: "Go scales sampled allocations up. Memory in use is that of the last garbage collection.",
+        types: "Go scales sampled allocations up. The live heap is that of the last garbage collection.",
     },
     Sender {
         name: "Node.js SDK: wall",
