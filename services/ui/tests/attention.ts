@@ -9,7 +9,7 @@ export const attention = (page: Page) => page.getByRole('region', { name: 'Needs
 export async function openDemo(page: Page) {
   await page.goto('?demo=1');
   await page.getByRole('button', { name: 'Show them' }).click();
-  await expect(attention(page)).toContainText(/Examined \d services/);
+  await expect(attention(page)).toContainText(/Searched \d services/);
   // The pointer would mark the row that is now below it.
   await page.mouse.move(0, 0);
   await loaded(page);

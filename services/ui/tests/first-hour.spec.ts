@@ -14,6 +14,8 @@ async function fleet(url: string) {
     { url },
     profiles('checkout.cpu', 'main.main;main.priceCart 3000'),
     profiles('mailer.cpu', 'main.main;main.priceCart 20\nmain.main;main.send 10'),
+    profiles('mailer.goroutines', 'main.main 3'),
+    profiles('billing.cpu', 'com/acme/Billing.main 30'),
   );
 }
 
@@ -51,12 +53,15 @@ test('an empty range leads to the newest profiles of its service', async ({ page
   await expect(page.locator('.mean h2')).toHaveText('0.5 cores');
 });
 
-test('only the CPU time of a nearly idle service is said to be undercounted', async ({ page }) => {
+test('only the CPU time of a nearly idle service in Go is said to be undercounted', async ({ page }) => {
   await page.goto('');
   await expect(page.locator('.service .inexact')).toHaveAttribute('title', /nearly idle/);
   expect(await cells(page.locator('.service', { has: page.locator('.inexact') }))).toMatchObject({ Service: 'mailer' });
   await page.goto(of('mailer'));
   await expect(page.locator('.marks')).toContainText('May be undercounted');
+  await page.goto(of('billing'));
+  await expect(page.locator('.mean h2')).toHaveText('5 mcores');
+  await expect(page.locator('.marks')).toHaveCount(0);
   await page.goto(of('checkout', { keep: 'main.priceCart' }));
   await expect(page.locator('.mean h2')).toBeVisible();
   await expect(page.locator('.marks')).toHaveCount(0);

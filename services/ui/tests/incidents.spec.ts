@@ -133,6 +133,15 @@ test('two clicks lead to the function that waits for a slow downstream call, and
   await expect(page.locator('.changes a[aria-label$="over time"]').first()).toHaveAttribute('href', /stacks=own/);
 });
 
+test('a link to the block delay shows the waiting of own code, until the idle threads are asked for', async ({
+  page,
+}) => {
+  await page.goto(`explore?${new URLSearchParams({ query: 'block{service_name="demo-shipping"}' })}`);
+  await expect(page.locator('.mean h2')).toHaveText(/ a minute$/);
+  await page.getByRole('checkbox', { name: 'Hide stacks without own code' }).uncheck();
+  await expect(page.locator('.mean h2')).toHaveText(/ threads$/);
+});
+
 test('the demo has a comparison and endpoints, and keeps its findings and an open range', async ({ page }) => {
   await openDemo(page);
   await openPage(page, 'Open all together');
@@ -181,5 +190,7 @@ test('all services but the leaking one fill the range with which the demo opens'
   await expect(page).toHaveURL(/from=now-40m/);
   await expect(page.locator('.service')).toHaveCount(6);
   await expect(page.locator('.service', { hasText: 'while it ran' })).toHaveText([/^demo-sessions/]);
-  await expect(attention(page).locator('summary')).toHaveText(/^Not examined: \d services?, and parts of others$/);
+  await expect(attention(page).locator('summary')).toHaveText(
+    /^Not examined for slower code: \d services?, and parts of others$/,
+  );
 });

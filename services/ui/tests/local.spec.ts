@@ -6,12 +6,15 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, test } from '@playwright/test';
+import { expectReadable } from './appearance';
 import { loaded } from './fixtures';
 import { ended, PROGRAMS, running } from './server';
 
 const FILES = {
   'shop.py': 'def main():\n    price()\n\n\ndef price():\n    return sum(range(1000))\n',
   'before.folded': 'main (shop.py:2);price (shop.py:6) 300\nmain (shop.py:2);ship (shop.py:9) 700\n',
+  'run.folded': 'main (shop.py:2);price (shop.py:6) 400\nv8::internal::Compiler::Run 600\n',
+  'node_modules/cart/index.js': 'function add() {\n  return 1;\n}\n',
   'after.folded': 'main (shop.py:2);price (shop.py:6) 900\nmain (shop.py:2);ship (shop.py:9) 700\n',
 };
 
@@ -20,8 +23,9 @@ let flamectl: ChildProcess;
 /** Returns the address that flamectl prints. */
 async function open(...files: string[]): Promise<string> {
   const cwd = test.info().outputPath();
-  mkdirSync(cwd, { recursive: true });
+  mkdirSync(join(cwd, 'node_modules/cart'), { recursive: true });
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(cwd, name), text);
+  writeFileSync(join(cwd, 'library.folded'), `add (${cwd}/node_modules/cart/index.js:2) 100\n`);
   const child = spawn(join(PROGRAMS, 'flamectl'), ['open', ...files], { cwd, env: {} });
   flamectl = child;
   running.add(child);
@@ -42,6 +46,27 @@ test('the link to a file logs in, and a function has the source text of the fold
     .first()
     .click();
   await expect(page.getByText('return sum(range(1000))')).toBeVisible();
+});
+
+test('the panel of an installed function names its folder once', async ({ page }) => {
+  await page.goto(await open('library.folded'));
+  await page.locator('.flame-canvas').press('ArrowDown');
+  const panel = page.getByRole('region', { name: 'Selected frame' });
+  await expect(panel.getByText('return 1;')).toBeVisible();
+  await expect(panel.locator('.source-origin')).toHaveText(/^From \S+\/node_modules\/cart$/);
+  await expect(panel.locator('.selected-frame')).toContainText(/dependency: cart(?! ·)/);
+});
+
+test('a run starts with the thread of its program, beside larger ones of V8', async ({ page }) => {
+  await expectReadable(page, 'run', async () => {
+    await page.goto(await open('run.folded'));
+    await expect(page.locator('.truncated')).toContainText(/^60\s% of the total is outside this thread/);
+  });
+  await expect(page.locator('.crumbs [aria-current]')).toContainText('main');
+  await page.getByRole('button', { name: 'Show all threads' }).click();
+  await page.reload();
+  await expect(page.locator('.flame-canvas')).toBeVisible();
+  await expect(page.locator('.crumbs')).toHaveCount(0);
 });
 
 test('no other port can get the token, and a further tab works', async ({ page, context }) => {

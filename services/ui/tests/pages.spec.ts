@@ -40,6 +40,7 @@ const PAGES: Record<string, { path: string | typeof uploaded; ready: string }> =
     path: at('explore', { query: QUERY, from: 'now-40m', fn: 'main.slugOf', panel: '1' }),
     ready: '.flame.half',
   },
+  block: { path: at('explore', { query: 'block{service_name="demo-shipping"}' }), ready: '.flame-canvas' },
   tree: { path: at('explore', { query: QUERY, view: 'tree' }), ready: '.call' },
   functions: { path: at('explore', { query: cpuOf('demo-search'), view: 'table' }), ready: '.advice-item' },
   compare: { path: at('compare', { query: cpuOf('demo-storefront'), against: 'auto' }), ready: '.flame-canvas' },

@@ -73,7 +73,7 @@ test('an earlier range is analysed on request only, and a finding opens with the
   await page.getByRole('combobox', { name: /^Service to analyse/ }).press('Enter');
   const row = attention(page).getByRole('link', { name: /^Slower shop / });
   await expect(row).toContainText(`shop needs 20 % more CPU since ${VERSION} serve spends the extra time in ${SLOWER}`);
-  await attention(page).getByText('Not examined: 1 service').press('Enter');
+  await attention(page).getByText('Not examined for slower code: 1 service').press('Enter');
   await expect(attention(page).getByText(/^young, CPU time: \w/)).toBeVisible();
 
   await row.press('Enter');

@@ -7,6 +7,8 @@ import type { Selection } from './querier';
 
 export interface Source {
   path: string;
+  /** With the folder, if the text is from one. */
+  fullPath: string;
   /** The origin of the text, in words. */
   origin: string;
   /** The page of the file. */
@@ -34,7 +36,8 @@ export async function loadSource(client: Client, address: string, signal: AbortS
   const lines = text.replace(/\r?\n$/, '').split(/\r?\n/);
   const place = repository ? `From ${repository}` : 'From debuginfod';
   const origin = commit ? `${repository} at ${commit.slice(0, 10)}` : place;
-  return { source: { path, origin, url: webAddress(url), lines } };
+  const fullPath = repository && !commit ? `${repository}/${path}` : path;
+  return { source: { path, fullPath, origin, url: webAddress(url), lines } };
 }
 
 export function commitsAddress(left: Selection, right: Selection): string {

@@ -72,7 +72,7 @@ export function NotExamined(props: Props) {
   return (
     <details class="attention-fold">
       <summary>
-        Not examined{services > 0 && `: ${countOf(services, 'service')}`}
+        Not examined{services > 0 && ` for slower code: ${countOf(services, 'service')}`}
         {services > 0 && countNamed(props) > services && ', and parts of others'}
       </summary>
       <ul class="gaps">

@@ -45,7 +45,7 @@ export function describeAnalysis({ period, report, error }: Analysis): string {
   const { examined, others } = countExamined(report);
   const services = countOf(examined, 'service');
   const time = formatPeriod(period, utc.value);
-  if (report.regressions.length > 0) return `Examined ${services} for ${time}.`;
+  if (report.regressions.length > 0) return `Searched ${countOf(examined + others, 'service')} for ${time}.`;
   if (examined === 0) return `No service could be examined for ${time}.`;
   return `${describeUnjudged(others)}No regression in ${services} for ${time}.`;
 }

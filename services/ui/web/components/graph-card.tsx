@@ -38,6 +38,8 @@ interface Props {
   type: ProfileType;
   /** The name of the graph, for labels and file names. */
   name: string;
+  /** The ids of all types of the service. They tell its profiler. */
+  typesOfService?: readonly string[];
   /** The name of the card. */
   title?: string;
   /** False where the page already has the sum. */
@@ -60,6 +62,9 @@ interface Props {
 const isWhole = (selection: Selection) =>
   !narrowsStacks(selection) && !isRequest(selection) && readQuery(selection.selector).matchers.length === 0;
 
+const isOfRun = ({ summary }: MergedGraph, selection: Selection) =>
+  summary !== undefined && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary));
+
 function Detail({ nodes }: { nodes: number }) {
   return (
     <select aria-label="Detail" value={String(nodes)} onChange={(e) => set({ nodes: e.currentTarget.value })}>
@@ -79,8 +84,8 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
   const rates = graph.meaning.values === 'mean';
   const sum = Math.round(summary ? summary.amount : graph.total);
   const [Mean, Sum] = rates ? (['h2', 'span'] as const) : (['span', 'h2'] as const);
-  const isRun = summary && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary));
-  const hasLength = isRun && !summary.marks.some(({ id }) => id === 'guessed-duration');
+  const isRun = isOfRun(graph, selection);
+  const hasLength = summary && isRun && !summary.marks.some(({ id }) => id === 'guessed-duration');
   const total = type.cumulative && (
     <div class="sum" data-total={sum}>
       <Sum>{formatValue(sum, type.unit)}</Sum>{' '}
@@ -119,6 +124,7 @@ export function GraphCard({
   question,
   type,
   name,
+  typesOfService = [],
   title: cardTitle = 'Flame graph',
   headline = true,
   glance,
@@ -165,7 +171,11 @@ export function GraphCard({
             <>
               <header class="card-head">
                 {headline && <Headline graph={graph} type={type} selection={shown} />}
-                <Marks of={[graph.summary && isWhole(shown) ? withIdleMark(graph.summary, type) : graph.summary]} />
+                <Marks
+                  of={[
+                    graph.summary && isWhole(shown) ? withIdleMark(graph.summary, type, typesOfService) : graph.summary,
+                  ]}
+                />
                 {glance?.(groups)}
                 {graph.weightError > NOTABLE_ERROR && (
                   <span class="warning">Up to {formatShare(graph.weightError, 1)} may belong to other stacks.</span>
@@ -176,6 +186,7 @@ export function GraphCard({
                 graph={graph}
                 kinds={kinds}
                 selection={shown}
+                isRun={isOfRun(graph, shown)}
                 unit={unitOfValues(graph.meaning, type)}
                 label={`Flame graph of ${name}: ${type.title}`}
                 details={detailsOf && ((fn) => detailsOf(fn, kinds))}

@@ -6,6 +6,7 @@ import { type ColorBy, css, ofChange } from '../flame/colors';
 import { type FlameGraph, isEmpty, nameOf, nodeAt, pathOf, truncatedBelow } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
 import { functionOf } from '../flame/names';
+import { programThread } from '../flame/program';
 import { escaped, search } from '../flame/search';
 import type { Unit } from '../query/profile-type';
 import { formatShare } from '../query/units';
@@ -40,6 +41,8 @@ interface Props {
   selection?: Selection | undefined;
   /** The functions that explain a difference. They are never folded. */
   causes?: readonly string[];
+  /** The graph is of one run of a program, and not of a service. It may start with a zoom to the program's thread. */
+  isRun?: boolean;
   unit: Unit;
   label: string;
   actions: Omit<FrameActions, 'search'>;
@@ -60,6 +63,9 @@ interface Props {
   /** Asks for everything below a node that was cut. */
   onDetail?(path: string[]): void;
 }
+
+/** The focus that shows all of a graph which would start with a zoom. */
+const ALL = 'total';
 
 const CHANGES = { grew: 0.7, unchanged: 0, shrank: -0.7 };
 
@@ -121,13 +127,19 @@ export function GraphPanel(props: Props) {
   const colorBy = difference ? 'difference' : chosen === 'kind' ? (kinds ?? 'package') : chosen;
   const focusPath = location.value.params.get('focus');
   // The address has the whole path, so that it does not depend on what is folded.
-  const wholeFocus = useMemo(() => nodeAt(whole, parsePath(focusPath)), [whole, focusPath]);
+  const chosenFocus = useMemo(() => nodeAt(whole, parsePath(focusPath)), [whole, focusPath]);
+  const rearranged = changesStacks(arrangement);
+  const mayStartZoomed = props.isRun && !rearranged;
+  const firstFocus = useMemo(
+    () => (mayStartZoomed && kinds ? programThread(whole, kinds) : 0),
+    [whole, kinds, mayStartZoomed],
+  );
+  const wholeFocus = focusPath === null ? firstFocus : chosenFocus;
   const folded = useFolded(whole, kinds, wholeFocus, props.causes);
   const { graph, sourceOf, shownAs } = folded;
   const focus = shownAs(wholeFocus);
   const found = useMemo(() => search(graph, text), [graph, text]);
   // The server knows no inverted or collapsed paths, so more detail is then loaded for the whole graph.
-  const rearranged = changesStacks(arrangement);
   const sent = rearranged ? source : whole;
   const sentFocus = rearranged ? 0 : wholeFocus;
   const cut = useMemo(() => truncatedBelow(sent, sentFocus), [sent, sentFocus]);
@@ -152,7 +164,8 @@ export function GraphPanel(props: Props) {
     const at = selected === undefined ? -1 : nodes.indexOf(selected);
     setSelected(nodes[(Math.max(at, by < 0 ? 0 : -1) + by + nodes.length) % nodes.length]);
   };
-  const zoom = (node: number) => set({ focus: formatPath(pathOf(whole, sourceOf(node))) });
+  const zoom = (node: number) =>
+    set({ focus: node === 0 && firstFocus > 0 ? ALL : formatPath(pathOf(whole, sourceOf(node))) });
   const enter = (node: number) =>
     graph.folds?.has(node) ? set({ open: [...opened, nameOf(graph, node)] }) : zoom(node);
   const isFunction = (node: number) => functionAt(graph, node) !== null;
@@ -187,6 +200,15 @@ export function GraphPanel(props: Props) {
         )}
         {legend}
       </div>
+      {firstFocus > 0 && wholeFocus === firstFocus && (
+        <p class="truncated">
+          {formatShare(whole.total - (whole.value[firstFocus] ?? 0), whole.total)} of the total is outside this thread,
+          mostly in the runtime.{' '}
+          <button type="button" class="link" onClick={() => zoom(0)}>
+            Show all threads
+          </button>
+        </p>
+      )}
       {cut > 0 && (
         <Truncated
           share={formatShare(cut, sent.value[sentFocus] ?? 0)}
@@ -226,7 +248,14 @@ export function GraphPanel(props: Props) {
   );
   const fn = details ? location.value.params.get('fn') : null;
   const name = shown === undefined ? fn : functionAt(graph, shown);
-  const [title, ...facts] = shown === undefined ? [fn] : describe(shown);
+  const hasDetails = fn !== null && fn === name;
+  // The details name the file above its lines.
+  const withoutFile: CodeOf = (frame) => {
+    const code = kinds?.(frame);
+    return code && { ...code, file: '' };
+  };
+  const [title, ...facts] =
+    shown === undefined ? [fn] : describeNode(graph, unit, shown, hasDetails ? withoutFile : withFile);
   const frame = title !== null && (
     <div class="selected-frame">
       <p>
@@ -278,7 +307,7 @@ export function GraphPanel(props: Props) {
           {frame ? (
             <section class="side-panel of-function" aria-label="Selected frame">
               {frame}
-              {fn !== null && fn === name && details(fn)}
+              {hasDetails && details(fn)}
             </section>
           ) : (
             (view === 'both' || view === 'table') && (

@@ -60,12 +60,15 @@ function LineTable({ build, file, unit }: FileProps) {
   );
 }
 
-/** Names the file of the text, and that of the profile if it differs, so that a reader can check the match. */
+const endsWithPath = (whole: string, end: string) => whole === end || whole.endsWith(`/${end}`);
+
+/** Names the origin of the text, and the file of the profile if its path is another one, so that a reader can check the match. */
 function SourceOrigin({ source, file }: { source: Source; file: SourceFile }) {
+  const differs = !endsWithPath(source.fullPath, file.file ?? '');
   return (
     <p class="quiet source-origin">
       {source.origin}
-      {source.path !== file.file && `; in the profile: ${file.file}`}
+      {differs && `; in the profile: ${file.file}`}
     </p>
   );
 }

@@ -9,7 +9,7 @@ export function OwnStacksOnly({ of: { isOn, answer } }: { of: OwnStacksSwitch })
   return (
     <div class="own-stacks" aria-busy={loading}>
       <label class="check own-code" title="Such stacks are mostly threads that wait for work">
-        <input type="checkbox" checked={isOn} onChange={() => set({ stacks: isOn ? null : 'own', focus: null })} />
+        <input type="checkbox" checked={isOn} onChange={() => set({ stacks: isOn ? 'all' : 'own', focus: null })} />
         Hide stacks without own code ({data ? formatShare(data.hiddenShare, 1) : '…'})
       </label>
       {isOn && data && data.hiddenOwn.length > 0 && (

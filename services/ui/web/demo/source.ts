@@ -8,5 +8,5 @@ export async function sourceOfDemo(service: string, file: string): Promise<Sourc
   const texts: Record<string, string> = (await import('./source.json')).default;
   const text = Object.hasOwn(texts, file) ? texts[file] : undefined;
   if (text === undefined) return undefined;
-  return { path: file, origin: 'From the demo', url: undefined, lines: text.trimEnd().split('\n') };
+  return { path: file, fullPath: file, origin: 'From the demo', url: undefined, lines: text.trimEnd().split('\n') };
 }

@@ -45,6 +45,7 @@ function FileGraph({ adhoc, id, file }: { adhoc: Adhoc; id: string; file: AdhocP
       <GraphPanel
         graph={graph}
         kinds={kinds}
+        isRun={isSingle}
         unit={unit}
         label={`Flame graph of ${file.name || 'the difference'}`}
         actions={{}}

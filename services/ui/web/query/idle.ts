@@ -1,4 +1,4 @@
-/** Marks CPU time that is so low that profilers miss a notable part of it. */
+/** Marks CPU time that is so low that Go's profiler misses a notable part of it. Python's profilers have a mark of the server. */
 
 import type { Mark } from '../api/answers';
 import type { SeriesSummary } from '../api/quantities';
@@ -11,12 +11,21 @@ const UNDERCOUNTED: Mark = {
   id: 'nearly-idle',
   title: 'May be undercounted',
   namesType: false,
-  text: 'In a nearly idle program, below 20 mcores, the profilers of Go and Python can miss half of the CPU time, or more.',
+  text: 'In a nearly idle program, below 20 mcores, the profiler of Go can miss half of the CPU time, or more.',
 };
 
-/** `summary` must be that of all stacks. */
-export function withIdleMark(summary: SeriesSummary, { onCpu, unit }: ProfileType): SeriesSummary {
+/** The types that Go's profiler sends beside CPU time. Other profilers lack them, or give them another period. */
+const TYPES_OF_GO = /^(goroutines?:.*|(mutex|block):.*:contentions:count|memory:alloc_objects:count:space:bytes)$/;
+
+/** `summary` must be that of all stacks of one service, and `types` the ids of all its types. */
+export function withIdleMark(
+  summary: SeriesSummary,
+  { onCpu, unit }: ProfileType,
+  types: readonly string[],
+): SeriesSummary {
   const cores = (summary.perInstance * unit.factor) / 1e9;
   const isIdle = onCpu && unit.kind === 'time' && !summary.isShortRun && cores > 0 && cores < NEARLY_IDLE;
-  return isIdle ? { ...summary, marks: [...summary.marks, UNDERCOUNTED] } : summary;
+  // The SDK for Python sends allocations as Go does.
+  const isGo = types.some((id) => TYPES_OF_GO.test(id)) && !summary.marks.some(({ id }) => id === 'python-cpu');
+  return isIdle && isGo ? { ...summary, marks: [...summary.marks, UNDERCOUNTED] } : summary;
 }

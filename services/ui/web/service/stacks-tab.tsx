@@ -73,6 +73,7 @@ export function StacksTab({ tab, selection, isSingle, choice, type, services, on
           question={question}
           type={type}
           name={choice.service || 'all services'}
+          typesOfService={services?.get(choice.service) ?? []}
           onTitle={onTitle}
           findings={
             growth || (hasAdvice && <ServiceAdvice of={advice} withService={!choice.service} open={known.open} />)

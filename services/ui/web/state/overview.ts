@@ -67,7 +67,10 @@ export async function loadOverview(
       : await resolveType(client, id + selector, range, signal);
     const selection = { ...typeFields(type), selector, range };
     const answer = await querier.quantities(selection, { step, group: 'service_name' }, signal);
-    const groups = answer.groups.map((one) => ({ ...one, summary: withIdleMark(one.summary, answer.type) }));
+    const groups = answer.groups.map((one) => ({
+      ...one,
+      summary: withIdleMark(one.summary, answer.type, services.get(one.labels.service_name ?? '') ?? []),
+    }));
     return {
       type: answer.type,
       leftOut,

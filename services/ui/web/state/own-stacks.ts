@@ -2,7 +2,7 @@
 
 import { type Selection, typeOf } from '../api/querier';
 import { ownEntries, patternOf } from '../flame/own-stacks';
-import { countsIdleThreads } from '../query/profile-type';
+import { countsIdleThreads, shortTypeOf } from '../query/profile-type';
 import { loadKinds } from './kinds';
 import { type Loaded, useLoad } from './load';
 import { location } from './location';
@@ -54,7 +54,9 @@ export interface OwnStacksSwitch {
 export function useOwnStacks(asked: readonly (Selection | undefined)[]): OwnStacksSwitch {
   // The timeline shows all profiles, also if one is chosen.
   const selections = asked.flatMap((one) => (one && countsIdleThreads(typeOf(one)) ? { ...one, profiles: [] } : []));
-  const isOn = selections.length > 0 && location.value.params.get('stacks') === 'own';
+  // Nearly all of a block profile is threads that wait for work.
+  const usual = selections.some((one) => shortTypeOf(typeOf(one)) === 'block') ? 'own' : 'all';
+  const isOn = selections.length > 0 && (location.value.params.get('stacks') ?? usual) === 'own';
   const answer = useLoad(
     selections.length > 0 ? JSON.stringify(selections) : undefined,
     (signal) => loadOwnStacks(selections, signal),
