@@ -1,6 +1,7 @@
 """The canonical form of pprof: sorted rows of a stack with its labels, and its values."""
 
 from .corpus import Json
+from .trees import function_name
 
 
 def by_id(table: list[Json]) -> dict[int, Json]:
@@ -29,7 +30,7 @@ class Profile:
         frames = []
         for line in location["line"]:
             function = self.functions.get(int(line.get("functionId", 0)), {})
-            frame = self.string(function, "name")
+            frame = function_name(self.string(function, "name"))
             if with_lines:
                 frame += f"|{self.string(function, 'filename')}|{line.get('line', 0)}"
             frames.append(frame)

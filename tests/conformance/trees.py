@@ -11,6 +11,11 @@ from . import protobuf
 from .corpus import Json
 
 
+def function_name(name: str) -> str:
+    """Flamestore names the functions that Pyroscope leaves without a name. Their stacks must still be equal."""
+    return "" if name == "[unknown]" else name
+
+
 @dataclass
 class Node:
     name: str
@@ -44,7 +49,7 @@ def bars(level: Json | list[Any], names: list[str], sides: int) -> Iterator[Node
     width = 3 * sides + 1
     ends = [0] * sides
     for offset in range(0, len(values), width):
-        node = Node(names[values[offset + width - 1]])
+        node = Node(function_name(names[values[offset + width - 1]]))
         for side in range(sides):
             first = offset + 3 * side
             gap, total, own = values[first : first + 3]
@@ -86,7 +91,7 @@ def tree(data: bytes) -> Json:
     while parents:
         name = reader.take(reader.varint()).decode(errors="replace")
         own = protobuf.signed(reader.varint())
-        node = Node(name, values=[own, own])
+        node = Node(function_name(name), values=[own, own])
         nodes.append(node)
         parents.pop().children.append(node)
         children = reader.varint()
