@@ -16,6 +16,7 @@ mod labels;
 mod load;
 mod metadata;
 mod pools;
+mod recording;
 mod sampling;
 mod series;
 pub(crate) mod threads;
@@ -27,7 +28,7 @@ use crate::inflate;
 use crate::ingest::Upload;
 use crate::ingested::Ingested;
 use crate::jfr::labels::LabelsSnapshot;
-use crate::jfr::series::Recording;
+use crate::jfr::recording::Recording;
 use crate::multipart;
 pub(crate) use chunk::MAGIC;
 
