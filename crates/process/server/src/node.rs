@@ -60,7 +60,7 @@ impl Node {
             component.may_join().await?;
         }
         let readiness = Readiness::default();
-        let roles_ready = readiness.condition("store");
+        let roles_ready = readiness.condition("roles");
         let not_stopping = readiness.condition("process");
         roles_ready.fails("replaying the log");
         not_stopping.holds();
