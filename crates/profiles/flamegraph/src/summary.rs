@@ -182,6 +182,8 @@ pub enum CodeTable {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum SummaryFile {
+    /// It lists the other files.
+    Meta,
     Sections,
     Load,
     /// One file has those of both scopes.

@@ -30,6 +30,7 @@ mod runs;
 mod sampled;
 mod samples;
 mod series;
+mod shared_pieces;
 pub mod source;
 mod span_filters;
 mod spans;

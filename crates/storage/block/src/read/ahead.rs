@@ -16,7 +16,7 @@ use crate::read::Block;
 use crate::read::batches::Keeps;
 use crate::read::naming::NameSources;
 use crate::read::rollup::Joining;
-use crate::read::sums::StackSums;
+use crate::read::sums::{StackSums, SumsPlan};
 use crate::read::symbols::AllSymbols;
 use crate::ulid::Ulid;
 
@@ -35,6 +35,8 @@ struct State {
     /// Counts the stored sums, and those that are being computed.
     memory: Reservation,
     memory_of_symbols: Reservation,
+    /// What the blocks so far have left of their shares.
+    spare_bytes: usize,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -67,7 +69,13 @@ impl SumsAhead {
     /// `count` is the number of pairs of a query and a block.
     pub fn new(max_bytes: usize, count: usize, memory: Reservation) -> Self {
         let memory_of_symbols = memory.budget().empty();
-        let state = Mutex::new(State { sums: HashMap::new(), symbols: HashMap::new(), memory, memory_of_symbols });
+        let state = Mutex::new(State {
+            sums: HashMap::new(),
+            symbols: HashMap::new(),
+            memory,
+            memory_of_symbols,
+            spare_bytes: 0,
+        });
         SumsAhead { state, max_bytes, max_bytes_of_each: max_bytes / count.max(1) }
     }
 
@@ -87,6 +95,22 @@ impl SumsAhead {
     fn reserve(&self, bytes: usize) -> bool {
         let memory = &mut self.state.lock().memory;
         memory.bytes().saturating_add(bytes) <= self.max_bytes && memory.try_grow(bytes)
+    }
+
+    /// Returns the memory that each plan of a block may take. Large plans also get what small ones leave of their shares.
+    fn limit_of_plans(&self, mut sizes: Vec<usize>, queries: usize) -> usize {
+        sizes.sort_unstable();
+        let spare_bytes = &mut self.state.lock().spare_bytes;
+        let mut left = self.max_bytes_of_each * queries + std::mem::take(spare_bytes);
+        for (at, size) in sizes.iter().enumerate() {
+            let share = left / (sizes.len() - at);
+            if *size > share {
+                return share.max(self.max_bytes_of_each);
+            }
+            left -= size;
+        }
+        *spare_bytes = left;
+        usize::MAX
     }
 }
 
@@ -165,8 +189,9 @@ impl Block {
         let mut keys = Vec::new();
         let mut plans = Vec::new();
         let all = self.plan_sums(batch, &Vec::from_iter(filters), joining).await?;
+        let max_bytes = ahead.limit_of_plans(all.iter().map(SumsPlan::bytes).collect(), queries.len());
         for (mut plan, ((query, _), filter)) in all.into_iter().zip(queries.iter().zip(filters).cycle()) {
-            plan.max_bytes = ahead.max_bytes_of_each;
+            plan.max_bytes = max_bytes;
             if self.is_candidate(plan.dataset, filter) && ahead.reserve(plan.bytes()) {
                 keys.push((SumsKey { query: *query, block: self.meta.ulid, dataset: plan.dataset }, plan.bytes()));
                 plans.push(plan);
@@ -194,5 +219,24 @@ impl Block {
         let plans = self.plan_sums(&missing, &[filter], joining).await?;
         let mut computed = self.stack_sums(&plans, filter).await?.into_iter();
         Ok(stored.into_iter().filter_map(|sums| sums.or_else(|| computed.next())).collect())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use flamestore_memory::Budget;
+
+    use super::*;
+
+    #[test]
+    fn large_plans_get_what_small_ones_leave() {
+        // Four queries and five blocks.
+        let ahead = SumsAhead::new(2000, 20, Budget::unlimited().empty());
+        assert_eq!(ahead.limit_of_plans(vec![0, 200, 0, 200], 4), usize::MAX);
+        assert_eq!(ahead.limit_of_plans(vec![500, 40, 500, 60], 4), 150);
+        assert_eq!(ahead.limit_of_plans(Vec::new(), 4), usize::MAX);
+        assert_eq!(ahead.limit_of_plans(vec![500; 4], 4), 200);
+        // Each query has two datasets in the block.
+        assert_eq!(ahead.limit_of_plans(vec![500; 8], 4), 100);
     }
 }

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use flamestore_flamegraph::NamesWithOrigins;
 use flamestore_flamegraph::summary::{Section, SectionScope};
@@ -12,8 +13,8 @@ use flamestore_model::{Fault, TenantId};
 use flamestore_objstore::{Account, DiskCache};
 use flamestore_stacks::Symbols;
 use flamestore_stacks::native::UsedTables;
-use quick_cache::Weighter;
-use quick_cache::sync::Cache;
+use quick_cache::sync::{Cache, DefaultLifecycle, GuardResult, PlaceholderGuard};
+use quick_cache::{DefaultHashBuilder, Weighter};
 
 use crate::layout::{Resolution, Table};
 use crate::meta::Meta;
@@ -57,6 +58,8 @@ pub(crate) enum CachedItem {
     Footer(Table),
     /// The page index of a row group of a large file.
     Pages(Table, u32),
+    /// The stored bytes of `profiles.parquet` that one checksum covers.
+    ProfilesPiece(u64),
     Series(u32),
     /// Only the symbols that flame graphs need.
     Names(u32),
@@ -72,6 +75,7 @@ pub(crate) enum Entry {
     Sections(Arc<[Section]>),
     Footer(Arc<OpenFile>),
     Pages(Arc<PageIndex>),
+    Piece(bytes::Bytes),
     Series(Arc<SeriesRows>),
     Names(Arc<Symbols>, NameSources),
     Symbols(Arc<AllSymbols>, NameSources),
@@ -90,6 +94,17 @@ impl Entry {
     }
 }
 
+/// The result of [`BlockCache::claim`].
+pub(crate) enum Claim<'a> {
+    Cached(Entry),
+    Load(Slot<'a>),
+    /// Another query is loading the entry.
+    Taken,
+}
+
+/// Other queries wait for the entry until this is filled or dropped.
+pub(crate) struct Slot<'a>(PlaceholderGuard<'a, Key, Entry, Bytes, DefaultHashBuilder, DefaultLifecycle<Key, Entry>>);
+
 /// Computes the memory of an entry in bytes.
 #[derive(Debug, Clone, Copy)]
 struct Bytes;
@@ -106,6 +121,7 @@ impl Weighter<Key, Entry> for Bytes {
             Entry::Sections(sections) => sections.iter().map(Section::bytes).sum(),
             Entry::Footer(f) => f.bytes(),
             Entry::Pages(p) => p.bytes(),
+            Entry::Piece(piece) => piece.len(),
             Entry::Series(s) => s.bytes(),
             Entry::Names(s, _) => s.bytes(),
             Entry::Symbols(s, _) => s.bytes(),
@@ -209,6 +225,21 @@ impl BlockCache {
 
     pub(crate) fn keep(&self, entries: impl IntoIterator<Item = (Key, Entry)>) {
         entries.into_iter().for_each(|(key, entry)| self.entries.insert(key, entry));
+        self.count();
+    }
+
+    /// Does not wait, so that a query can load several entries with one read.
+    pub(crate) fn claim(&self, key: &Key) -> Claim<'_> {
+        match self.entries.get_value_or_guard(key, Some(Duration::ZERO)) {
+            GuardResult::Value(entry) => Claim::Cached(entry),
+            GuardResult::Guard(guard) => Claim::Load(Slot(guard)),
+            GuardResult::Timeout => Claim::Taken,
+        }
+    }
+
+    pub(crate) fn fill(&self, Slot(guard): Slot<'_>, entry: Entry) {
+        // It fails only if the key was removed meanwhile.
+        drop(guard.insert(entry));
         self.count();
     }
 

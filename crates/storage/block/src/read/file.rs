@@ -3,6 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, Filter};
 use flamestore_objstore::Account;
 use flamestore_tasks::try_blocking;
@@ -24,6 +25,8 @@ pub const WHOLE_FILE_BYTES: u64 = 128 << 10;
 const WHOLE_RECENT_PROFILES_BYTES: u64 = 1 << 20;
 /// A page index is fetched and cached with its footer if both have at most this size. That saves a request.
 const WHOLE_TAIL_BYTES: u64 = 256 << 10;
+/// A part of a block that is this long often has whole series, so a query looks at the buckets of each roll-up.
+const WHOLE_SERIES_NANOS: i64 = 6 * HOUR_NANOS;
 
 /// The cached parts of a file.
 #[derive(Debug)]
@@ -61,6 +64,9 @@ impl Block {
         let mut tables: Vec<Table> =
             resolutions.iter().flat_map(|r| [Table::RollUp(*r), Table::RollUpSamples(*r)]).collect();
         tables.extend((!whole).then_some(Table::Profiles));
+        if !whole && filter.select().range.cut(known.range()).nanos() >= WHOLE_SERIES_NANOS {
+            tables.extend(self.roll_ups(dataset, filter, joining).map(|it| Table::RollUp(it.0)));
+        }
         tables.extend(self.uses_span_filters(filter).then_some(Table::SpanFilters));
         // A tree has no totals for single series.
         let lacks_totals = resolutions.iter().all(|r| *r != Resolution::Block && filter.selects_within_services());
@@ -155,6 +161,11 @@ impl Block {
                 let added = footer.add_pages((group, &indexes[&group]), *column, &rows, &mut pages);
                 added.ok_or_else(|| corrupt(&key, "its page index is incomplete"))?;
             }
+        }
+        if table == Table::Profiles
+            && let Some(sparse) = Box::pin(self.shared_pieces(file, &pages)).await?
+        {
+            return Ok(Columns::cached(footer, indexes, Arc::new(sparse), self.cache.pages.clone()));
         }
         Ok(Columns::fetched(footer, indexes, self.fetch(key, file, &pages).await?, self.cache.pages.clone()))
     }

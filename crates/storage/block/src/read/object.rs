@@ -43,7 +43,7 @@ impl Block {
 }
 
 /// The indexes of the pieces that cover `wanted`, as sorted ranges that are not adjacent.
-fn pieces(key: &str, file: &FileMeta, wanted: &[Range<u64>]) -> Result<Vec<Range<u64>>, Fault> {
+pub(crate) fn pieces(key: &str, file: &FileMeta, wanted: &[Range<u64>]) -> Result<Vec<Range<u64>>, Fault> {
     let piece = file.piece_bytes.max(1);
     let merged =
         united(wanted.iter().filter(|r| r.start < r.end).map(|r| r.start / piece..r.end.div_ceil(piece)).collect());
@@ -115,6 +115,11 @@ pub(crate) struct Sparse {
 }
 
 impl Sparse {
+    /// `parts` are sorted and disjoint, each with its start. Their checksums must have been verified.
+    pub(crate) fn new(key: String, size: u64, parts: Vec<(u64, Bytes)>) -> Self {
+        Sparse { key, size, parts }
+    }
+
     fn from(&self, start: u64) -> parquet::errors::Result<Bytes> {
         let at = self.parts.partition_point(|(s, _)| *s <= start).checked_sub(1);
         let found = at.and_then(|at| self.parts.get(at)).and_then(|(s, bytes)| {

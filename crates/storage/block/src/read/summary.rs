@@ -83,6 +83,7 @@ impl SummaryReader {
     /// Loads the footer of a file, so that its rows cost one round trip. An error occurs again when they are read.
     pub async fn open_ahead(&self, scope: SectionScope, file: SummaryFile) {
         let tables = match file {
+            SummaryFile::Meta => Vec::new(),
             SummaryFile::Sections => vec![Table::Summary(scope, SummaryTable::Services)],
             SummaryFile::Load => vec![Table::Summary(scope, SummaryTable::Load)],
             SummaryFile::Minutes => vec![Table::MINUTES],

@@ -14,6 +14,7 @@ use flamestore_objstore::{Bucket, BucketOperation};
 use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::FutureExt;
 use futures::channel::oneshot;
+use futures::future::try_join_all;
 use object_store::memory::InMemory;
 use tokio::runtime::{Builder, Runtime};
 
@@ -138,7 +139,7 @@ fn a_cold_query_on_small_files_needs_one_round_trip() {
 }
 
 #[test]
-fn a_cold_query_on_large_files_needs_three_round_trips_and_a_warm_one_two() {
+fn a_cold_query_on_large_files_needs_three_round_trips_and_a_warm_one_one() {
     runtime().block_on(async {
         let rounds = Arc::new(Rounds::default());
         let datasets = [made::dataset("a", 9, LARGE)];
@@ -159,8 +160,31 @@ fn a_cold_query_on_large_files_needs_three_round_trips_and_a_warm_one_two() {
 
         let (answer, waited, gets) = rounds.count(tree(&block, &cut())).await;
         let warm = answer.unwrap().1;
-        assert!(waited <= 2 && gets <= 6, "{gets} requests in {waited} rounds");
+        assert!(waited == 1 && gets <= 6, "{gets} requests in {waited} rounds");
         assert!(warm.bytes < cold.bytes && warm.cached_tables == warm.tables, "{warm:?}");
+    });
+}
+
+#[test]
+fn concurrent_queries_fetch_the_same_profiles_once() {
+    runtime().block_on(async {
+        let rounds = Arc::new(Rounds::default());
+        let bucket = rounds.bucket();
+        let meta = stored(&bucket, &[made::dataset("a", 9, LARGE)]).await;
+        let query = TreeQuery { timed: true, ..cut() };
+        let (alone, rounds_of_one, gets_of_one) = rounds.count(open(&bucket, meta.clone()).points(&query)).await;
+        let alone = format!("{:?}", alone.unwrap());
+
+        let block = open(&bucket, meta.clone());
+        let (all, waited, gets) = rounds.count(try_join_all([(); 3].map(|()| block.points(&query)))).await;
+        assert!(all.unwrap().iter().all(|points| format!("{points:?}") == alone));
+        assert_eq!((waited, gets), (rounds_of_one, gets_of_one));
+        assert_eq!(rounds.count(block.points(&query)).await.2, 0);
+
+        // A cache without room keeps nothing, and no query waits for another in vain.
+        let block = above(&BlockCache::new(1), &bucket, &meta);
+        let (all, ..) = rounds.count(try_join_all([(); 3].map(|()| block.points(&query)))).await;
+        assert!(all.unwrap().iter().all(|points| format!("{points:?}") == alone));
     });
 }
 
