@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_compare::{CallSite, call_sites};
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::is_parking;
+use foldhash::{HashMap, HashSet};
 
 use crate::function_shares::MIN_SHARE;
 
@@ -16,6 +17,14 @@ pub(crate) struct Neighbour {
     pub(crate) call: Option<String>,
     /// The direct caller, in a stack without own code.
     pub(crate) caller: Option<String>,
+}
+
+/// The nodes of a place and its [`Neighbour`]. The root stands for none.
+#[derive(Clone, Copy)]
+struct Site {
+    place: u32,
+    call: u32,
+    caller: u32,
 }
 
 /// The amounts of one instance.
@@ -32,38 +41,40 @@ impl AmountsByPlace {
     pub(crate) fn from_tree(tree: &Tree, values: &[i64], amount: f64, common_caller: Option<&str>) -> AmountsByPlace {
         let sites = call_sites(tree);
         let total = tree.total().max(1) as f64;
-        let name = |node: u32| (node != 0).then(|| tree.name_of(node));
-        let mut is_within = vec![false];
+        let ids = tree.name_ids();
+        // For each node, the first one of its stack, and the one of the common caller in it.
         let mut entries = vec![0];
-        for (node, parent) in tree.parents().iter().enumerate().skip(1) {
-            entries.push(if *parent == 0 { node as u32 } else { entries[*parent as usize] });
-            is_within.push(is_within[*parent as usize] || name(node as u32) == common_caller);
+        let mut callers = vec![0];
+        for (node, parent) in (0..).zip(tree.parents()).skip(1) {
+            entries.push(if *parent == 0 { node } else { entries[*parent as usize] });
+            let is_caller = common_caller.is_some_and(|name| name == tree.name_of(node));
+            callers.push(if is_caller { node } else { callers[*parent as usize] });
         }
-        let mut shares = BTreeMap::new();
-        let mut own_code = BTreeSet::new();
-        for (node, value) in values.iter().enumerate().skip(1).filter(|(_, value)| **value > 0) {
-            let CallSite { own, call } = sites[node];
-            let key = if let Some(function) = common_caller
-                && is_within[node]
-            {
-                (function, None, None)
-            } else if own == 0 && is_parking(tree.name_of(node as u32)) {
-                (tree.name_of(entries[node]), None, None)
+        let mut shares = HashMap::default();
+        let mut own_code = HashSet::default();
+        for (node, value) in (0..).zip(values).skip(1).filter(|(_, value)| **value > 0) {
+            let CallSite { own, call } = sites[node as usize];
+            let site = if callers[node as usize] != 0 {
+                Site { place: callers[node as usize], call: 0, caller: 0 }
+            } else if own == 0 && is_parking(tree.name_of(node)) {
+                Site { place: entries[node as usize], call: 0, caller: 0 }
             } else if own == 0 {
-                (tree.name_of(node as u32), None, name(tree.parents()[node]))
+                Site { place: node, call: 0, caller: tree.parents()[node as usize] }
             } else {
-                own_code.insert(tree.name_of(own));
-                (tree.name_of(own), name(call), None)
+                own_code.insert(ids[own as usize]);
+                Site { place: own, call, caller: 0 }
             };
-            let share: &mut f64 = shares.entry(key).or_default();
-            *share += *value as f64 / total;
+            let names = [site.place, site.call, site.caller].map(|node| (node != 0).then_some(ids[node as usize]));
+            shares.entry(names).or_insert((site, 0.0)).1 += *value as f64 / total;
         }
+        let name = |node: u32| (node != 0).then(|| tree.name_of(node).to_owned());
         let mut places = AmountsByPlace::default();
-        for ((function, call, caller), share) in shares {
-            if share >= MIN_SHARE {
-                let neighbour = Neighbour { call: call.map(str::to_owned), caller: caller.map(str::to_owned) };
-                places.amounts.entry(function.to_owned()).or_default().insert(neighbour, share * amount);
-                places.own_code.extend(own_code.take(function).map(str::to_owned));
+        for (site, share) in shares.into_values().filter(|(_, share)| *share >= MIN_SHARE) {
+            let function = tree.name_of(site.place);
+            let neighbour = Neighbour { call: name(site.call), caller: name(site.caller) };
+            places.amounts.entry(function.to_owned()).or_default().insert(neighbour, share * amount);
+            if own_code.contains(&ids[site.place as usize]) {
+                places.own_code.insert(function.to_owned());
             }
         }
         places
