@@ -20,6 +20,8 @@ type coldOptions struct {
 	only *regexp.Regexp
 	// oneByOne sends the requests of a page one after another, and prints each.
 	oneByOne bool
+	// trace prints each round trip.
+	trace bool
 }
 
 // A coldRow has the queries of one action of a user.
@@ -36,6 +38,9 @@ type coldRow struct {
 // newColdTable starts the stopped server.
 func newColdTable(s *server, options coldOptions, services int) *coldTable {
 	t := &coldTable{coldOptions: options, server: s, bucket: &countingS3{dir: s.bucketDir(), clock: s.bench.clock}, factor: 1000 / float64(services)}
+	if options.trace {
+		t.bucket.onRound = s.bench.printRound
+	}
 	t.bucket.serve(s)
 	s.bench.say("\n%s", tableHead("cold query", "CPU ms", "calculated for 1,000 services, s", "MB", "requests", "rounds", "wait s", "MiB", "answer"))
 	spent := s.measure(func() { s.start(withoutCompaction) })

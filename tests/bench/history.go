@@ -57,13 +57,14 @@ func declareHistory(flags *flag.FlagSet) func(*bench) {
 	length := flags.Duration("range", 0, "length of the queries, instead of -days")
 	only := flags.String("only", "", "ask only the queries whose name matches this `pattern`")
 	oneByOne := flags.Bool("v", false, "send the requests of a page one after another, and print each")
+	trace := flags.Bool("trace", false, "print each round trip")
 	wide := flags.Int("wide", 0, "copy the summaries to this many busy services, and ask only what they answer")
 	return func(b *bench) {
 		checkRealFleet(b, *every, *hours)
 		if *days > 100 || max(*services, *wide) > 5000 {
 			abortf("-days must be at most 100, and -services and -wide at most 5000")
 		}
-		options := coldOptions{only: must(regexp.Compile(*only)), oneByOne: *oneByOne}
+		options := coldOptions{only: must(regexp.Compile(*only)), oneByOne: *oneByOne, trace: *trace}
 		h := &history{Days: *days, End: b.dataEnd()}
 		if saved, err := os.ReadFile(filepath.Join(b.dir, "history.json")); b.dir != "" && err == nil {
 			h = &history{}

@@ -59,7 +59,7 @@ func declareQuestions(flags *flag.FlagSet) func(*bench) {
 		s := historyServer(b, "asked")
 		a := &asker{fleet: f, server: s, bucket: &countingS3{dir: s.bucketDir(), clock: b.clock, delays: *delay}, oneByOne: *oneByOne}
 		if *trace {
-			a.bucket.onRound = a.printRound
+			a.bucket.onRound = b.printRound
 		}
 		a.bucket.serve(s)
 		if results := a.askAll(selected); !*delay && !*oneByOne {
@@ -145,8 +145,8 @@ func (a *asker) print(name string, e expense, mainWait, againWait string) {
 		figure(e.peakMiB), mainWait, a.wait(e), againWait, largestFiles(e.bytesByFile)))
 }
 
-func (a *asker) printRound(number int, r *heldRound) {
-	a.server.bench.say("round %d: the largest answer has %s MB; requests: %v", number, figure(float64(r.largestBytes)/1e6), r.requestsByFile)
+func (b *bench) printRound(number int, r *heldRound) {
+	b.say("round %d: the largest answer has %s MB; requests: %v", number, figure(float64(r.largestBytes)/1e6), r.requestsByFile)
 }
 
 func largestFiles(bytes map[string]int64) string {
