@@ -1205,6 +1205,7 @@ paths:
 
         With `"origins": true` beside `maxFunctions`, the response lists the [library and the kind of code](frames.md) of each name in the graph and the table,
         the largest `total` first. If functions of several origins have one name, it is listed for each. `file` is set only for Python, Ruby and JavaScript.
+        A request for callers and callees takes `origins` too, without `maxFunctions`.
         `isKindInferred` means that only the names and sizes of packages decide the kind. Select one service, because the response infers one main package.
 
         Origins need all symbols of the blocks, which a plain flame graph does not read. If these do not fit into memory, the response has no `origins`

@@ -129,8 +129,14 @@ fn a_diff_of_functions_has_the_functions_of_both_sides() {
 fn a_sandwich_has_callers_and_callees() {
     let (_server, client, now) = started();
     let ask = json!({"format": "PROFILE_FORMAT_SANDWICH", "sandwichFunction": "fib", "maxNodes": 100});
-    let answer = client.call(METHOD, &with(selection("left", now), ask));
+    let answer = client.call(METHOD, &with(selection("left", now), ask.clone()));
     let sandwich = &answer["sandwich"];
+    assert!(answer.get("origins").is_none(), "{answer}");
+    let with_origins = client.call(METHOD, &with(with(selection("left", now), ask), json!({"origins": true})));
+    assert_eq!(with_origins["sandwich"], *sandwich);
+    let mut named = Vec::from_iter(with_origins["origins"].as_array().unwrap().iter().map(|origin| &origin["name"]));
+    named.sort_by_key(|name| name.as_str());
+    assert_eq!(named, ["fib", "main"]);
     assert_eq!((number(&sandwich["total"]) / SAMPLE, number(&sandwich["self"]) / SAMPLE), (6, 6));
     let mut paths = Vec::new();
     walk(&sandwich["callers"], &sandwich["names"], "", &mut paths);

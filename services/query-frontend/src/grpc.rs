@@ -153,6 +153,10 @@ impl QuerierService for QuerierRpc {
                 MergeAnswer::Tree(bytes) => out.tree = bytes,
                 MergeAnswer::Functions(table) => out.functions = Some(functions::table(table)),
                 MergeAnswer::Sandwich(sandwich) => out.sandwich = Some(functions::sandwich(sandwich)),
+                MergeAnswer::SandwichWithOrigins(sandwich, origins) => {
+                    out.sandwich = Some(functions::sandwich(sandwich));
+                    out.origins = origins.into_iter().map(functions::origin).collect();
+                }
                 MergeAnswer::Dot(text) => out.dot = text.unwrap_or_default(),
                 MergeAnswer::Pprof(bytes) => {
                     out.pprof = Some(wire::PprofProfile { profile: Some(partial::pprof(&caller, pprof(&bytes)?)?) });
@@ -190,6 +194,7 @@ impl QuerierService for QuerierRpc {
                 | MergeAnswer::WithOrigins(..)
                 | MergeAnswer::Functions(_)
                 | MergeAnswer::Sandwich(_)
+                | MergeAnswer::SandwichWithOrigins(..)
                 | MergeAnswer::Dot(_)
                 | MergeAnswer::Pprof(_) => {}
             }

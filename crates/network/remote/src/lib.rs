@@ -30,7 +30,8 @@ pub use local::{
 };
 pub use network::{Network, PeerConnection, TcpNetwork, not_connected};
 pub use older::{
-    AMOUNTS_SINCE, CHARGES_SINCE, INSTANCE_SHARES_SINCE, LOSSES_SINCE, STAND_INS_SINCE, STREAMS_SINCE, WORKLOADS_SINCE,
+    AMOUNTS_SINCE, CHARGES_SINCE, FURTHER_SUBJECTS_SINCE, INSTANCE_SHARES_SINCE, LOSSES_SINCE, STAND_INS_SINCE,
+    STREAMS_SINCE, WORKLOADS_SINCE,
 };
 pub use peer::{Outcome, Peer, RunOutput, can_try_another, is_unreachable, no_member};
 pub use peers::Peers;

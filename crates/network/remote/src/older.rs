@@ -32,6 +32,8 @@ pub const WORKLOADS_SINCE: u32 = 6;
 const DURATIONS_SINCE: u32 = 2;
 /// The first protocol whose members keep the losses when they edit an index.
 pub const LOSSES_SINCE: u32 = 7;
+/// The first protocol whose queriers list the deploys of several subjects in one request.
+pub const FURTHER_SUBJECTS_SINCE: u32 = 8;
 /// Shorter ranges are not halved.
 const MIN_HALVED_NANOS: i64 = 1_000_000_000;
 

@@ -42,8 +42,8 @@ impl fmt::Display for MemberState {
 /// version 4 of summaries, it shares the targets of scrapes, it stands in for other ingesters, and it drops a late push that
 /// another ingester has stored. 6: it sums a share of the instances of a query, it reports the bytes that it has admitted
 /// to other distributors, it sends its heartbeats to every member, and its findings know workloads and locks.
-/// 7: it reads version 2 of blocks, and keeps the losses in an index. 8: it keeps the mark of a detailed day in an index, and
-/// shows in the bucket that it is alive.
+/// 7: it reads version 2 of blocks, and keeps the losses in an index. 8: it keeps the mark of a detailed day in an index,
+/// shows in the bucket that it is alive, and lists the deploys of several subjects in one request.
 pub const PROTOCOL: u32 = 8;
 
 /// Whether a process is probably cut off. Other roles come and go in numbers, so they count only if at least half of the

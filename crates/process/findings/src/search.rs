@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use flamestore_analysis::Caller;
 use flamestore_analysis::advice::AdviceRequest;
-use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest};
+use flamestore_analysis::regressions::{DeploysRequest, ExamineRequest, RegressionRequest, Subject};
 use flamestore_model::{Fault, FaultId};
 use flamestore_report::advice::AdviceReport;
 use flamestore_report::regressions::{
@@ -93,8 +93,13 @@ pub async fn advice(context: &Context, caller: &Caller, request: AdviceRequest) 
 /// Returns the deploys in a range by time.
 pub async fn deploys(context: &Context, caller: &Caller, request: &RegressionRequest) -> Result<DeployReport, Fault> {
     let deadline = deadline(context);
-    let list = |subject| within(deadline, caller.run(DeploysRequest { request: request.clone(), subject }));
-    let calls: Vec<_> = caller.subjects_with_versions(request).await?.into_iter().map(list).collect();
+    let subjects = caller.subjects_with_versions(request).await?;
+    let per_call = subjects.len().div_ceil(concurrent_services(caller)).clamp(1, DeploysRequest::MAX_SUBJECTS);
+    let list = |some: &[Subject]| {
+        let asked = DeploysRequest { request: request.clone(), subject: some[0].clone(), further: some[1..].to_vec() };
+        within(deadline, caller.run(asked))
+    };
+    let calls = Vec::from_iter(subjects.chunks(per_call).map(list));
     let mut results = stream::iter(calls).buffer_unordered(concurrent_services(caller));
     let mut report = RegressionReport::default();
     let mut is_late = false;

@@ -22,6 +22,7 @@ use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Selector};
 use flamestore_report::regressions::{CheckStatus, DeployMark, Regression, RegressionReport, ServiceCheck};
 use flamestore_report::traffic::RequestVerdict;
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
 use crate::session::Session;
@@ -54,11 +55,18 @@ pub struct ExamineRequest {
     pub lists_deploys: bool,
 }
 
-/// Asks for the deploys of one subject.
+/// Asks for the deploys of some subjects. They are read at the same time, because each mostly waits for the bucket.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct DeploysRequest {
     pub request: RegressionRequest,
     pub subject: Subject,
+    /// A querier of version 0.6 ignores them.
+    #[serde(default)]
+    pub further: Vec<Subject>,
+}
+
+impl DeploysRequest {
+    pub const MAX_SUBJECTS: usize = 16;
 }
 
 /// Returns the limits of a search that had enough data, if it has any.
@@ -103,11 +111,16 @@ fn load_words(LoadChange { version, change, .. }: &LoadChange) -> String {
 impl Session {
     pub(crate) async fn deploys(
         &self,
-        DeploysRequest { mut request, subject }: DeploysRequest,
+        DeploysRequest { mut request, subject, further }: DeploysRequest,
     ) -> Result<Vec<DeployMark>, Fault> {
         // All endpoints of a process have its version, and summaries do not have the versions of each.
         request.selector.matchers.retain(|matcher| matcher.name != SPAN_NAME);
-        let history = self.history_of_versions(&subject, &request, deploys::LOOKBACK_MS).await?;
+        let of_each = [&subject].into_iter().chain(&further).map(|one| Box::pin(self.deploys_of(one, &request)));
+        Ok(try_join_all(Vec::from_iter(of_each)).await?.concat())
+    }
+
+    async fn deploys_of(&self, subject: &Subject, request: &RegressionRequest) -> Result<Vec<DeployMark>, Fault> {
+        let history = self.history_of_versions(subject, request, deploys::LOOKBACK_MS).await?;
         let rebuilds = history.rebuilds(request.from_ms, request.until_ms).await?;
         history.deploys(rebuilds.as_ref(), request.from_ms, request.until_ms).await
     }

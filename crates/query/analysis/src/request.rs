@@ -32,6 +32,7 @@ use crate::limits::QueryLimits;
 use crate::lines::{LinesRequest, NamesFileRequest};
 use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::MissingNamesRequest;
+use crate::quantities::without_end;
 use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
 use crate::regressions::{
     AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, GrowthRequest, RecheckRequest, ScreenOutcome,
@@ -42,6 +43,7 @@ use crate::series::{SeriesRequest, TimelineRequest};
 use crate::session::Session;
 use crate::spans::SpansRequest;
 use crate::stacktraces::{MergeAnswer, MergeForm, MergeRequest, PprofRequest, WeightedRequest};
+use crate::summaries::page::Page;
 use crate::totals::{TotalsRequest, WindowTotals};
 use crate::types::TypesRequest;
 
@@ -148,6 +150,24 @@ impl AnyRequest {
             selections.push((&mut merge.wanted, range));
         }
         selections
+    }
+
+    /// Returns the page of one service with which the web UI sends this request first.
+    pub(crate) fn page(&self, limits: &QueryLimits) -> Option<Page> {
+        let of = |wanted: &CheckedSelect, range| {
+            let service = wanted.selector.service()?.to_owned();
+            Some(Page { service, profile_type: wanted.profile_type.clone(), range })
+        };
+        match self {
+            AnyRequest::WeightedStacks(it) if it.0.origins => of(&it.0.wanted, without_end(it.0.range(limits).ok()??)),
+            AnyRequest::Lines(it) => of(&it.wanted, it.range?),
+            AnyRequest::Deploys(it) => Some(Page {
+                service: it.request.selector.service()?.to_owned(),
+                profile_type: it.subject.profile_type.clone(),
+                range: without_end(limits.readable(it.request.from_ms, it.request.until_ms)?),
+            }),
+            _ => None,
+        }
     }
 
     pub fn is_about_findings(&self) -> bool {

@@ -69,7 +69,11 @@ impl Session {
 
     pub async fn answer(self, mut request: AnyRequest) -> Result<Answer<AnyResponse>, Fault> {
         Box::pin(self.resolve_words(request.selections(&self.limits))).await?;
-        let response = self.respond(request).await?;
+        let page = request.page(&self.limits);
+        let response = match page {
+            Some(page) => self.while_opening(page, Box::pin(self.respond(request))).await?,
+            None => self.respond(request).await?,
+        };
         Ok(self.finish(response))
     }
 
@@ -108,8 +112,13 @@ impl Session {
     pub(crate) async fn load_names(&self, query: TreeQuery) {
         let apart = Session { report: QueryReport::default(), ..self.fork() };
         if let Ok(Answer { reads, .. }) = apart.read(Query::Tree(TreeQuery { only_loads_names: true, ..query })).await {
-            self.report.add(Reads { blocks: 0, cached_blocks: 0, ..reads }, &Completeness::default());
+            self.note_reads_ahead(reads);
         }
+    }
+
+    /// The later reads count the blocks.
+    pub(crate) fn note_reads_ahead(&self, reads: Reads) {
+        self.report.add(Reads { blocks: 0, cached_blocks: 0, ..reads }, &Completeness::default());
     }
 
     /// Runs several queries with one read. Only one of their results is in memory at a time.

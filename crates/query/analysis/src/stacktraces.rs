@@ -48,6 +48,7 @@ pub enum MergeAnswer {
     Tree(Bytes),
     Functions(FunctionTable),
     Sandwich(Sandwich),
+    SandwichWithOrigins(Sandwich, Vec<ListedOrigin>),
     Dot(Option<String>),
     /// The encoded pprof. Empty if no profile matches.
     Pprof(Bytes),
@@ -65,7 +66,8 @@ pub struct MergeRequest {
     /// Adds a function table with this limit of rows to a flame graph. A querier of version 0.4 ignores it.
     #[serde(default)]
     pub max_functions: Option<i64>,
-    /// Adds the origins of the names to a flame graph with a table. A querier of version 0.5 ignores it.
+    /// Adds the origins of the names to a flame graph with a table, or to a sandwich. A querier of version 0.5 ignores it, and
+    /// one of version 0.6 refuses it for a sandwich.
     #[serde(default)]
     pub origins: bool,
     /// Tells functions of one name apart by their files. A querier of version 0.6 ignores it.
@@ -106,8 +108,10 @@ impl MergeRequest {
 
     /// Returns the limit of the table that comes with a flame graph, if the request asks for one.
     fn table_rows(&self, limits: &QueryLimits) -> Result<Option<usize>, Fault> {
-        if self.max_functions.is_none() && self.origins {
-            return Err(Fault::invalid("origins are those of a flame graph and its table: also set max_functions"));
+        if self.max_functions.is_none() && self.origins && !matches!(self.form, MergeForm::Sandwich(_)) {
+            return Err(Fault::invalid(
+                "origins are those of a sandwich, or of a flame graph and its table: also set max_functions",
+            ));
         }
         if self.max_functions.is_none() {
             return Ok(None);
@@ -266,6 +270,11 @@ fn answer(
             let shown: HashSet<&String> = graph.names.iter().chain(of_table).collect();
             origins.retain(|origin| shown.contains(&origin.name));
             MergeAnswer::WithOrigins(graph, table, origins)
+        }
+        MergeAnswer::Sandwich(sandwich) if has_all_origins => {
+            let shown: HashSet<&String> = sandwich.names.iter().collect();
+            origins.retain(|origin| shown.contains(&origin.name));
+            MergeAnswer::SandwichWithOrigins(sandwich, origins)
         }
         answer => answer,
     }

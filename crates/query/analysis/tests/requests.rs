@@ -211,8 +211,12 @@ async fn the_newest_of_hundreds_of_versions_is_read_although_it_is_the_smallest(
     }
     store.push(profiles).await;
     let request = RegressionRequest::everything(END_MS - 24 * HOUR_MS, END_MS);
-    let (deploys, _) = store.run(DeploysRequest { request, subject: shop() }).await;
+    let (deploys, _) =
+        store.run(DeploysRequest { request: request.clone(), subject: shop(), further: Vec::new() }).await;
     assert!(deploys.iter().any(|deploy| deploy.version == "1"), "{deploys:?}");
+
+    let subject = Subject { service: "absent".to_owned(), ..shop() };
+    assert_eq!(store.run(DeploysRequest { request, subject, further: vec![shop()] }).await.0, deploys);
 }
 
 #[tokio::test]

@@ -49,7 +49,7 @@ pub(super) async fn stacks(
     merge: MergeRequest,
 ) -> Result<MergeAnswer, Fault> {
     let is_view = matches!(merge.form, MergeForm::Flamegraph | MergeForm::Functions | MergeForm::Sandwich(_));
-    if !capabilities(client).may_be_grafana || !is_view || merge.max_functions.is_some() {
+    if !capabilities(client).may_be_grafana || !is_view || merge.max_functions.is_some() || merge.origins {
         return caller.run(merge).await;
     }
     if wants_means(client, &merge.wanted) {

@@ -5,7 +5,7 @@ import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
 import type { ComparisonReport, MissingNames } from './answers';
-import type { Client } from './client';
+import { ApiError, type Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
 import { type Lines, readLines } from './lines';
@@ -290,15 +290,26 @@ export class Querier {
     return { graph: graphOf(merged), table, origins: list(merged.answer.origins, readOrigin), groups };
   }
 
+  /** `origins` is empty unless it is asked for, and during an upgrade from 0.6. */
   async sandwich(
     selection: Selection,
     name: string,
-    maxNodes: number,
+    { maxNodes, origins }: { maxNodes: number; origins: boolean },
     signal?: AbortSignal,
-  ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary }> {
+  ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary; origins: FunctionOrigin[] }> {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes, ...WITH_FILES };
-    const { answer, meaning, summary, scale } = await this.merge(selection, options, signal);
-    return { ...readSandwich(name, answer.sandwich, scale), meaning, summary };
+    const merged = this.merge(selection, { ...options, ...(origins && { origins }) }, signal);
+    const { answer, meaning, summary, scale } = await merged.catch((error: unknown) => {
+      const isOfOldServer = error instanceof ApiError && error.message.includes('origins are those of a flame graph');
+      if (!isOfOldServer) throw error;
+      return this.merge(selection, options, signal);
+    });
+    return {
+      ...readSandwich(name, answer.sandwich, scale),
+      meaning,
+      summary,
+      origins: list(answer.origins, readOrigin),
+    };
   }
 
   /** The call graph for Graphviz. */

@@ -5,7 +5,7 @@ import { type FlameGraph, nameOf, TRUNCATED } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
 import type { ProfileType, Unit } from '../query/profile-type';
 import { formatShare, formatValue } from '../query/units';
-import { useKinds } from '../state/kinds';
+import { comesWithGraph, kindsOf, useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { set } from '../state/location';
 import { querier, scheme } from '../state/session';
@@ -64,10 +64,11 @@ function Half({ graph, unit, kinds, upwards, label }: HalfProps) {
   );
 }
 
-export function useSandwich(selection: Selection, name: string, type: ProfileType, question: string) {
+export function useSandwich({ selection, name, type, question }: Props, origins = false) {
   return useLoad(`sandwich ${question} ${name}`, async (signal) => {
-    const sandwich = await querier.sandwich(selection, name, NODES, signal);
-    return { ...sandwich, unit: unitOfValues(sandwich.meaning, type) };
+    const sandwich = await querier.sandwich(selection, name, { maxNodes: NODES, origins }, signal);
+    const kinds = sandwich.origins.length > 0 ? kindsOf(sandwich.origins) : undefined;
+    return { ...sandwich, kinds, unit: unitOfValues(sandwich.meaning, type) };
   });
 }
 
@@ -107,9 +108,11 @@ export function CallersAndCallees({
 }
 
 /** A function between everything that calls it and everything that it calls, beside its lines. */
-export function SandwichView({ selection, name, type, question }: Props) {
-  const answer = useSandwich(selection, name, type, question);
-  const kinds = useKinds([selection], answer.stale ? undefined : answer.data?.callers);
+export function SandwichView(props: Props) {
+  const { selection, name, type } = props;
+  const answer = useSandwich(props, comesWithGraph(selection));
+  const ofCosts = useKinds([selection], answer.stale || answer.data?.kinds ? undefined : answer.data?.callers);
+  const kinds = answer.data?.kinds ?? ofCosts;
   return (
     <div class="sandwich">
       <header class="card-head">

@@ -45,8 +45,8 @@ function History({ selection, name, deploys }: Props) {
 
 /** The side panel of a function: its source, its history, and its callers and callees. */
 export function FunctionDetails(props: Props) {
-  const { selection, name, type, question, kinds } = props;
-  const sandwich = useSandwich(selection, name, type, question);
+  const { selection, name, type, kinds } = props;
+  const sandwich = useSandwich(props);
   const whole = type.cumulative && !sandwich.stale ? sandwich.data : undefined;
   return (
     <div class="sandwich">

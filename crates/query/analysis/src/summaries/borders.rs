@@ -5,46 +5,48 @@
 
 use std::collections::HashMap;
 
-use flamestore_contract::{QuantityQuery, QuantitySteps, Query, produce, whole};
+use flamestore_contract::{QuantityQuery, QuantitySteps, Query};
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, QuantitySum};
 use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
+use futures::{FutureExt, StreamExt, TryStreamExt};
 
 use super::narrowed;
 use super::plan::Plan;
 use crate::limits::TenantLimits;
 use crate::quantities::finished;
-use crate::session::Session;
+use crate::session::{MAX_MERGES, Session};
 
 /// The work that may cross a border, as a part of an average point. Steady work has at most half of that.
 const MAX_CROSSING_SHARE: f64 = 0.02;
 
 impl Session {
-    /// `stored` is the part of the answer that the summaries of the plan have.
-    pub(super) async fn has_much_work_at_borders(
+    /// Returns the work that crosses each border of a plan.
+    pub(super) async fn work_at_borders(
         &self,
         tenant: &TenantLimits,
         query: &QuantityQuery,
         plan: &Plan,
-        stored: &QuantitySum,
-    ) -> Result<bool, Fault> {
-        let queries = &crossing_queries(query, plan);
-        if queries.is_empty() {
-            return Ok(false);
-        }
-        let stored = stored.clone();
-        let stored = blocking(move || stored.finish()).await?;
-        let mut parts = produce(|out| async move { self.read_samples(tenant, queries, &out).await });
-        for query in queries {
-            let crossing = whole(query, &mut parts, self.max_bytes).await?;
+    ) -> Result<Vec<Quantities>, Fault> {
+        let read = async |query: Query| {
+            let crossing = self.read_rest(tenant, &query).await?;
             self.note(tenant, &crossing)?;
-            if is_much_in_any_series(&finished(crossing).await?, &stored) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+            finished(crossing).await
+        };
+        let reads = Vec::from_iter(crossing_queries(query, plan).into_iter().map(|query| read(query).boxed()));
+        futures::stream::iter(reads).buffered(MAX_MERGES).try_collect().await
     }
+}
+
+/// `stored` is the part of the answer that the summaries have.
+pub(super) async fn is_much_work(crossing: Vec<Quantities>, stored: &QuantitySum) -> Result<bool, Fault> {
+    if crossing.is_empty() {
+        return Ok(false);
+    }
+    let stored = stored.clone();
+    let stored = blocking(move || stored.finish()).await?;
+    Ok(crossing.iter().any(|at_border| is_much_in_any_series(at_border, &stored)))
 }
 
 fn is_much_in_any_series(crossing: &Quantities, stored: &Quantities) -> bool {

@@ -6,7 +6,9 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_contract::{CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps};
+use flamestore_contract::{
+    Answer, CodeDecoder, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult,
+};
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, LoadRow, Section, SectionLoad};
 use flamestore_model::frame::{Frame, function_of};
@@ -14,7 +16,7 @@ use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
 
-use super::Summarised;
+use super::borders::is_much_work;
 use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -56,7 +58,7 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &QuantityQuery,
-    ) -> Result<Option<Summarised>, Fault> {
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let QuantitySteps { range, window, options, .. } = &query.steps;
         let Some(function) = only_function(&query.points.stacks) else { return Ok(None) };
         let step_nanos = options.step_ms.unwrap_or(0).saturating_mul(1_000_000);
@@ -84,17 +86,24 @@ impl Session {
                 sum: query.empty_sum(self.max_bytes).estimated(),
                 has_function: false,
             };
-            let Some(History { sum, has_function, .. }) = empty.add_plan(&plan, &needs, &mut skipped).await? else {
-                continue;
+            let checks_borders = !needs.prefers_samples;
+            let mut is_unknown = false;
+            let mut has_uneven_borders = false;
+            let of_pieces = async {
+                let (history, crossing) = futures::try_join!(empty.add_plan(&plan, &needs, &mut skipped), async {
+                    if checks_borders { self.work_at_borders(tenant, query, &plan).await } else { Ok(Vec::new()) }
+                })?;
+                let Some(History { sum, has_function, .. }) = history else { return Ok(None) };
+                is_unknown = !has_function;
+                has_uneven_borders = is_much_work(crossing, &sum).await?;
+                Ok((has_function && !has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
             };
+            let answer = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await?;
             // Only the frames of samples may have a name that no summary has.
-            if !has_function {
-                break;
+            if answer.is_some() || is_unknown {
+                return Ok(answer);
             }
-            if needs.prefers_samples || !self.has_much_work_at_borders(tenant, query, &plan, &sum).await? {
-                return Ok(Some(Summarised::of_quantities(&plan, query, sum)));
-            }
-            needs.prefers_samples = true;
+            needs.prefers_samples |= has_uneven_borders;
         }
         Ok(None)
     }

@@ -1,11 +1,11 @@
 //! Answers queries for labels from summaries, and finds the services that a selector can match.
 
-use flamestore_contract::{FoundSummary, Query, QueryResult, produce, whole};
+use flamestore_contract::{Answer, FoundSummary, Query, QueryResult, produce, whole};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
-use super::plan::{Content, Needs, Skipped, is_day};
-use super::{LONG_RANGE_NANOS, Summarised, narrowed};
+use super::plan::{Content, Needs, Plan, Skipped, is_day};
+use super::{LONG_RANGE_NANOS, rest_of};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -17,7 +17,13 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &LabelQuery,
-    ) -> Result<Option<Summarised>, Fault> {
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
+        let Some(mut plan) = self.plan_labels(tenant, query).await? else { return Ok(None) };
+        let stored = QueryResult::Labels(plan.label_sets.drain().collect());
+        self.answer_plan(tenant, &Query::Labels(query.clone()), &plan, async { Ok(Some(stored)) }).await
+    }
+
+    async fn plan_labels(&self, tenant: &TenantLimits, query: &LabelQuery) -> Result<Option<Plan>, Fault> {
         let (content, mut labels) = match &query.wanted {
             LabelsWanted::Of(names) => (Content::LabelValues, names.clone()),
             LabelsWanted::Names => (Content::LabelNames, Vec::new()),
@@ -36,16 +42,7 @@ impl Session {
             is_exact.then_some(overlap)
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        let Some(mut plan) = self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await? else {
-            return Ok(None);
-        };
-        let sets = plan.label_sets.drain().collect();
-        let rest = |(service, range): (Option<&str>, TimeRange)| {
-            let mut select = Select { range, ..query.select.clone() };
-            narrowed(&mut select, service);
-            Query::Labels(LabelQuery { select, wanted: query.wanted.clone() })
-        };
-        Ok(Some(Summarised::of(&plan, QueryResult::Labels(sets), rest)))
+        self.plan(tenant, &needs, &mut Skipped::default(), &part_of).await
     }
 
     /// Names the services of queries that select by a label such as `namespace`. Otherwise they would read the list of the
@@ -53,9 +50,11 @@ impl Session {
     pub(crate) async fn name_services(&self, tenant: &TenantLimits, queries: &mut [Query]) -> Result<(), Fault> {
         let Some(select) = common_select(queries) else { return Ok(()) };
         let query = LabelQuery { select, wanted: LabelsWanted::Of(vec![SERVICE_NAME.to_owned()]) };
-        let Some(Summarised { answer, rest }) = self.stored_labels(tenant, &query).await? else { return Ok(()) };
-        let (mut sets, mut read) = answer.labels()?.split();
-        let rest = &rest;
+        let Some(mut plan) = self.plan_labels(tenant, &query).await? else { return Ok(()) };
+        let mut sets = Vec::from_iter(plan.label_sets.drain());
+        let mut read = plan.answer();
+        let query = Query::Labels(query);
+        let rest = &Vec::from_iter(plan.rest().map(|(service, range)| rest_of(&query, service, range)));
         let mut parts = produce(|out| async move { self.reader.read(&tenant.id, rest, &out).await });
         for query in rest {
             sets.extend(read.add(whole(query, &mut parts, self.max_bytes).await?.labels()?));

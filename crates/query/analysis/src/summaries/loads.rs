@@ -3,16 +3,16 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_contract::{FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery};
+use flamestore_contract::{
+    Answer, FoundSummary, LoadDecoder, QuantityQuery, QuantitySteps, Query, QueryResult, SeriesQuery,
+};
 use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
-use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::time::{HOUR_NANOS, MILLISECOND_NANOS, MINUTE_NANOS};
 use flamestore_model::{Fault, QuantityKind, Select, TimeRange};
-use futures::StreamExt;
+use futures::{StreamExt, TryFutureExt};
 
 use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
-use super::{Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -28,12 +28,19 @@ const CUT_SUMS_PER_READ: usize = 1 << 18;
 /// Adds the selected sections of one service in a range to a sum.
 type AddService<S> = fn(&mut S, TimeRange, &[SectionLoad]) -> Result<(), Fault>;
 
+/// How the loads become the result of a query.
+struct LoadSum<S> {
+    empty: S,
+    add: AddService<S>,
+    finish: fn(S) -> QueryResult,
+}
+
 impl Session {
     pub(super) async fn stored_quantities(
         &self,
         tenant: &TenantLimits,
         query: &QuantityQuery,
-    ) -> Result<Option<Summarised>, Fault> {
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let QuantitySteps { range, window, options, .. } = &query.steps;
         let select = &query.points.select;
         let mut needs = Needs {
@@ -51,16 +58,19 @@ impl Session {
         let can_cut = needs.cuts.is_some();
         let part_of = |summary: &FoundSummary, overlap| exact_part(steps, can_cut, summary, overlap);
         needs.prefers_samples = options.exemplars || self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        let empty = query.empty_sum(self.max_bytes);
-        let found = self.sum_loads(tenant, &needs, &part_of, empty, |sum, range, of| sum.add_sections(range, of));
-        Ok(found.await?.map(|(plan, sum)| Summarised::of_quantities(&plan, query, sum)))
+        let sum = LoadSum {
+            empty: query.empty_sum(self.max_bytes),
+            add: |sum, range, sections| sum.add_sections(range, sections),
+            finish: |sum| QueryResult::Quantities(Box::new(sum)),
+        };
+        self.sum_loads(tenant, &Query::Quantities(query.clone()), &needs, &part_of, sum).await
     }
 
     pub(super) async fn stored_series(
         &self,
         tenant: &TenantLimits,
         query: &SeriesQuery,
-    ) -> Result<Option<Summarised>, Fault> {
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let SeriesQuery { points, grid, options } = query;
         let steps = (grid.start_ms != grid.end_ms).then(|| StepEnds {
             start_nanos: grid.start_ms.saturating_mul(MILLISECOND_NANOS),
@@ -81,45 +91,34 @@ impl Session {
         };
         let part_of = |summary: &FoundSummary, overlap| exact_part(steps, cuts.is_some(), summary, overlap);
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
-        let found = self.sum_loads(tenant, &needs, &part_of, query.empty_sum(), |sum, range, sections| {
-            sections.iter().for_each(|section| sum.add_section(range, section));
-            Ok(())
-        });
-        let rest = |(service, range): (Option<&str>, TimeRange)| {
-            let mut rest = query.clone();
-            rest.points.select.range = range;
-            narrowed(&mut rest.points.select, service);
-            Query::Series(rest)
+        let sum = LoadSum {
+            empty: query.empty_sum(),
+            add: |sum, range, sections| {
+                sections.iter().for_each(|section| sum.add_section(range, section));
+                Ok(())
+            },
+            finish: QueryResult::Series,
         };
-        Ok(found.await?.map(|(plan, sum)| Summarised::of(&plan, QueryResult::Series(sum), rest)))
+        self.sum_loads(tenant, &Query::Series(query.clone()), &needs, &part_of, sum).await
     }
 
     /// Plans again until all summaries of a plan can be read.
     async fn sum_loads<S: Clone + Send + Sync + 'static>(
         &self,
         tenant: &TenantLimits,
+        query: &Query,
         needs: &Needs,
         part_of: &PartOf<'_>,
-        empty: S,
-        add: AddService<S>,
-    ) -> Result<Option<(Plan, S)>, Fault> {
+        LoadSum { empty, add, finish }: LoadSum<S>,
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let mut skipped = Skipped::default();
         while let Some(plan) = self.plan(tenant, needs, &mut skipped, part_of).await? {
-            if let Some(sum) = add_pieces(&plan, needs, empty.clone(), add, &mut skipped).await? {
-                return Ok(Some((plan, sum)));
+            let of_pieces = add_pieces(&plan, needs, empty.clone(), add, &mut skipped).map_ok(|sum| sum.map(finish));
+            if let Some(answer) = self.answer_plan(tenant, query, &plan, of_pieces).await? {
+                return Ok(Some(answer));
             }
         }
         Ok(None)
-    }
-}
-
-impl Summarised {
-    pub(super) fn of_quantities(plan: &Plan, query: &QuantityQuery, sum: QuantitySum) -> Self {
-        Summarised::of(plan, QueryResult::Quantities(Box::new(sum)), |(service, window)| {
-            let mut points = query.points.clone();
-            narrowed(&mut points.select, service);
-            Query::Quantities(QuantityQuery::new(points, QuantitySteps { window, ..query.steps.clone() }))
-        })
     }
 }
 

@@ -263,7 +263,7 @@ impl Session {
             };
             // One summary has nearly all services and types. The others then need not read the labels of these.
             let later = choices.split_off(usize::from(needs.lists_sections()));
-            let ahead = open_sections(if choices.is_empty() { &[] } else { &later });
+            let ahead = open_ahead(if choices.is_empty() { &[] } else { &later }, SummaryFile::Sections);
             let is_complete = futures::join!(self.add_choices(&mut plan, choices, needs, skipped), ahead).0?
                 && self.add_choices(&mut plan, later, needs, skipped).await?;
             if is_complete && plan.coarse_days.is_empty() {
@@ -300,9 +300,9 @@ impl Session {
     }
 }
 
-async fn open_sections(choices: &[Choice]) {
+pub(super) async fn open_ahead(choices: &[Choice], file: SummaryFile) {
     let files = choices.iter().filter_map(|choice| choice.summary.files.as_ref()).take(PARALLEL_SUMMARIES);
-    futures::future::join_all(files.map(|files| files.open_ahead(SectionScope::Service, SummaryFile::Sections))).await;
+    futures::future::join_all(files.map(|files| files.open_ahead(SectionScope::Service, file))).await;
 }
 
 /// Takes the longest summaries first. Also returns the ranges that remain.

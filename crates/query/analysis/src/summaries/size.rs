@@ -2,11 +2,11 @@
 //! are cheaper. Work is counted in rows of profiles.
 
 use flamestore_contract::{BlockSize, SummarySearch};
-use flamestore_flamegraph::summary::may_divide;
+use flamestore_flamegraph::summary::{SummaryFile, may_divide};
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, Select, TimeRange};
 
-use super::plan::{Content, Needs, PartOf, divide};
+use super::plan::{Content, Needs, PartOf, divide, open_ahead};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -20,6 +20,10 @@ const SAMPLE_WORK: f64 = 0.25;
 const SKIPPED_SHARE: f64 = 0.2;
 /// Maximum number of blocks whose sizes are looked up. A service has about as many in a year.
 const MAX_BLOCKS: usize = 512;
+/// The blocks that may lie beside the summaries, such as those of the last hour.
+const FEW_BLOCKS: usize = 16;
+/// This many are opened while the sizes are looked up. That saves a round trip, or wastes a few small requests.
+const FEW_SUMMARIES: usize = 8;
 
 impl Session {
     /// Returns whether blocks alone answer with less work than summaries and the blocks for their rest.
@@ -42,13 +46,15 @@ impl Session {
         if choices.is_empty() {
             return Ok(true);
         }
-        let Some(blocks) = self.reader.block_sizes(&tenant.id, &needs.select, MAX_BLOCKS).await else {
-            return Ok(false);
-        };
+        let ahead = open_ahead(if choices.len() <= FEW_SUMMARIES { &choices } else { &[] }, SummaryFile::Meta);
+        let opened = choices.iter().filter(|choice| choice.summary.files.is_some()).count();
+        // A size can cost a request, and far more blocks than summaries are never cheaper.
+        let max_blocks = if needs_instances(needs) { MAX_BLOCKS } else { MAX_BLOCKS.min(2 * opened + FEW_BLOCKS) };
+        let (blocks, ()) = futures::join!(self.reader.block_sizes(&tenant.id, &needs.select, max_blocks), ahead);
+        let Some(blocks) = blocks else { return Ok(false) };
         if needs_instances(needs) && blocks.iter().all(|block| block.services <= 1) {
             return Ok(true);
         }
-        let opened = choices.iter().filter(|choice| choice.summary.files.is_some()).count();
         let of_gaps: f64 = gaps.iter().map(|gap| block_work(&blocks, *gap, needs.content)).sum();
         Ok(block_work(&blocks, range, needs.content) < opened as f64 * open_work(needs.content) + of_gaps)
     }

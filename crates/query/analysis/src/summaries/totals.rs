@@ -2,16 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use flamestore_contract::{FoundSummary, Query, QueryResult};
+use flamestore_contract::{Answer, FoundSummary, Query, QueryResult};
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::summary::{CodeTable, may_divide};
 use flamestore_model::labels::names::SPAN_NAME;
 use flamestore_model::{Fault, Labels, Point, ProfileId, SeriesPoints, TimeRange, TreeQuery};
 use futures::StreamExt;
 
+use super::LONG_RANGE_NANOS;
 use super::function::{Batch, batches, matches, only_function, parallel_reads};
 use super::plan::{Content, Needs, Plan, Skipped};
-use super::{LONG_RANGE_NANOS, Summarised, narrowed};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -22,7 +22,7 @@ impl Session {
         &self,
         tenant: &TenantLimits,
         query: &TreeQuery,
-    ) -> Result<Option<Summarised>, Fault> {
+    ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let function = only_function(&query.stacks);
         let is_of_groups = |names: &&Vec<String>| names.iter().all(|name| may_divide(name) && name != SPAN_NAME);
         let Some(labels) = query.group_by.as_ref().filter(is_of_groups) else { return Ok(None) };
@@ -35,22 +35,21 @@ impl Session {
         let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
         let mut skipped = Skipped::default();
         while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-            let totals = match function {
-                Some(function) => function_totals(&plan, &needs, function, &mut skipped).await?,
-                None => Some(section_totals(&plan)),
+            let mut is_unknown = false;
+            let of_pieces = async {
+                let totals = match function {
+                    Some(function) => function_totals(&plan, &needs, function, &mut skipped).await?,
+                    None => Some(section_totals(&plan)),
+                };
+                is_unknown = function.is_some() && totals.as_ref().is_some_and(Totals::is_empty);
+                let points = |totals: Totals| totals.into_iter().map(|it| one_point(it, query.select.range)).collect();
+                Ok(totals.filter(|_| !is_unknown).map(points).map(QueryResult::Points))
             };
-            let Some(totals) = totals else { continue };
+            let answer = self.answer_plan(tenant, &Query::Points(query.clone()), &plan, of_pieces).await?;
             // Only the frames of samples may have a name that no summary has.
-            if totals.is_empty() && function.is_some() {
-                break;
+            if answer.is_some() || is_unknown {
+                return Ok(answer);
             }
-            let points = totals.into_iter().map(|group| one_point(group, query.select.range)).collect();
-            return Ok(Some(Summarised::of(&plan, QueryResult::Points(points), |(service, range)| {
-                let mut rest = query.clone();
-                rest.select.range = range;
-                narrowed(&mut rest.select, service);
-                Query::Points(rest)
-            })));
         }
         Ok(None)
     }

@@ -10,9 +10,8 @@ use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, FaultId, StackFilter, TreeQuery};
 use flamestore_tasks::blocking;
-use futures::StreamExt;
+use futures::{StreamExt, TryFutureExt};
 
-use super::narrowed;
 use super::plan::{Content, Needs, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -44,22 +43,11 @@ impl Session {
             if plan.pieces.is_empty() {
                 break;
             }
-            let rest = Vec::from_iter(plan.rest().map(|(service, range)| {
-                let mut rest = query.clone();
-                rest.select.range = range;
-                // Without origins, blocks leave out the files of some programs, which the days have.
-                rest.origins |= query.files;
-                narrowed(&mut rest.select, service);
-                Query::Tree(rest)
-            }));
-            let whole = Query::Tree(query.clone());
-            let of_days = Box::pin(self.tree_of_days(tenant, query, &plan, &mut skipped));
-            let (of_days, of_rest) = match futures::try_join!(of_days, self.merge_rest(tenant, &rest)) {
+            let of_days = self.tree_of_days(tenant, query, &plan, &mut skipped).map_ok(|it| it.map(QueryResult::Tree));
+            match self.answer_plan(tenant, &Query::Tree(query.clone()), &plan, of_days).await {
                 Err(fault) if fault.id == FaultId::MergeTooLarge => break,
-                merged => merged?,
-            };
-            if let Some(tree) = of_days {
-                return of_rest.with(&whole, plan.answer().map(|()| QueryResult::Tree(tree))).await.map(Some);
+                Ok(None) => {}
+                answer => return answer,
             }
         }
         Ok(None)

@@ -1,0 +1,92 @@
+//! Opens the files that the panels of a service's page will read.
+//!
+//! A panel finds its files one after the other: a summary, the hour before it, the blocks at the ends of the range. Each needs two
+//! round trips before its first row. So the first request of a page opens all of them at once, beside its own work.
+
+use flamestore_contract::{FoundSummary, Query, SummarySearch};
+use flamestore_flamegraph::quantity::{QuantityOptions, reach_range};
+use flamestore_flamegraph::summary::{CodeTable, SectionScope, SummaryFile};
+use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::MINUTE_NANOS;
+use flamestore_model::{Matcher, ProfileType, Selector, TimeRange};
+use futures::future::{Either, join_all, select};
+
+use super::LONG_RANGE_NANOS;
+use super::plan::is_day;
+use crate::limits::TenantLimits;
+use crate::quantities::quantity_query;
+use crate::select::CheckedSelect;
+use crate::session::Session;
+
+/// Maximum number of days that are opened. The panels open the others.
+const MAX_DAYS: usize = 32;
+const FUNCTIONS: SummaryFile = SummaryFile::Code(CodeTable::Functions);
+
+/// The selection of a page.
+pub(crate) struct Page {
+    pub(crate) service: String,
+    pub(crate) profile_type: ProfileType,
+    pub(crate) range: TimeRange,
+}
+
+impl Session {
+    /// Does the work of a request, which does not wait for the files of the other panels.
+    pub(crate) async fn while_opening<T>(&self, page: Page, work: impl Future<Output = T> + Unpin) -> T {
+        match select(work, Box::pin(self.open_page(page))).await {
+            Either::Left((done, _)) => done,
+            Either::Right(((), work)) => work.await,
+        }
+    }
+
+    /// The reads of the panels report what fails or is missing.
+    async fn open_page(&self, page: Page) {
+        let [tenant] = &self.limits.tenants[..] else { return };
+        if page.range.nanos() < LONG_RANGE_NANOS {
+            return;
+        }
+        // That includes the hour by which the list of deploys looks back.
+        let around = reach_range(page.range);
+        let Ok(found) = self.reader.summaries(&tenant.id, SummarySearch::within(around)).await else { return };
+        // Other tenants have few profiles, and read few blocks.
+        if !found.value.is_empty() {
+            futures::join!(open_summaries(&found.value, page.range), self.open_ends(tenant, &page));
+        }
+    }
+
+    async fn open_ends(&self, tenant: &TenantLimits, page: &Page) {
+        let of_service = Selector { matchers: vec![Matcher::equal(SERVICE_NAME, &page.service)] };
+        let wanted = CheckedSelect::new(page.profile_type.clone(), of_service);
+        let read_at = async |nanos: i64| {
+            let minute = TimeRange { from_nanos: nanos, to_nanos: nanos.saturating_add(MINUTE_NANOS) };
+            let query = Query::Quantities(quantity_query(&wanted, minute, Some(minute), QuantityOptions::default()));
+            if let Ok(answer) = self.read_rest(tenant, &query).await {
+                self.note_reads_ahead(answer.reads);
+            }
+        };
+        let end_nanos = page.range.to_nanos.min(self.limits.now_ms.saturating_mul(1_000_000));
+        futures::join!(Box::pin(read_at(page.range.from_nanos)), Box::pin(read_at(end_nanos - MINUTE_NANOS)));
+    }
+}
+
+async fn open_summaries(found: &[FoundSummary], range: TimeRange) {
+    let (days, hours): (Vec<_>, Vec<_>) = found.iter().partition(|summary| is_day(summary));
+    let mut files = Vec::new();
+    for day in days.iter().filter(|day| day.window.overlaps(range)).take(MAX_DAYS) {
+        for scope in [SectionScope::Service, SectionScope::Group] {
+            files.extend([(day, scope, SummaryFile::Sections), (day, scope, SummaryFile::Load)]);
+        }
+        files.push((day, SectionScope::Service, FUNCTIONS));
+        files.extend(day.is_detailed.then_some((day, SectionScope::Service, SummaryFile::Minutes)));
+    }
+    for hour in &hours {
+        let day = days.iter().find(|day| day.window.covers(hour.window) && day.window.overlaps(range));
+        if day.is_none_or(|day| !range.covers(day.window)) {
+            files.push((hour, SectionScope::Service, SummaryFile::Sections));
+            files.extend(range.covers(hour.window).then_some((hour, SectionScope::Service, FUNCTIONS)));
+        }
+        files.extend(day.is_none().then_some((hour, SectionScope::Service, SummaryFile::Load)));
+    }
+    let opened =
+        files.into_iter().filter_map(|(summary, scope, file)| Some(summary.files.as_ref()?.open_ahead(scope, file)));
+    join_all(Vec::from_iter(opened)).await;
+}
