@@ -11,6 +11,8 @@ use crate::merged::Selection;
 
 const QUANTITIES: &str = "querier.v1.QuerierService/SelectQuantities";
 const MAX_STEPS: f64 = 150.0;
+/// Only these are read, unless they have no data.
+const LAST_STEPS: i64 = 8;
 /// A shorter range has steps of [`SHORT_STEP_SECONDS`]. A longer one has whole minutes, which the server has summed up.
 const LONG_RANGE_SECONDS: f64 = 1800.0;
 const SHORT_STEP_SECONDS: f64 = 15.0;
@@ -28,10 +30,20 @@ impl Latest {
         if QuantityKind::of(&selection.profile_type) != QuantityKind::Level || selection.file.is_some() {
             return Ok(None);
         }
+        let MillisRange { from_ms, until_ms } = selection.range;
+        let step_ms = (step_seconds(selection.range) * 1e3) as i64;
+        let last_steps_ms = from_ms + ((until_ms - from_ms) / step_ms - LAST_STEPS).max(0) * step_ms;
+        match Latest::since(last_steps_ms, client, selection, label)? {
+            None if last_steps_ms > from_ms => Latest::since(from_ms, client, selection, label),
+            found => Ok(found),
+        }
+    }
+
+    fn since(start: i64, client: &Client, selection: &Selection, label: Option<&str>) -> Result<Option<Self>, Failure> {
         let request = SelectQuantitiesRequest {
             profile_type_id: selection.type_id(),
             label_selector: selection.labels.clone(),
-            start: selection.range.from_ms,
+            start,
             end: selection.range.until_ms,
             group_by: Vec::from_iter(label.map(str::to_owned)),
             step: step_seconds(selection.range),

@@ -8,9 +8,7 @@ use bytes::Bytes;
 use flamestore_analysis::{AnyRequest, AnyResponse, QueryLimits, RemoteQuerier, Session};
 use flamestore_contract::Answer;
 use flamestore_model::{Completeness, Fault, FaultId, Missing};
-use flamestore_remote::{
-    AMOUNTS_SINCE, FURTHER_SUBJECTS_SINCE, Failover, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another,
-};
+use flamestore_remote::{AMOUNTS_SINCE, Failover, RunOutput, SignsOfLife, WORKLOADS_SINCE, can_try_another};
 use flamestore_request_codec::{decode_response, encode_request};
 use flamestore_ring::{Member, Role};
 use flamestore_server::Context;
@@ -37,12 +35,8 @@ impl QuerierPool {
     /// Returns whether the query-frontend must compute a request itself during an upgrade.
     pub(crate) fn is_too_old_for(&self, request: &AnyRequest) -> bool {
         let ring = self.context.cluster.ring(Role::Querier);
-        let needed = match request {
-            AnyRequest::Deploys(deploys) if !deploys.further.is_empty() => FURTHER_SUBJECTS_SINCE,
-            _ if request.is_about_findings() => WORKLOADS_SINCE,
-            _ => 0,
-        };
-        self.has_only_older_queriers() || ring.members().any(|querier| querier.protocol < needed)
+        self.has_only_older_queriers()
+            || (request.is_about_findings() && ring.members().any(|querier| querier.protocol < WORKLOADS_SINCE))
     }
 
     fn has_only_older_queriers(&self) -> bool {

@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use flamestore_analysis::regressions::DeploysRequest;
 use flamestore_analysis::{AnyRequest, AnyResponse, Caller, Queriers, QueryLimits, Session};
 use flamestore_contract::Answer;
 use flamestore_memory::TenantSlots;
 use flamestore_model::{Fault, FaultId, Missing, TenantId};
+use flamestore_remote::FURTHER_SUBJECTS_SINCE;
 use flamestore_ring::Role;
 use flamestore_rpc::{Capabilities, Tenants};
 use flamestore_server::Context;
@@ -146,6 +148,12 @@ impl Queriers for Frontend {
         let ring = self.context.cluster.ring(Role::Querier);
         let slots = ring.members().filter(|it| answers_requests(it)).map(|querier| self.pool.slots_of(querier));
         slots.reduce(usize::saturating_add).unwrap_or(own)
+    }
+
+    fn max_subjects(&self) -> usize {
+        let ring = self.context.cluster.ring(Role::Querier);
+        let has_older = ring.members().any(|querier| querier.protocol < FURTHER_SUBJECTS_SINCE);
+        if has_older { 1 } else { DeploysRequest::MAX_SUBJECTS }
     }
 
     fn running(&self) -> usize {

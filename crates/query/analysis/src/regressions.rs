@@ -25,7 +25,7 @@ use flamestore_report::traffic::RequestVerdict;
 use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 
-use crate::session::Session;
+use crate::session::{MAX_MERGES, Session};
 pub use growth::GrowthRequest;
 use history::StoredHistory;
 pub(crate) use history::version_label;
@@ -66,7 +66,7 @@ pub struct DeploysRequest {
 }
 
 impl DeploysRequest {
-    pub const MAX_SUBJECTS: usize = 16;
+    pub const MAX_SUBJECTS: usize = MAX_MERGES;
 }
 
 /// Returns the limits of a search that had enough data, if it has any.

@@ -152,7 +152,7 @@ impl AnyRequest {
         selections
     }
 
-    /// Returns the page of one service with which the web UI sends this request first.
+    /// Returns the selection if a page of one service starts with such a request.
     pub(crate) fn page(&self, limits: &QueryLimits) -> Option<Page> {
         let of = |wanted: &CheckedSelect, range| {
             let service = wanted.selector.service()?.to_owned();

@@ -151,7 +151,7 @@ pub struct Regression {
     pub group: String,
     pub kind: RegressionKind,
     /// The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-    /// than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+    /// than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub is_notice: bool,
     pub service: String,
@@ -431,7 +431,7 @@ pub enum RegressionKind {
     /// A function needs more since some time, without a deploy.
     #[default]
     Change,
-    /// Memory in use keeps growing.
+    /// The live heap keeps growing.
     Growth,
 }
 

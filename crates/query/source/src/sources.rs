@@ -110,7 +110,9 @@ impl Sources {
         let reads_installed = self.settings.installed_libraries;
         let max_bytes = self.settings.max_file_bytes;
         let read = blocking(move || {
-            let (path, folder) = match reads_installed.then(|| find_installed(&file)).flatten() {
+            // The user's `errors/errors.go` has the path of a file of Go's standard library.
+            let is_in_folder = Path::new(&file).is_relative() && folder.join(&file).is_file();
+            let (path, folder) = match (reads_installed && !is_in_folder).then(|| find_installed(&file)).flatten() {
                 Some(found) => found,
                 None => (path_in_folder(&folder, &file)?, folder),
             };

@@ -300,8 +300,9 @@ export class Querier {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes, ...WITH_FILES };
     const merged = this.merge(selection, { ...options, ...(origins && { origins }) }, signal);
     const { answer, meaning, summary, scale } = await merged.catch((error: unknown) => {
-      const isOfOldServer = error instanceof ApiError && error.message.includes('origins are those of a flame graph');
-      if (!isOfOldServer) throw error;
+      // A querier of version 0.6 refuses the origins of a sandwich, and such a query-frontend cannot read them.
+      const mayBeOfOldServer = origins && error instanceof ApiError && [400, 500].includes(error.status);
+      if (!mayBeOfOldServer) throw error;
       return this.merge(selection, options, signal);
     });
     return {

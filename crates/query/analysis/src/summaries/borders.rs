@@ -10,7 +10,8 @@ use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySerie
 use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, TimeRange};
 use flamestore_tasks::blocking;
-use futures::{FutureExt, StreamExt, TryStreamExt};
+use futures::FutureExt;
+use futures::future::try_join_all;
 
 use super::narrowed;
 use super::plan::Plan;
@@ -22,31 +23,40 @@ use crate::session::{MAX_MERGES, Session};
 const MAX_CROSSING_SHARE: f64 = 0.02;
 
 impl Session {
-    /// Returns the work that crosses each border of a plan.
-    pub(super) async fn work_at_borders(
-        &self,
-        tenant: &TenantLimits,
-        query: &QuantityQuery,
-        plan: &Plan,
-    ) -> Result<Vec<Quantities>, Fault> {
-        let read = async |query: Query| {
-            let crossing = self.read_rest(tenant, &query).await?;
+    /// Returns the work that crosses some borders.
+    pub(super) async fn work_at(&self, tenant: &TenantLimits, borders: &[Query]) -> Result<Vec<Quantities>, Fault> {
+        let read = async |query: &Query| {
+            let crossing = self.read_rest(tenant, query).await?;
             self.note(tenant, &crossing)?;
             finished(crossing).await
         };
-        let reads = Vec::from_iter(crossing_queries(query, plan).into_iter().map(|query| read(query).boxed()));
-        futures::stream::iter(reads).buffered(MAX_MERGES).try_collect().await
+        try_join_all(Vec::from_iter(borders.iter().map(|query| read(query).boxed()))).await
     }
-}
 
-/// `stored` is the part of the answer that the summaries have.
-pub(super) async fn is_much_work(crossing: Vec<Quantities>, stored: &QuantitySum) -> Result<bool, Fault> {
-    if crossing.is_empty() {
-        return Ok(false);
+    /// `crossing` is the work at the first borders, and `stored` the part of the answer that the summaries have.
+    pub(super) async fn has_much_work_at_borders(
+        &self,
+        tenant: &TenantLimits,
+        crossing: Vec<Quantities>,
+        further_borders: &[Query],
+        stored: &QuantitySum,
+    ) -> Result<bool, Fault> {
+        if crossing.is_empty() {
+            return Ok(false);
+        }
+        let stored = stored.clone();
+        let stored = blocking(move || stored.finish()).await?;
+        let has_much = |crossing: Vec<Quantities>| crossing.iter().any(|one| is_much_in_any_series(one, &stored));
+        if has_much(crossing) {
+            return Ok(true);
+        }
+        for borders in further_borders.chunks(MAX_MERGES) {
+            if has_much(self.work_at(tenant, borders).await?) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
-    let stored = stored.clone();
-    let stored = blocking(move || stored.finish()).await?;
-    Ok(crossing.iter().any(|at_border| is_much_in_any_series(at_border, &stored)))
 }
 
 fn is_much_in_any_series(crossing: &Quantities, stored: &Quantities) -> bool {
@@ -64,7 +74,7 @@ fn is_much(crossing: &QuantitySeries, stored: Option<&QuantitySeries>) -> bool {
 }
 
 /// Asks for each border how much work the profiles that start before it do after it.
-fn crossing_queries(query: &QuantityQuery, plan: &Plan) -> Vec<Query> {
+pub(super) fn crossing_queries(query: &QuantityQuery, plan: &Plan) -> Vec<Query> {
     let asked = query.steps.window;
     let options = QuantityOptions { group_by: query.steps.options.group_by.clone(), ..QuantityOptions::default() };
     let mut queries = Vec::new();

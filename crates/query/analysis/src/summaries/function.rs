@@ -16,10 +16,10 @@ use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter};
 use futures::StreamExt;
 
-use super::borders::is_much_work;
+use super::borders::crossing_queries;
 use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
-use crate::session::Session;
+use crate::session::{MAX_MERGES, Session};
 
 /// Number of summaries that are read concurrently.
 const PARALLEL_READS: usize = 16;
@@ -86,16 +86,19 @@ impl Session {
                 sum: query.empty_sum(self.max_bytes).estimated(),
                 has_function: false,
             };
-            let checks_borders = !needs.prefers_samples;
+            let borders = if needs.prefers_samples { Vec::new() } else { crossing_queries(query, &plan) };
+            let (first_borders, further_borders) = borders.split_at(borders.len().min(MAX_MERGES));
             let mut is_unknown = false;
             let mut has_uneven_borders = false;
             let of_pieces = async {
-                let (history, crossing) = futures::try_join!(empty.add_plan(&plan, &needs, &mut skipped), async {
-                    if checks_borders { self.work_at_borders(tenant, query, &plan).await } else { Ok(Vec::new()) }
-                })?;
+                let (history, crossing) = futures::try_join!(
+                    empty.add_plan(&plan, &needs, &mut skipped),
+                    self.work_at(tenant, first_borders)
+                )?;
                 let Some(History { sum, has_function, .. }) = history else { return Ok(None) };
                 is_unknown = !has_function;
-                has_uneven_borders = is_much_work(crossing, &sum).await?;
+                has_uneven_borders =
+                    has_function && self.has_much_work_at_borders(tenant, crossing, further_borders, &sum).await?;
                 Ok((has_function && !has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
             };
             let answer = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await?;

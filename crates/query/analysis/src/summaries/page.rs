@@ -1,7 +1,7 @@
 //! Opens the files that the panels of a service's page will read.
 //!
 //! A panel finds its files one after the other: a summary, the hour before it, the blocks at the ends of the range. Each needs two
-//! round trips before its first row. So the first request of a page opens all of them at once, beside its own work.
+//! round trips before its first row. So the requests with which a page starts open all of them at once, beside their own work.
 
 use flamestore_contract::{FoundSummary, Query, SummarySearch};
 use flamestore_flamegraph::quantity::{QuantityOptions, reach_range};
@@ -18,8 +18,9 @@ use crate::quantities::quantity_query;
 use crate::select::CheckedSelect;
 use crate::session::Session;
 
-/// Maximum number of days that are opened. The panels open the others.
+/// Maximum numbers of summaries that are opened. The panels open the others.
 const MAX_DAYS: usize = 32;
+const MAX_HOURS: usize = 64;
 const FUNCTIONS: SummaryFile = SummaryFile::Code(CodeTable::Functions);
 
 /// The selection of a page.
@@ -50,6 +51,14 @@ impl Session {
         // Other tenants have few profiles, and read few blocks.
         if !found.value.is_empty() {
             futures::join!(open_summaries(&found.value, page.range), self.open_ends(tenant, &page));
+            self.note_opened(&found.value);
+        }
+    }
+
+    /// Counts what was read of some summaries, which no plan will count.
+    pub(super) fn note_opened<'a>(&self, summaries: impl IntoIterator<Item = &'a FoundSummary>) {
+        for files in summaries.into_iter().filter_map(|summary| summary.files.as_ref()) {
+            self.note_reads_ahead(files.reads());
         }
     }
 
@@ -78,13 +87,12 @@ async fn open_summaries(found: &[FoundSummary], range: TimeRange) {
         files.push((day, SectionScope::Service, FUNCTIONS));
         files.extend(day.is_detailed.then_some((day, SectionScope::Service, SummaryFile::Minutes)));
     }
-    for hour in &hours {
-        let day = days.iter().find(|day| day.window.covers(hour.window) && day.window.overlaps(range));
-        if day.is_none_or(|day| !range.covers(day.window)) {
-            files.push((hour, SectionScope::Service, SummaryFile::Sections));
-            files.extend(range.covers(hour.window).then_some((hour, SectionScope::Service, FUNCTIONS)));
-        }
-        files.extend(day.is_none().then_some((hour, SectionScope::Service, SummaryFile::Load)));
+    let day_of =
+        |hour: &FoundSummary| days.iter().find(|day| day.window.covers(hour.window) && day.window.overlaps(range));
+    for hour in hours.iter().filter(|hour| day_of(hour).is_none_or(|day| !range.covers(day.window))).take(MAX_HOURS) {
+        files.push((hour, SectionScope::Service, SummaryFile::Sections));
+        files.extend(range.covers(hour.window).then_some((hour, SectionScope::Service, FUNCTIONS)));
+        files.extend(day_of(hour).is_none().then_some((hour, SectionScope::Service, SummaryFile::Load)));
     }
     let opened =
         files.into_iter().filter_map(|(summary, scope, file)| Some(summary.files.as_ref()?.open_ahead(scope, file)));

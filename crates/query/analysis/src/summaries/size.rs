@@ -51,6 +51,7 @@ impl Session {
         // A size can cost a request, and far more blocks than summaries are never cheaper.
         let max_blocks = if needs_instances(needs) { MAX_BLOCKS } else { MAX_BLOCKS.min(2 * opened + FEW_BLOCKS) };
         let (blocks, ()) = futures::join!(self.reader.block_sizes(&tenant.id, &needs.select, max_blocks), ahead);
+        self.note_opened(choices.iter().map(|choice| &choice.summary));
         let Some(blocks) = blocks else { return Ok(false) };
         if needs_instances(needs) && blocks.iter().all(|block| block.services <= 1) {
             return Ok(true);

@@ -35,7 +35,7 @@ struct State {
     /// Counts the stored sums, and those that are being computed.
     memory: Reservation,
     memory_of_symbols: Reservation,
-    /// What the blocks so far have left of their shares.
+    /// What the plans so far have left of their shares. Each batch of a block gets these anew, and `max_bytes` limits the sum.
     spare_bytes: usize,
 }
 
