@@ -2433,7 +2433,7 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
         isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }
@@ -2460,7 +2460,7 @@ components:
     RegressionKind:
       type: string
       enum: [deploy, change, growth]
-      description: "`deploy`: A version needs more than the one before it. `change`: A function needs more since some time, without a deploy. `growth`: Memory in use keeps growing."
+      description: "`deploy`: A version needs more than the one before it. `change`: A function needs more since some time, without a deploy. `growth`: The live heap keeps growing."
     RegressionReport:
       type: object
       required: [fromMs, untilMs, regressions, services, deploys, partial]
@@ -2637,7 +2637,7 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if the change is confined to a few." }
         instances: { $ref: "#/components/schemas/InstanceCount" }
         isGradual: { type: boolean, description: "The change took days, so `sinceMs` is only the end of its baseline." }
-        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
+        isNotice: { type: boolean, description: "The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression." }
         isOwnCodeInferred: { type: boolean, description: "Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too." }
         kind: { $ref: "#/components/schemas/RegressionKind" }
         label: { $ref: "#/components/schemas/ConfiningLabel", description: "The value of another label, such as a tenant, to which the change is confined." }

@@ -737,7 +737,7 @@ export interface Regression {
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+   * than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
   /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
@@ -792,7 +792,7 @@ export interface Regression {
 /**
  * `deploy`: A version needs more than the one before it.
  * `change`: A function needs more since some time, without a deploy.
- * `growth`: Memory in use keeps growing.
+ * `growth`: The live heap keeps growing.
  */
 export type RegressionKind = 'deploy' | 'change' | 'growth';
 
@@ -1051,7 +1051,7 @@ export interface TrackedRegression {
   isGradual?: boolean;
   /**
    * The finding is in the list `notices`, and alerts or fails a gate only on request. It is about another measure
-   * than CPU time, memory in use and locks, or it is too young, too short, too gradual or too uncertain for a regression.
+   * than CPU time, the live heap and locks, or it is too young, too short, too gradual or too uncertain for a regression.
    */
   isNotice?: boolean;
   /** Only the names and sizes of packages make the named code [own code](frames.md#own-code). `remedy` says so too. */
