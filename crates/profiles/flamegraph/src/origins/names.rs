@@ -10,6 +10,9 @@ use hashbrown::HashMap;
 use super::{FrameOrigin, SplitName};
 use crate::merge::{TreeMerger, fold, with_value};
 
+/// Stacks are few if at most one in this many has a value.
+const FEW_STACKS_DIVISOR: usize = 32;
+
 /// The function tree of a dataset with origins in its names. Siblings with one name and different origins are separate nodes.
 #[derive(Debug)]
 pub struct NamesWithOrigins {
@@ -67,6 +70,11 @@ impl NamesWithOrigins {
 impl TreeMerger {
     /// Like [`TreeMerger::add_stacks`], with origins in the names.
     pub fn add_with_origins(&mut self, names: &NamesWithOrigins, stack_values: &[i64], filter: &StackFilter) {
+        if filter.wants_all()
+            && let Some((tree, values)) = few_nodes(&names.tree, &names.stack_nodes, stack_values)
+        {
+            return self.add(&names.strings, &tree, values, filter);
+        }
         let mut values = fold(stack_values, &names.stack_nodes, names.tree.parent.len());
         if !filter.wants_all() {
             for (value, is_wanted) in values.iter_mut().zip(names.matches(filter)) {
@@ -87,6 +95,37 @@ impl TreeMerger {
         let names = NamesWithOrigins::of_stacks(symbols, service, &with_value(&symbols.stacks.parent, stack_values));
         self.add_with_origins(&names, stack_values, filter);
     }
+}
+
+/// Returns the part of a tree that has the stacks with a value, and its self values. `None` if these are many. An hour of a gauge
+/// has few of the stacks of its day, and each pass over all nodes would cost more than the rest of its merge.
+fn few_nodes(tree: &FnTree, stack_nodes: &[u32], stack_values: &[i64]) -> Option<(FnTree, Vec<i64>)> {
+    let max_stacks = stack_values.len() / FEW_STACKS_DIVISOR;
+    let with_value = stack_values.iter().zip(stack_nodes).filter(|(value, _)| **value != 0);
+    let stacks = Vec::from_iter(with_value.take(max_stacks + 1));
+    if stacks.len() > max_stacks {
+        return None;
+    }
+    let mut is_kept = vec![false; tree.parent.len()];
+    is_kept[ROOT as usize] = true;
+    let mut kept = vec![ROOT];
+    for (_, leaf) in &stacks {
+        let mut node = **leaf;
+        while !std::mem::replace(&mut is_kept[node as usize], true) {
+            kept.push(node);
+            node = tree.parent[node as usize];
+        }
+    }
+    kept.sort_unstable();
+    let place: HashMap<u32, u32> = kept.iter().copied().zip(0..).collect();
+    let mut values = vec![0i64; kept.len()];
+    for (value, leaf) in stacks {
+        let sum = &mut values[place[leaf] as usize];
+        *sum = sum.saturating_add(*value);
+    }
+    let parent = kept.iter().map(|node| place[&tree.parent[*node as usize]]).collect();
+    let name = kept.iter().map(|node| tree.name[*node as usize]).collect();
+    Some((FnTree { parent, name }, values))
 }
 
 /// Builds the tree with origins beside the plain one. Nearly every plain node becomes one node, which is found without hashing.
@@ -223,4 +262,25 @@ pub(crate) fn profiled_program(strings: &Strings, functions: &[Function], lines:
         ..Frame::default()
     });
     ProfiledProgram::of(frames.zip(numbers))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn few_stacks_keep_their_callers_and_their_sums() {
+        // The root has the chains 1;2;4 and 1;3, and the leaf 5.
+        let tree = FnTree { parent: vec![ROOT, ROOT, 1, 1, 2, ROOT], name: vec![0, 11, 12, 13, 14, 15] };
+        let mut stack_nodes = vec![5; 3 * FEW_STACKS_DIVISOR];
+        let mut values = vec![0; stack_nodes.len()];
+        for (stack, node, value) in [(7, 4, 10), (9, 1, 20), (40, 4, 5)] {
+            stack_nodes[stack] = node;
+            values[stack] = value;
+        }
+        let (few, sums) = few_nodes(&tree, &stack_nodes, &values).unwrap();
+        assert_eq!((few.parent, few.name, sums), (vec![ROOT, ROOT, 1, 2], vec![0, 11, 12, 14], vec![0, 20, 0, 15]));
+        values[50] = 1;
+        assert!(few_nodes(&tree, &stack_nodes, &values).is_none());
+    }
 }
