@@ -30,6 +30,8 @@ pub struct RecordingSummary {
     cpu: FunctionTimes,
     cpu_calls: CallTree,
     wall: FunctionTimes,
+    /// The stacks of [`OUTSIDE`] by their last function.
+    wall_outside: FunctionTimes,
     /// The parts of the CPU time that are not fully known.
     unnamed_nanos: i64,
     cut_nanos: i64,
@@ -75,11 +77,16 @@ impl RecordingSummary {
     fn add_wall(&mut self, stacks: &Stacks, column: usize) {
         let functions = functions_by_location(stacks);
         for (row, values) in &stacks.rows {
-            let mut functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]);
+            let mut functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]).peekable();
+            let last = functions.peek().copied();
             let function = functions.find(|function| !function.is_standard);
+            if let (None, Some(last)) = (function, last) {
+                self.wall_outside.add(last.label.clone(), values[column]);
+            }
             self.wall.add(function.map_or(OUTSIDE, |function| &function.label).to_owned(), values[column]);
         }
         self.wall.forget_cheapest();
+        self.wall_outside.forget_cheapest();
     }
 
     /// Returns nothing if there was neither CPU time nor wall time.
@@ -97,7 +104,9 @@ impl RecordingSummary {
         }
         if self.wall.nanos > 0 {
             lines.push(format!("{:.2} s of wall time in all threads, running or waiting", self.wall.seconds()));
-            lines.extend(self.wall.rows(MIN_PERCENT));
+            // A tool such as `jar` is a part of the standard library.
+            let is_all_outside = self.wall_outside.nanos == self.wall.nanos;
+            lines.extend(if is_all_outside { &self.wall_outside } else { &self.wall }.rows(MIN_PERCENT));
         }
         lines
     }
@@ -285,5 +294,18 @@ mod tests {
         summary.add(&stacks);
         let first = "10.00 s of wall time in all threads, running or waiting";
         assert_eq!(summary.lines(), [first, " 60.0 % [runtime and standard library]", " 40.0 % com/acme/Quotes.fetch"]);
+    }
+
+    #[test]
+    fn wall_time_names_the_last_functions_of_a_program_that_is_all_standard_library() {
+        let mut stacks = Stacks::wall();
+        let rows: [(&[&str], i64); 2] =
+            [(&["java/util/zip/Deflater.deflate", "java/lang/Thread.run"], 3), (&["java/lang/Object.wait"], 1)];
+        for (names, seconds) in rows {
+            stacks.add(names.iter().map(|name| Location::named(name)).collect(), seconds * 1_000_000_000);
+        }
+        let mut summary = RecordingSummary::default();
+        summary.add(&stacks);
+        assert_eq!(summary.lines()[1..], [" 75.0 % java/util/zip/Deflater.deflate", " 25.0 % java/lang/Object.wait"]);
     }
 }
