@@ -4,9 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 use std::time::Duration;
 
+use flamestore_analysis::regressions::{DeploysRequest, RegressionRequest, Subject};
 use flamestore_analysis::stacktraces::{MergeForm, MergeRequest};
 use flamestore_flamegraph::quantity::QuantityOptions;
-use flamestore_model::{HoleCause, LabelQuery, LabelsWanted, Missing, Select, TimeRange};
+use flamestore_model::{HoleCause, LabelQuery, LabelsWanted, Missing, ProfileType, Select, TimeRange};
 use flamestore_objstore::BucketOperation;
 use flamestore_objstore_testing::{Faulty, Verdict};
 use futures::StreamExt;
@@ -28,6 +29,21 @@ fn retention_waits_for_the_summaries_and_answers_are_marked_meanwhile() {
         assert_eq!(tenant.found("{}").await.1, Missing::History.into());
         tenant.expire().await;
         tenant.assert_whole().await;
+    });
+}
+
+#[test]
+fn deploys_are_listed_where_only_summaries_remain() {
+    runtime().block_on(async {
+        let mut tenant = Tenant::start(3, usual).await;
+        tenant.send([1], 0..6).await;
+        tenant.expire().await;
+        let request = RegressionRequest::everything(START_MS, START_MS + 6 * HOUR_MS);
+        let subject = Subject::new("svc-1", ProfileType::parse(TYPE).unwrap());
+        let answer = run(&tenant.world, DeploysRequest { request, subject, further: Vec::new() }, true).await;
+        let deploy = &answer.value["Deploys"][0];
+        assert_eq!((&deploy["previousVersion"], &deploy["version"]), (&"v0".into(), &"v1".into()), "{deploy}");
+        assert_eq!(deploy["timeMs"], START_MS + 4 * HOUR_MS + 40 * MINUTE_MS);
     });
 }
 

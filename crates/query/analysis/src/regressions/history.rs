@@ -82,6 +82,8 @@ pub(super) struct StoredHistory<'a> {
     may_restart: bool,
     /// A type that adds to that of the subject.
     further_part: Option<ProfileType>,
+    /// It needs no stacks, so it also has the time of which only summaries remain.
+    reads_summaries: bool,
     /// No profile is older.
     oldest_ms: i64,
     /// Timelines of the whole service in their range need no query.
@@ -100,7 +102,7 @@ impl Session {
         lookback_ms: i64,
         known_label: Option<&str>,
     ) -> Result<StoredHistory<'_>, Fault> {
-        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
+        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, false).await?;
         let (series, period) = self.series_and_period(select).await?;
         let series = history.select_workload(series);
         history.period = period;
@@ -119,7 +121,8 @@ impl Session {
         request: &RegressionRequest,
         lookback_ms: i64,
     ) -> Result<StoredHistory<'_>, Fault> {
-        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms).await?;
+        let has_history = self.limits.tenants.iter().any(|tenant| tenant.summaries_from_nanos.is_some());
+        let (mut history, select) = self.history_without_labels(subject, request, lookback_ms, has_history).await?;
         let names = [DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL].map(str::to_owned);
         let names = [&self.limits.version_labels[..], &names, &[names::SERVICE_NAME.to_owned()]].concat();
         let mut series = self.labels(LabelQuery { select: select.clone(), wanted: LabelsWanted::Of(names) }).await?;
@@ -139,6 +142,7 @@ impl Session {
         subject: &Subject,
         request: &RegressionRequest,
         lookback_ms: i64,
+        reads_summaries: bool,
     ) -> Result<(StoredHistory<'_>, Select), Fault> {
         let candidates = &self.limits.version_labels;
         let applies = |matcher: &&Matcher| {
@@ -146,11 +150,12 @@ impl Session {
         };
         let mut history =
             self.open_history(subject, request.selector.matchers.iter().filter(applies).cloned().collect());
-        if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS {
+        history.reads_summaries = reads_summaries;
+        if request.until_ms.saturating_sub(request.from_ms) > LONG_RANGE_MS && !reads_summaries {
             let bounds = self.bounds(BoundsRequest {}).await?;
             history.oldest_ms = bounds.map_or(0, |range| range.from_nanos.max(0) / 1_000_000);
         }
-        let range = self.limits.readable(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
+        let range = history.readable_between(request.from_ms.saturating_sub(lookback_ms), request.until_ms);
         let mut select = history.wanted(&HistoryScope::default()).within(range.map(without_end)).select;
         select.selector.matchers.extend(subject.workload.as_deref().and_then(workloads::candidates));
         Ok((history, select))
@@ -207,6 +212,7 @@ impl Session {
             mixes_workloads: false,
             other_labels: Vec::new(),
             further_part: None,
+            reads_summaries: false,
             oldest_ms: 0,
             library_totals: LibraryTotals::default(),
             function_labels: TreeLabels::default(),
@@ -314,7 +320,7 @@ impl StoredHistory<'_> {
     pub(super) fn stored_part(&self, from_ms: i64, until_ms: i64) -> (i64, i64) {
         let from_ms = from_ms.max(self.oldest_ms);
         let until_ms = until_ms.min(self.session.limits.now_ms);
-        let range = self.session.limits.readable(from_ms, until_ms);
+        let range = self.readable_between(from_ms, until_ms);
         (range.map_or(from_ms, |range| range.from_nanos / 1_000_000).min(until_ms - 1), until_ms)
     }
 
@@ -342,7 +348,15 @@ impl StoredHistory<'_> {
     }
 
     pub(super) fn readable(&self, scope: &HistoryScope) -> Option<TimeRange> {
-        self.session.limits.readable(scope.from_ms, scope.until_ms)
+        self.readable_between(scope.from_ms, scope.until_ms)
+    }
+
+    fn readable_between(&self, from_ms: i64, until_ms: i64) -> Option<TimeRange> {
+        let limits = &self.session.limits;
+        if self.reads_summaries && from_ms < until_ms {
+            return limits.moved_back(TimeRange::from_millis(from_ms, until_ms), 0);
+        }
+        limits.readable(from_ms, until_ms)
     }
 
     fn quantity_query(&self, scope: &HistoryScope, options: QuantityOptions) -> QuantityQuery {
