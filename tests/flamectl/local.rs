@@ -425,6 +425,14 @@ fn a_push_prints_its_link_and_names_the_way_in_for_an_old_file() {
 }
 
 #[test]
+fn an_error_into_a_closed_pipe_keeps_its_exit_code() {
+    let (reader, writer) = std::io::pipe().unwrap();
+    drop(reader);
+    let ended = isolated(built("flamectl")).args(["query", "./absent.pb.gz"]).stderr(writer).status().unwrap();
+    assert_eq!(ended.code(), Some(6));
+}
+
+#[test]
 fn help_into_a_closed_pipe_is_no_panic() {
     for program in [built("flamectl"), binary()] {
         let (reader, writer) = std::io::pipe().unwrap();

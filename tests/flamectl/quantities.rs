@@ -54,6 +54,9 @@ fn a_gauge_leads_with_its_latest_value() {
     let top = words(&fleet.run(0..10, &["top", "--type", "inuse_space", "--by", "service"]));
     assert!(top.starts_with("latest 600 MiB, mean 200 MiB from "), "{top}");
     assert!(top.ends_with("LATEST (MiB) MEAN (MiB) MEAN % CHANGE SERVICE\n600 200 100.0% - app\n"), "{top}");
+    // Neither a long range nor a long silence at its end blurs the value.
+    let long = words(&fleet.run(-2000..40, &["query", "app", "--type", "inuse_space"]));
+    assert!(long.contains(", latest 600 MiB, mean 200 MiB, "), "{long}");
 }
 
 #[test]

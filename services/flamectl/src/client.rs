@@ -191,7 +191,7 @@ impl Client {
     pub(crate) fn note_truncation(&self) {
         let all = self.completeness.take();
         if all.lacks(&Missing::Stacks) {
-            eprintln!("flamectl: {TRUNCATED}");
+            note!("flamectl: {TRUNCATED}");
         }
         self.completeness.replace(all.iter().filter(|missing| **missing != Missing::Stacks).cloned().collect());
     }

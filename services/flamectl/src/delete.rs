@@ -136,7 +136,7 @@ pub(crate) fn remove_tenant(connection: &Connection, args: &RemoveTenant) -> Res
     let answer = client.request(&format!("/api/v1/tenants/{tenant}/remove"))?;
     // The server refuses a wrong name only if it can tell, and version 0.3 never does.
     if serde_json::from_str(&answer).is_ok_and(|it: Receipt| it.profiles == Some(0) && it.summaries.is_none()) {
-        eprintln!("flamectl: warning: the tenant {tenant} had no profiles: unless you expect that, check the name");
+        note!("flamectl: warning: the tenant {tenant} had no profiles: unless you expect that, check the name");
     }
     show(&answer, args.output, write_receipt)
 }

@@ -182,7 +182,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
     let is_swapped = is_same_but_earlier(&right, &left);
     if is_swapped {
         std::mem::swap(&mut left, &mut right);
-        eprintln!("flamectl: the sides differ only in time, so the earlier one is the baseline");
+        note!("flamectl: the sides differ only in time, so the earlier one is the baseline");
     }
     let report = match explained::fetch(client, [&left, &right], args.limit) {
         Ok(report) if report.change.is_none() => {
@@ -217,7 +217,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
         if !args.fail_if.is_empty() {
             return Err(Failure::new(Exit::Partial, format!("the conditions cannot be judged: {why}")));
         }
-        eprintln!("flamectl: warning: {why}");
+        note!("flamectl: warning: {why}");
     }
     let verdicts = verdict::judge(&args.fail_if, &compared.changes, report.as_ref(), compared.measure())?;
     match &report {
@@ -225,7 +225,7 @@ pub(crate) fn run(client: &Client, args: &Diff, color: ColorChoice) -> Result<Ex
             args.warn_of_unequal_sums()
         }
         Err(failure) if matches!(form, Form::Table | Form::Json) => {
-            eprintln!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
+            note!("flamectl: the server does not explain this comparison, so the values are plain sums: {failure}");
         }
         _ => {}
     }
@@ -318,13 +318,13 @@ impl Diff {
     fn warn_of_unequal_sums(&self) {
         const WHY: &str = "compares sums, but the sides differ in instances or profiled time";
         for condition in self.fail_if.iter().filter(|c| c.compares_sums() && c.unit != condition::Unit::Points) {
-            eprintln!(
+            note!(
                 "flamectl: warning: '{condition}' {WHY}: that suits a benchmark with a fixed amount of work; for a service, \
                  use 'regression>5%', 'cost>5%' or shares (pp)"
             );
         }
         if self.output == Some(Form::Sums) {
-            eprintln!("flamectl: warning: -o sums {WHY}");
+            note!("flamectl: warning: -o sums {WHY}");
         }
     }
 

@@ -40,5 +40,5 @@ impl Ending {
 
 /// Says that a file gets the default format of its command. `known` lists the endings that the command writes.
 pub(crate) fn warn_of_default(path: &Path, default: &str, known: &str) {
-    eprintln!("flamectl: warning: {} gets {default}, because this command writes only {known}", path.display());
+    note!("flamectl: warning: {} gets {default}, because this command writes only {known}", path.display());
 }

@@ -48,7 +48,7 @@ pub(crate) fn run(client: &Client, args: &Endpoints) -> Result<Exit, Failure> {
         .finish();
     let (response, report): (_, EndpointReport) = fetch(client, &format!("/api/v1/endpoints?{query}"))?;
     if report.omitted_services > 0 {
-        eprintln!("flamectl: {} cheaper services are left out: select them", report.omitted_services);
+        note!("flamectl: {} cheaper services are left out: select them", report.omitted_services);
     }
     let mut out = Output::open(None)?;
     match args.output {
@@ -56,7 +56,7 @@ pub(crate) fn run(client: &Client, args: &Endpoints) -> Result<Exit, Failure> {
         Form::Table if report.rows.is_empty() => {}
         Form::Table => {
             for note in report.note().into_iter().chain(report.marks.notes()) {
-                eprintln!("{note}");
+                note!("{note}");
             }
             let titles = report.columns().map(str::to_uppercase);
             columns::write(&mut out, titles.each_ref().map(String::as_str), &report.cells())?;

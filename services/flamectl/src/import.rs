@@ -142,13 +142,13 @@ pub(crate) fn run(
         }));
     }
     for tenant in importer.selection.tenants.keys().filter(|tenant| !plan.tenants.contains_key(**tenant)) {
-        eprintln!("flamectl: warning: no profiles of the tenant {tenant} match the selection");
+        note!("flamectl: warning: no profiles of the tenant {tenant} match the selection");
     }
     print(|out| plan.write(out, |tenant| importer.target_name(tenant)))?;
     let connected = importer.connect(&plan);
     let ended = match connected {
         Err(failure) if args.dry_run && failure.exit == Exit::Unreachable => {
-            eprintln!("flamectl: the retention is not checked: {failure}");
+            note!("flamectl: the retention is not checked: {failure}");
             Ok(())
         }
         connected if args.dry_run => connected,
@@ -156,7 +156,7 @@ pub(crate) fn run(
             connected?;
             let ended = importer.import(plan, &mut seen);
             print(|out| writeln!(out, "{}", importer.counts))?;
-            importer.counts.warning().iter().for_each(|warning| eprintln!("flamectl: warning: {warning}"));
+            importer.counts.warning().iter().for_each(|warning| note!("flamectl: warning: {warning}"));
             ended
         }
     };
@@ -218,7 +218,7 @@ impl Importer<'_> {
             seen.insert(object.key);
         }
         for message in plan.unread.messages().into_iter().filter(|message| self.said.insert(message.clone())) {
-            spinner.suspend(|| eprintln!("flamectl: {message}"));
+            spinner.suspend(|| note!("flamectl: {message}"));
         }
         plan.objects.sort_by_key(|planned| planned.from_nanos);
         Ok(plan)
@@ -255,7 +255,7 @@ impl Importer<'_> {
             if sum.range.from_nanos.max(self.selection.range.from_nanos) < target.oldest_nanos() {
                 let tenant = &target.tenant;
                 let time = times::shown(target.oldest_nanos() / 1_000_000);
-                eprintln!(
+                note!(
                     "flamectl: warning: the retention of {tenant} deletes profiles from before {time}, so these are left out: \
                      raise retention_period to keep them"
                 );

@@ -10,12 +10,9 @@ use crate::failure::Failure;
 use crate::merged::Selection;
 
 const QUANTITIES: &str = "querier.v1.QuerierService/SelectQuantities";
-const MAX_STEPS: f64 = 150.0;
-/// Only these are read, unless they have no data.
-const LAST_STEPS: i64 = 8;
-/// A shorter range has steps of [`SHORT_STEP_SECONDS`]. A longer one has whole minutes, which the server has summed up.
-const LONG_RANGE_SECONDS: f64 = 1800.0;
-const SHORT_STEP_SECONDS: f64 = 15.0;
+/// The end of the data that is read, whatever the length of the range.
+const TAIL_MS: i64 = 300_000;
+const STEP_SECONDS: f64 = 15.0;
 
 /// Values are in the sample unit.
 pub(crate) struct Latest {
@@ -30,49 +27,56 @@ impl Latest {
         if QuantityKind::of(&selection.profile_type) != QuantityKind::Level || selection.file.is_some() {
             return Ok(None);
         }
-        let MillisRange { from_ms, until_ms } = selection.range;
-        let step_ms = (step_seconds(selection.range) * 1e3) as i64;
-        let last_steps_ms = from_ms + ((until_ms - from_ms) / step_ms - LAST_STEPS).max(0) * step_ms;
-        match Latest::since(last_steps_ms, client, selection, label)? {
-            None if last_steps_ms > from_ms => Latest::since(from_ms, client, selection, label),
-            found => Ok(found),
+        let range = selection.range;
+        let of_tail = |until_ms: i64| {
+            let tail = MillisRange { from_ms: range.from_ms.max(until_ms - TAIL_MS), until_ms };
+            Ok::<_, Failure>(quantities(client, selection, tail, label, STEP_SECONDS)?.and_then(Latest::of))
+        };
+        if let Some(latest) = of_tail(range.until_ms)? {
+            return Ok(Some(latest));
+        }
+        let whole = quantities(client, selection, range, None, 0.0)?;
+        match whole.and_then(|answer| answer.total?.summary).filter(|summary| summary.last_time > range.from_ms) {
+            Some(summary) => of_tail(summary.last_time),
+            None => Ok(None),
         }
     }
 
-    fn since(start: i64, client: &Client, selection: &Selection, label: Option<&str>) -> Result<Option<Self>, Failure> {
-        let request = SelectQuantitiesRequest {
-            profile_type_id: selection.type_id(),
-            label_selector: selection.labels.clone(),
-            start,
-            end: selection.range.until_ms,
-            group_by: Vec::from_iter(label.map(str::to_owned)),
-            step: step_seconds(selection.range),
-            stack_trace_selector: selection.samples.stacks(),
-            ..SelectQuantitiesRequest::default()
+    /// All values are of one step, so they add up.
+    fn of(answer: SelectQuantitiesResponse) -> Option<Self> {
+        let point = match &answer.total?.points[..] {
+            // Instances send at different moments, so the last step may lack some.
+            [.., before, last] if last.instances < before.instances => before.clone(),
+            points => points.last()?.clone(),
         };
-        let answer: SelectQuantitiesResponse = match client.call(QUANTITIES, &request) {
-            Err(failure) if failure.is_answer() => return Ok(None),
-            answer => answer?,
-        };
-        let groups = answer.groups.iter().filter_map(|group| {
+        let of_group = |group: QuantitySeries| {
             let name = group.labels.first().map(|label| label.value.clone()).unwrap_or_default();
-            Some((name, last_value(group)?))
-        });
-        Ok(answer.total.as_ref().and_then(last_value).map(|total| Latest { total, groups: groups.collect() }))
+            Some((name, group.points.iter().find(|own| own.timestamp == point.timestamp)?.value))
+        };
+        Some(Latest { total: point.value, groups: answer.groups.into_iter().filter_map(of_group).collect() })
     }
 }
 
-fn step_seconds(range: MillisRange) -> f64 {
-    if range.seconds() < LONG_RANGE_SECONDS {
-        return SHORT_STEP_SECONDS;
-    }
-    (range.seconds() / MAX_STEPS / 60.0).ceil() * 60.0
-}
-
-fn last_value(series: &QuantitySeries) -> Option<f64> {
-    match &series.points[..] {
-        // Instances send at different moments, so the last step may lack some.
-        [.., before, last] if last.instances < before.instances => Some(before.value),
-        points => points.last().map(|last| last.value),
+/// Returns `None` if the server refuses the request, as an older one may.
+fn quantities(
+    client: &Client,
+    selection: &Selection,
+    range: MillisRange,
+    label: Option<&str>,
+    step: f64,
+) -> Result<Option<SelectQuantitiesResponse>, Failure> {
+    let request = SelectQuantitiesRequest {
+        profile_type_id: selection.type_id(),
+        label_selector: selection.labels.clone(),
+        start: range.from_ms,
+        end: range.until_ms,
+        group_by: Vec::from_iter(label.map(str::to_owned)),
+        step,
+        stack_trace_selector: selection.samples.stacks(),
+        ..SelectQuantitiesRequest::default()
+    };
+    match client.call(QUANTITIES, &request) {
+        Err(failure) if failure.is_answer() => Ok(None),
+        answer => answer.map(Some),
     }
 }

@@ -173,7 +173,7 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
             let listing = Listing { report: &report, context: args.context.into(), paint: Paint::for_stdout(color) };
             listing.write(&mut out, &selection)?;
             for warning in warnings {
-                eprintln!("flamectl: warning: {}", plain(&warning));
+                note!("flamectl: warning: {}", plain(&warning));
             }
         }
     }

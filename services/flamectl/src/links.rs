@@ -40,9 +40,9 @@ pub(crate) fn to_graph(url: &str, tenant: Option<&str>, query: &str, from_ms: i6
     format!("{url}/explore?{parameters}")
 }
 
-/// The page leads with the amount of the run. By itself, it does so only for a run of at most a minute.
+/// By itself, the page takes only profiles of at most a minute for a run.
 pub(crate) fn to_run(url: &str, query: &str, range: MillisRange) -> String {
-    to_graph(url, None, query, range.from_ms, Some(range.until_ms)) + "&sums=1"
+    to_graph(url, None, query, range.from_ms, Some(range.until_ms)) + "&run=1"
 }
 
 pub(crate) fn to_services(url: &str, tenant: Option<&str>, range: MillisRange) -> String {

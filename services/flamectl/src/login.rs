@@ -52,7 +52,7 @@ pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
     })?;
     let session: Value = serde_json::from_str(&session).map_err(Failure::bad_answer)?;
     if session["authEnabled"].as_bool() != Some(true) {
-        eprintln!("{url} needs no login.");
+        note!("{url} needs no login.");
         return Ok(Exit::Done);
     }
 
@@ -66,9 +66,9 @@ pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
     file.write(&issued.token)?;
 
     let until = issued.ends_at_ms.map(|ms| format!(", until {}", times::shown(ms))).unwrap_or_default();
-    eprintln!("Logged in to {url} as {}{until}.", plain(&issued.name));
+    note!("Logged in to {url} as {}{until}.", plain(&issued.name));
     if let Some(source) = client.given_credential() {
-        eprintln!("flamectl: to use this login, remove {source}");
+        note!("flamectl: to use this login, remove {source}");
     }
     Ok(Exit::Done)
 }
@@ -76,9 +76,9 @@ pub(crate) fn log_in(client: &Client, args: &Login) -> Result<Exit, Failure> {
 pub(crate) fn log_out(client: &Client) -> Result<Exit, Failure> {
     let url = client.url();
     if token_file(url)?.remove()? {
-        eprintln!("Logged out of {url}.");
+        note!("Logged out of {url}.");
     } else {
-        eprintln!("There is no login for {url}.");
+        note!("There is no login for {url}.");
     }
     Ok(Exit::Done)
 }
@@ -88,7 +88,7 @@ fn token_file(url: &str) -> Result<TokenFile, Failure> {
 }
 
 fn ask_for_code(link: &str) -> Result<String, Failure> {
-    eprintln!("Open this link in a browser on any machine, and confirm there:");
+    note!("Open this link in a browser on any machine, and confirm there:");
     writeln!(io::stdout(), "{link}")?;
     eprint!("Paste the code: ");
     read_code(io::stdin().lock())

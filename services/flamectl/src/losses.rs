@@ -57,12 +57,10 @@ pub(crate) fn run(client: &Client, args: &Losses) -> Result<Exit, Failure> {
         return Ok(Exit::Done);
     }
     if args.accept {
-        eprintln!("flamectl: these losses are accepted: answers now lack their profiles without a warning");
+        note!("flamectl: these losses are accepted: answers now lack their profiles without a warning");
         return Ok(Exit::Done);
     }
-    eprintln!(
-        "flamectl: a loss ends when its disk, block or summary is restored; if that is not possible, use --accept"
-    );
+    note!("flamectl: a loss ends when its disk, block or summary is restored; if that is not possible, use --accept");
     Ok(Exit::Partial)
 }
 

@@ -3,6 +3,13 @@
 //! Each command has a file. [`query`] and [`diff`] also have a file for each output format. Only [`client`] sends
 //! requests to the server, and [`local`] starts a private one for the commands that get files.
 
+/// Like `eprintln`, which panics if standard error is a closed pipe, and so replaces the exit code.
+macro_rules! note {
+    ($($text:tt)*) => {{
+        let _ = std::io::Write::write_fmt(&mut std::io::stderr(), format_args!("{}\n", format_args!($($text)*)));
+    }};
+}
+
 mod advice;
 mod answer;
 mod blocks;
@@ -79,7 +86,7 @@ fn main() -> ExitCode {
         Ok(exit) => exit.into(),
         Err(failure) => {
             if !failure.message.is_empty() {
-                eprintln!("flamectl: {failure}");
+                note!("flamectl: {failure}");
             }
             failure.exit.into()
         }

@@ -80,7 +80,7 @@ fn relay(client: &Client, line: &[u8], version: &OnceLock<String>) -> Option<Val
         }
         Ok(None) => None,
         Err(failure) => {
-            eprintln!("flamectl: {failure}");
+            note!("flamectl: {failure}");
             id.filter(|_| method.is_some()).map(|id| error(id, INTERNAL_ERROR, &failure.message))
         }
     }

@@ -52,7 +52,7 @@ pub(crate) fn run(client: &Client, args: &Members) -> Result<Exit, Failure> {
     }
     out.finish()?;
     if members.iter().any(Member::is_withdrawn) {
-        eprintln!("flamectl: /ready and the log of a withdrawn member have its reason");
+        note!("flamectl: /ready and the log of a withdrawn member have its reason");
     }
     Ok(Exit::Done)
 }

@@ -84,6 +84,6 @@ pub(crate) fn run(client: &Client, args: &Pgo) -> Result<Exit, Failure> {
     let file = args.file.display();
     let total = selection.measure().show(total);
     let plural = if stacks == 1 { "" } else { "s" };
-    eprintln!("{file}: {total} of CPU time in {stacks} stack{plural} of {} from {range}", selection.labels);
+    note!("{file}: {total} of CPU time in {stacks} stack{plural} of {} from {range}", selection.labels);
     Ok(Exit::Done)
 }

@@ -120,7 +120,7 @@ fn parsed(client: &Client, word: Option<&str>, labels: &str, range: MillisRange)
 /// Warns of the other types that a word means.
 pub(crate) fn note_left_out(left_out: &[UncountedServices]) {
     for one in left_out {
-        eprintln!("flamectl: warning: {}", plain(&one.note()));
+        note!("flamectl: warning: {}", plain(&one.note()));
     }
 }
 

@@ -150,7 +150,7 @@ pub(crate) fn run(connection: &Connection, args: &Push) -> Result<Exit, Failure>
                 if failure.exit == Exit::Unreachable || args.files.len() == 1 {
                     return Err(failure);
                 }
-                bar.suspend(|| eprintln!("flamectl: {failure}"));
+                bar.suspend(|| note!("flamectl: {failure}"));
                 first_failure.get_or_insert(failure.exit);
             }
         }

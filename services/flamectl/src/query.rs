@@ -237,7 +237,7 @@ fn stacks(client: &Client, found: Stacks) -> Result<Stacks, Failure> {
 /// Says so if the values are sums although rates or gauges were wanted.
 pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
     if wanted == Weights::Time && quantity.is_none() {
-        eprintln!(
+        note!(
             "flamectl: the server returns no rates and gauges for this query, so the values are sums of all profiles"
         );
     }
@@ -246,7 +246,7 @@ pub(crate) fn note_sums(wanted: Weights, quantity: Option<Quantity>) {
 fn note_marks(selection: &Selection, quantity: Option<Quantity>) {
     let Some(quantity) = quantity else { return };
     for note in selection.notes(quantity.marks) {
-        eprintln!("flamectl: {note}");
+        note!("flamectl: {note}");
     }
 }
 

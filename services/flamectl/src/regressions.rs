@@ -143,7 +143,7 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
         match &answer {
             Ok((_, Err(failure))) | Err(failure) if can_pass_later(failure) && !left.is_zero() => {
                 if failure.message != last_reason {
-                    eprintln!("flamectl: waiting: {failure}");
+                    note!("flamectl: waiting: {failure}");
                     last_reason.clone_from(&failure.message);
                 }
                 thread::sleep((wait / POLLS).clamp(MIN_PAUSE, MAX_PAUSE).min(left));
@@ -151,10 +151,10 @@ pub(crate) fn run(client: &Client, args: &Regressions, color: ColorChoice) -> Re
             _ => {
                 let (report, verdict) = answer?;
                 if let Some(warning) = args.version.as_deref().and_then(|tag| gate::moved_tag(tag, &report.deploys)) {
-                    eprintln!("flamectl: {warning}");
+                    note!("flamectl: {warning}");
                 }
                 if args.fail_on_locks && !report.has_locks() {
-                    eprintln!("flamectl: no lock was judged: no thread has waited, or the profiler for locks is off");
+                    note!("flamectl: no lock was judged: no thread has waited, or the profiler for locks is off");
                 }
                 let written = write(client, &report, args.output, color);
                 // A closed pipe must not let a rollout pass.

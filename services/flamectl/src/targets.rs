@@ -29,7 +29,7 @@ pub(crate) fn run(client: &Client, args: &Targets) -> Result<Exit, Failure> {
     match args.output {
         Listing::Json => writeln!(out, "{}", columns::escaped(&response.to_string(), &[]))?,
         Listing::Text if report.targets.is_empty() => {
-            eprintln!("flamectl: there are no targets: they come from discovery.enabled and pyroscope.scrape_profiles");
+            note!("flamectl: there are no targets: they come from discovery.enabled and pyroscope.scrape_profiles");
         }
         Listing::Text => {
             report.targets.sort_by_key(|row| row.problems.is_empty());
@@ -39,7 +39,7 @@ pub(crate) fn run(client: &Client, args: &Targets) -> Result<Exit, Failure> {
     }
     out.finish()?;
     for note in report.ignored.iter().chain(&report.problems) {
-        eprintln!("flamectl: {}", columns::plain(note));
+        note!("flamectl: {}", columns::plain(note));
     }
     Ok(if report.partial { Exit::Partial } else { Exit::Done })
 }

@@ -102,10 +102,10 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
         .finish();
     let (response, report): (_, CostReport) = fetch(client, &format!("/api/v1/costs?{query}"))?;
     if let Some(note) = report.estimate_note() {
-        eprintln!("flamectl: {note}");
+        note!("flamectl: {note}");
     }
     for left_out in &report.left_out {
-        eprintln!("flamectl: warning: {}", plain(&left_out.note()));
+        note!("flamectl: warning: {}", plain(&left_out.note()));
     }
     let mut out = Output::open(None)?;
     match args.output {
@@ -117,10 +117,10 @@ pub(crate) fn run(client: &Client, args: &Top) -> Result<Exit, Failure> {
             let lead = lead.unwrap_or_default();
             writeln!(out, "{lead}{} from {range}{}", report.show_total(), report.marks.clause())?;
             for note in report.marks.notes() {
-                eprintln!("flamectl: {note}");
+                note!("flamectl: {note}");
             }
             if let Some(note) = report.short_data_note((range.until_ms - range.from_ms) as f64 / 1e3) {
-                eprintln!("flamectl: {note}");
+                note!("flamectl: {note}");
             }
             let title = args.by.to_uppercase();
             match latest.filter(|_| args.label().is_some()) {

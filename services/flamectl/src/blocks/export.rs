@@ -52,7 +52,7 @@ pub(crate) fn run(store: &Store, args: &Export) -> Result<Exit, Failure> {
     bar.finish_and_clear();
     let hiding = found.iter().filter(|f| !f.row.deletions.is_empty()).count();
     if hiding > 0 {
-        eprintln!(
+        note!(
             "flamectl: {hiding} of the blocks hold profiles that were deleted on request and that queries do not show: \
              they are in the copy"
         );

@@ -66,13 +66,13 @@ pub(crate) fn run(store: &Store, args: &List) -> Result<Exit, Failure> {
             rows.extend(view.unreadable.iter().map(|(ulid, fault)| Row::of_unreadable(name, *ulid, fault)));
         }
         if let Some(fault) = &view.damaged {
-            eprintln!(
+            note!(
                 "flamectl: the index of tenant {tenant} is damaged; listing the blocks in the bucket instead: {fault}"
             );
         }
         let unread = view.unreadable.len();
         if unread > 0 && !args.all {
-            eprintln!("flamectl: {unread} blocks of tenant {tenant} cannot be read: --all lists them");
+            note!("flamectl: {unread} blocks of tenant {tenant} cannot be read: --all lists them");
         }
         warn_of_lost(view.snapshot.lost.len(), tenant.as_str(), args);
     }
@@ -119,7 +119,7 @@ pub(crate) fn run_by_server(connection: &Connection, args: &List) -> Result<Exit
 
 fn warn_of_lost(blocks: usize, tenant: &str, args: &List) {
     if blocks > 0 && !args.all {
-        eprintln!("flamectl: the bucket has lost {blocks} blocks of tenant {tenant}: --all lists them");
+        note!("flamectl: the bucket has lost {blocks} blocks of tenant {tenant}: --all lists them");
     }
 }
 

@@ -36,7 +36,7 @@ pub(crate) fn upload_local(client: &Client, binaries: &BTreeSet<UnnamedBinary>) 
         let here = Path::new(path).file_name().map(PathBuf::from);
         for candidate in [debug_file].into_iter().chain(here).chain([PathBuf::from(path)]) {
             if let Err(failure) = upload::if_of_build(client, &candidate, build_id) {
-                eprintln!("flamectl: warning: {}", failure.at(candidate.display()));
+                note!("flamectl: warning: {}", failure.at(candidate.display()));
             }
         }
     }

@@ -106,7 +106,7 @@ pub(super) fn delete(client: &Client, args: &Delete) -> Result<Exit, Failure> {
             Err(failure) if failure.exit == Exit::Unreachable => return Err(failure),
             Err(failure) => {
                 first_failure.get_or_insert(failure.exit);
-                eprintln!("flamectl: {}", failure.at(build_id));
+                note!("flamectl: {}", failure.at(build_id));
             }
         }
     }

@@ -77,7 +77,7 @@ pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> 
             // A closed pipe must not end the uploads with success.
             Ok(outcome) => _ = writeln!(out, "{}", outcome.line()).and_then(|()| out.flush()),
             Err(failure) => {
-                eprintln!("flamectl: {failure}");
+                note!("flamectl: {failure}");
                 outcomes.push(json!({"file": name, "error": failure.message}));
                 first_failure.get_or_insert(failure.exit);
                 if failure.exit == Exit::Unreachable {
@@ -89,7 +89,7 @@ pub(super) fn run(client: &Client, args: &UploadFiles) -> Result<Exit, Failure> 
     for unused in companions.unused().filter(|_| first_failure != Some(Exit::Unreachable)).collect::<Vec<_>>() {
         let message =
             "this file completes the DWARF of another: upload both together, a package under the name PROGRAM.dwp";
-        eprintln!("flamectl: {}: {message}", unused.display());
+        note!("flamectl: {}: {message}", unused.display());
         outcomes.push(json!({"file": unused, "error": message}));
         first_failure.get_or_insert(Exit::File);
     }
@@ -123,7 +123,7 @@ fn upload(
         let both = FileInfo { quality: Some(Quality::Dwarf), missing: None, size_bytes, ..info.clone() };
         match send(client, args, Outcome::of(name, both)?, &body) {
             Err(failure) if failure.exit == Exit::Refused && !companion.is_given => {
-                eprintln!("flamectl: {name}: {failure}; trying without {}", link.companion);
+                note!("flamectl: {name}: {failure}; trying without {}", link.companion);
             }
             Ok(sent) if sent.quality < Quality::Dwarf => {
                 return Ok(Outcome {
@@ -167,7 +167,7 @@ fn send(client: &Client, args: &UploadFiles, mut outcome: Outcome, body: &Body<'
         bar.wrap_read(body.read().take(length))
     };
     let waits = |why: &Failure, wait: Duration| {
-        bar.suspend(|| eprintln!("flamectl: {name}: {why}; trying again in {:.1} s", wait.as_secs_f64()));
+        bar.suspend(|| note!("flamectl: {name}: {why}; trying again in {:.1} s", wait.as_secs_f64()));
     };
     let kept = client.push(&upload, args.retry_for, read, waits)?;
     outcome.quality = kept.quality.as_deref().and_then(Quality::parse).unwrap_or(outcome.quality);

@@ -42,9 +42,7 @@ fn open_configured(storage: &StorageArgs) -> Result<Store, Failure> {
     }
     if config.storage.filesystem_dir.is_dir() {
         let other = config.storage.filesystem_dir.display();
-        eprintln!(
-            "flamectl: reading {DEFAULT_DIR_OF_2X}; to import {other} too, name it as the source of another import"
-        );
+        note!("flamectl: reading {DEFAULT_DIR_OF_2X}; to import {other} too, name it as the source of another import");
     }
     storage.with(&[("filesystem.dir", DEFAULT_DIR_OF_2X)]).open(None)
 }

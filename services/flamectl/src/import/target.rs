@@ -70,7 +70,7 @@ impl Target {
         let dotted = live.names.iter().filter(is_dotted).chain(&args.dotted_labels);
         let dotted: BTreeMap<_, _> = dotted.map(|name| (name.replace('.', "_"), name.clone())).collect();
         for (stored, name) in &dotted {
-            eprintln!("flamectl: {}", crate::columns::plain(&format!("{tenant}: the label {stored} becomes {name}")));
+            note!("flamectl: {}", crate::columns::plain(&format!("{tenant}: the label {stored} becomes {name}")));
         }
         Ok(Target { pushes, queries, retry_for: args.retry_for, tenant, kept_from_nanos, connected_nanos, dotted })
     }
@@ -133,7 +133,7 @@ impl Target {
             };
             let Some(rest) = left.checked_sub(pause) else { return Err(failure) };
             if pause == MAX_PAUSE {
-                bar.suspend(|| eprintln!("flamectl: {failure}; trying again"));
+                bar.suspend(|| note!("flamectl: {failure}; trying again"));
             }
             std::thread::sleep(pause);
             pause = MAX_PAUSE.min(pause * 2);

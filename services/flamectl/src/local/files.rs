@@ -69,7 +69,7 @@ pub(crate) fn load(
             let mut labels = Vec::from_iter(version.map(|side| ("version".to_owned(), side.to_owned())));
             labels.extend((side.len() > 1).then(|| file_label(number, file)));
             for note in file.push(&client, &service, labels, start_ms)? {
-                eprintln!("flamectl: {}", plain(&note));
+                note!("flamectl: {}", plain(&note));
             }
             debuginfo::upload_local(&client, &file.binaries);
         }

@@ -16,9 +16,9 @@ const RESPONSE: &str = "HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nCache-Con
 pub(super) fn fetch_code(opener: &str, link: &str) -> Result<String, Failure> {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).map_err(no_port)?;
     let link = format!("{link}&listener={}", listener.local_addr().map_err(no_port)?);
-    eprintln!("Confirm in the browser. If none opens, open this link on this machine, or use --no-browser:");
+    note!("Confirm in the browser. If none opens, open this link on this machine, or use --no-browser:");
     writeln!(io::stdout(), "{link}")?;
-    eprintln!("Waiting for the confirmation. Ctrl-C cancels.");
+    note!("Waiting for the confirmation. Ctrl-C cancels.");
 
     browser::open(opener, &link);
 

@@ -90,7 +90,7 @@ impl Sender<'_> {
         };
         let waits = |why: &Failure, wait: Duration| {
             let seconds = wait.as_secs_f64();
-            self.bar.suspend(|| eprintln!("flamectl: {}: {why}; trying again in {seconds:.1} s", self.file));
+            self.bar.suspend(|| note!("flamectl: {}: {why}; trying again in {seconds:.1} s", self.file));
         };
         self.client.push(&upload, self.retry_for, body, waits)
     }

@@ -1,5 +1,5 @@
 import { countsGaps } from '../api/quantities';
-import { addsUp, formatRunningTime, leadOf } from '../query/lead';
+import { addsUp, formatRunningTime, latestWords, leadOf } from '../query/lead';
 import { columnUnit, formatShare, rateUnit } from '../query/units';
 import type { Chart, Line } from '../state/chart';
 import { location, set } from '../state/location';
@@ -38,7 +38,7 @@ export function Legend({ chart }: { chart: Chart }) {
       </span>{' '}
       <span class="quiet">
         <Listed summary={line.summary} type={type} unit={unit} value={lead(line)} />
-        {!type.cumulative && ' latest'} · {note(line)}
+        {!type.cumulative && ` ${latestWords(chart.range.step)}`} · {note(line)}
       </span>
       {group === 'service_name' && <WhileItRan summary={line.summary} type={type} />}
     </>

@@ -3,7 +3,7 @@ import { markedTitle } from '../api/marks';
 import type { Point } from '../api/quantities';
 import { type Selection, typeOf } from '../api/querier';
 import type { Regression } from '../api/regressions';
-import { latestOf } from '../query/lead';
+import { latestOf, latestWords } from '../query/lead';
 import { countsIdleThreads, haveOneMeasure, includesWaiting, measureOf, type ProfileType } from '../query/profile-type';
 import { formatSelector } from '../query/selector';
 import { HOUR, type Range } from '../query/time';
@@ -94,7 +94,7 @@ function TypeTile({ choice, range, open, type, total: given, axis }: TypeProps) 
   return (
     <Tile
       title={markedTitle([summary]) ?? measureOf(type)}
-      note={total.data?.isOwnCode ? 'in own code' : latest === undefined ? undefined : 'latest'}
+      note={total.data?.isOwnCode ? 'in own code' : latest === undefined ? undefined : latestWords(range.step)}
       link={href(location.value.page, params)}
       isBusy={total.loading}
       points={points}

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { readSummary, type Series } from '../api/quantities';
-import { formatRunningTime, latestOf, leadOf } from './lead';
+import { formatRunningTime, latestOf, latestWords, leadOf } from './lead';
 import { profileType } from './profile-type';
 
 const CPU = profileType('process_cpu:cpu:nanoseconds:cpu:nanoseconds');
@@ -24,6 +24,10 @@ test('a gauge leads with its latest value, if the answer has steps', () => {
 
 test('a last step that lacks instances is not the latest value', () => {
   expect(latestOf(series([8, 3], [9, 3], [3, 1]))).toBe(9);
+});
+
+test('the mean of a long step is not called the latest value', () => {
+  expect([60_000, 7_200_000].map(latestWords)).toEqual(['latest', 'last 2 h']);
 });
 
 test('the running time has the unit of its range', () => {

@@ -2,16 +2,24 @@
 
 import type { Series, SeriesSummary } from '../api/quantities';
 import type { ProfileType } from './profile-type';
+import { MINUTE, roughly } from './time';
 import { formatRate, formatValue } from './units';
 
 /** The values of these labels are parts of a bill. Others, such as versions and pods, are compared with each other. */
 export const addsUp = (label: string) => label === 'service_name' || label === 'span_name';
 
+/** The mean of a longer step is not the latest value. */
+const LONGEST_LATEST_STEP = 2 * MINUTE;
+
+/** The words for the value of the last step. */
+export const latestWords = (step: number) => (step > LONGEST_LATEST_STEP ? `last ${roughly(step)}` : 'latest');
+
 /** The value of the last step, if the series has steps. */
 export function latestOf({ points }: Series): number | undefined {
   const [before, last] = [points.at(-2), points.at(-1)];
-  // Instances send at different moments, so the last step may lack some.
-  return before && last && last.instances < before.instances ? before.value : last?.value;
+  // Instances send at different moments, so a short last step may lack some.
+  const isShort = before && last && last.time - before.time <= LONGEST_LATEST_STEP;
+  return isShort && last.instances < before.instances ? before.value : last?.value;
 }
 
 /** The latest value of a gauge. Otherwise the mean: over the period if the rows add up, and else while the row ran. */

@@ -10,7 +10,7 @@ import { Answer, Problem, Progress } from '../components/notices';
 import { Segments } from '../components/segments';
 import { Timeline } from '../components/timeline';
 import { shortName } from '../flame/names';
-import { latestOf } from '../query/lead';
+import { latestOf, latestWords } from '../query/lead';
 import { haveOneMeasure, type ProfileType } from '../query/profile-type';
 import type { Period } from '../query/time';
 import { formatRate } from '../query/units';
@@ -146,7 +146,7 @@ export function TimelineCard(props: Props) {
           </span>
           {latest !== undefined && (
             <span class="latest">
-              <b>{formatRate(latest, type)}</b> <span class="quiet">latest</span>
+              <b>{formatRate(latest, type)}</b> <span class="quiet">{latestWords(chart.data?.range.step ?? 0)}</span>
             </span>
           )}
           {open.length > 0 && (

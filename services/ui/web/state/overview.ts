@@ -7,7 +7,7 @@ import { resolveType } from '../api/query-text';
 import { withIdleMark } from '../query/idle';
 import { compareTypes, type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { formatSelector, isFullType, type Matcher } from '../query/selector';
-import { DAY, MINUTE, type Range } from '../query/time';
+import { DAY, HOUR, MINUTE, type Range } from '../query/time';
 import { type Trend, trendOf } from '../query/trend';
 import { haveOneUnit } from '../query/units';
 import type { Services } from './services';
@@ -89,9 +89,11 @@ export async function loadOverview(
     const type = earlier && earlier.type.id !== today.type.id ? sumOf(id, today.type.storedId) : today.type;
     return { id, type, leftOut: today.leftOut, series: today.series, earlier: earlier?.series };
   };
-  // The latest value of a service's own page is that of such a step.
-  const latestStep = Math.ceil(step / grid) * grid;
-  const [memory, first] = await Promise.all([byService(MEMORY, range, latestStep), bothDays(chosen || 'cpu')]);
+  // The latest value needs short steps, so only the end of a long range is read for it.
+  const latestStep = Math.min(Math.ceil(step / grid) * grid, MINUTE);
+  const recentStart = Math.ceil(Math.min(end, now) / MINUTE) * MINUTE - HOUR;
+  const recent = step > MINUTE ? { ...range, start: recentStart, end: recentStart + HOUR } : range;
+  const [memory, first] = await Promise.all([byService(MEMORY, recent, latestStep), bothDays(chosen || 'cpu')]);
   const others = new Map<string, string>();
   for (const [service, ids] of chosen ? [] : services) {
     const [main] = ids.map(profileType).sort(compareTypes);
