@@ -325,7 +325,8 @@ paths:
       tags: [query]
       summary: List the cost of each source line of a function, with filters for stacks, profiles and spans
       description: |
-        The selection is a side of `/api/v1/compare`, so its range excludes the end.
+        The selection is a side of `/api/v1/compare`, so its range excludes the end. With `"onlyLargest": true`, only the version in which the function costs
+        most has its lines, which is quicker over many days. The others are in `unreadVersions`, unless some builds have no version of their own.
       requestBody:
         required: true
         content:
@@ -2330,6 +2331,7 @@ components:
         omittedBuilds: { type: integer, format: int64, description: "The number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids count as one." }
         total: { type: integer, format: int64, description: "The value of the whole selection." }
         unit: { type: string, description: "The unit of all values, which are sums." }
+        unreadVersions: { type: array, items: { $ref: "#/components/schemas/UnreadVersion" }, description: "With `onlyLargest`: the next versions by total, whose lines were not read." }
         versionLabel: { type: string, description: "The label whose values are in `version` of the builds." }
     Mark:
       type: object
@@ -2692,6 +2694,13 @@ components:
         self: { type: integer, format: int64, description: "The value of the stacks that end here." }
         stored: { type: string, description: "The [quality](debug-info.md#upload-files) of a stored file that lacks the addresses." }
         total: { type: integer, format: int64, description: "The value of the stacks that pass through here. A stack counts once." }
+    UnreadVersion:
+      type: object
+      description: "The function in a version whose lines need a request of their own."
+      required: [version, total]
+      properties:
+        total: { type: integer, format: int64, description: "The value of the stacks that have the function." }
+        version: { type: string, description: "A value of `versionLabel`." }
     Waiting:
       type: object
       description: "The mean number of threads that wait in a function, in all affected instances together."

@@ -165,6 +165,20 @@ fn builds_are_never_added_up_and_the_cheapest_are_counted() {
     let versions: Vec<_> = list(&report["builds"]).iter().map(|build| build["version"].as_str().unwrap()).collect();
     assert_eq!(versions, ["c10", "c9", "c8", "c7", "c6", "c5", "c4", "c3"]);
     assert_eq!((&report["omittedBuilds"], &report["total"]), (&json!(2), &json!(10_000_550)));
+
+    let largest = |service: &str| {
+        let (start, end, selector) = ((now() - 600) * 1000, now() * 1000, format!("{{service_name={service:?}}}"));
+        let selection = json!({"profileTypeID": CPU, "labelSelector": selector, "start": start, "end": end});
+        let body = json!({"selection": selection, "function": "cart.Add", "onlyLargest": true}).to_string();
+        serde_json::from_str::<Value>(&client.post(LINES, "application/json", &[], body.as_bytes()).unwrap().1).unwrap()
+    };
+    let one = largest("many");
+    assert_eq!(list(&one["builds"]), &list(&report["builds"])[..1]);
+    let unread = |build: &Value| json!({"version": build["version"], "total": build["total"]});
+    assert_eq!(one["unreadVersions"], list(&report["builds"])[1..].iter().map(unread).collect::<Value>());
+    assert_eq!((&one["omittedBuilds"], &one["total"]), (&json!(2), &report["total"]));
+    // A version does not tell these builds apart.
+    assert_eq!(list(&largest("shop")["builds"]).len(), 5);
 }
 
 #[test]

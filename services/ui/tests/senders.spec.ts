@@ -95,6 +95,32 @@ test('a short run reads as an amount', async ({ page, server }) => {
   await expect(page.getByRole('region', { name: 'Callers and callees' })).toContainText('3 s with everything');
 });
 
+test('a long recording reads as a run if its address says so', async ({ page, server }) => {
+  const at = hour(8);
+  await send(server, every(10, at + TEN, 3 * MINUTE, 'suite.cpu', 'main;work 300'));
+  await page.goto(address('explore', at, 2 * TEN, of('suite')));
+  await expect(headline(page)).toContainText('on average');
+  await expect(page.getByRole('link', { name: 'Endpoints' })).toBeVisible();
+  await page.goto(address('explore', at, 2 * TEN, { ...of('suite'), run: '1' }));
+  await expect(headline(page)).toContainText('54 s CPU time in a run of 3 min0.3 cores while it ran');
+  await expect(page.getByRole('link', { name: 'Endpoints' })).toHaveCount(0);
+});
+
+test('over several days, the lines of a version are read when it is chosen', async ({ page, server }) => {
+  const at = hour(9);
+  const release = (version: string, from: number, stacks: string) =>
+    every(MINUTE, from, TEN, `app.cpu{version=${version}}`, stacks);
+  await send(server, release('1', at, 'main (a.py:1);work (a.py:5) 300'));
+  await send(server, release('2', at + TEN, 'main (a.py:1);work (a.py:7) 100'));
+  await page.goto(address('explore', at - 2 * DAY, 2 * DAY + HOUR, { ...of('app'), fn: 'work', sums: '1' }));
+  const lines = page.getByRole('region', { name: 'Lines' });
+  await expect(lines.getByRole('option')).toHaveText([/^1: 75/, /^2: 25/]);
+  await expect(lines.locator('tbody tr')).toHaveText([/^530 /]);
+  await lines.getByLabel('Build').selectOption({ index: 1 });
+  await expect(lines.locator('tbody tr')).toHaveText([/^710 /]);
+  await expect(lines.getByRole('option')).toHaveText([/^1: 75/, /^2: 25/]);
+});
+
 test('a short run has no price per month', async ({ page, server }) => {
   const at = hour(3);
   await send(server, script(at), steady('shop.cpu', 2, at, HOUR));

@@ -36,18 +36,22 @@ pub struct LinesRequest {
     /// With `None`, the report has no builds.
     pub range: Option<TimeRange>,
     pub function: String,
+    /// Reads the lines of one version, and only the totals of the others. A querier of version 0.6 ignores it.
+    #[serde(default)]
+    pub only_largest: bool,
 }
 
 impl Session {
     pub(crate) async fn lines(&self, request: LinesRequest) -> Result<LineReport, Fault> {
-        let LinesRequest { wanted, range, function } = request;
+        let LinesRequest { wanted, range, function, only_largest } = request;
         let unit = wanted.profile_type.sample_unit.clone();
         let mut report = LineReport { function: function.clone(), unit, ..LineReport::default() };
         let Some(range) = range else { return Ok(report) };
         let range = Box::pin(self.overlapping_range(&wanted.over(range).select)).await?;
-        let plan = builds::plan(self, wanted.over(range), &function).await?;
+        let plan = builds::plan(self, wanted.over(range), &function, only_largest).await?;
         report.total = plan.unread_total;
         report.omitted_builds = plan.omitted;
+        report.unread_versions = plan.unread_versions;
         report.version_label = plan.version_label;
         let mut found = Vec::new();
         let (labels, queries): (Vec<_>, Vec<_>) = plan.reads.into_iter().unzip();

@@ -18,6 +18,9 @@ pub struct LineReport {
     pub version_label: String,
     /// The builds by total. The list is empty if the function does not occur.
     pub builds: Vec<Build>,
+    /// With `onlyLargest`: the next versions by total, whose lines were not read.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unread_versions: Vec<UnreadVersion>,
     /// The number of cheaper builds that are not listed. Builds that were not read and differ only in their build ids
     /// count as one.
     pub omitted_builds: usize,
@@ -25,6 +28,16 @@ pub struct LineReport {
     pub has_lines: bool,
     /// A merge [was too large](api-extensions.md#memory-limit-of-a-query) and lost its lines.
     pub functions_only: bool,
+}
+
+/// The function in a version whose lines need a request of their own.
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct UnreadVersion {
+    /// A value of `versionLabel`.
+    pub version: String,
+    /// The value of the stacks that have the function.
+    pub total: i64,
 }
 
 /// The function in one build of a service.

@@ -192,7 +192,8 @@ fn the_builds_of_lines_are_the_same_from_summaries_and_samples() {
         let world = crate::summaries::filled(9).await;
         for (from_ms, function) in [(START_MS, "runtime.gc"), (START_MS + 1_234_567, "github.com/acme/db.Get[int]")] {
             let range = Some(TimeRange::from_millis(from_ms, START_MS + 27 * HOUR_MS));
-            let request = LinesRequest { wanted: cpu_of("{}"), range, function: function.to_owned() };
+            let request =
+                LinesRequest { wanted: cpu_of("{}"), range, function: function.to_owned(), only_largest: false };
             let report = run(&world, request.clone(), true).await.value;
             assert_eq!(report["Lines"]["omittedBuilds"], 1, "{report}");
             blocks_read(&world, request).await;

@@ -28,16 +28,17 @@ const FUNCTION: &str = "function";
 
 pub(super) async fn lines(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {
     let answer = async {
-        let CodeRequest { caller, wanted, range, function } = CodeRequest::read(&frontend, request).await?;
+        let CodeRequest { caller, wanted, range, function, only_largest } =
+            CodeRequest::read(&frontend, request).await?;
         let function = function.ok_or_else(|| Fault::invalid(format!("{FUNCTION:?} is required")))?;
-        json(&caller.run(LinesRequest { wanted, range, function }).await?)
+        json(&caller.run(LinesRequest { wanted, range, function, only_largest }).await?)
     };
     answer.await.unwrap_or_else(refused)
 }
 
 pub(super) async fn missing_names(State(frontend): State<Arc<Frontend>>, request: Request) -> Response {
     let answer = async {
-        let CodeRequest { caller, wanted, range, function } = CodeRequest::read(&frontend, request).await?;
+        let CodeRequest { caller, wanted, range, function, .. } = CodeRequest::read(&frontend, request).await?;
         if function.is_some() {
             return Err(Fault::invalid(format!("{FUNCTION}: no such parameter")));
         }
@@ -67,14 +68,17 @@ struct CodeRequest {
     wanted: CheckedSelect,
     range: Option<TimeRange>,
     function: Option<String>,
+    only_largest: bool,
 }
 
 #[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
 struct Body<'a> {
     #[serde(borrow)]
     selection: &'a RawValue,
     function: Option<String>,
+    #[serde(default)]
+    only_largest: bool,
 }
 
 impl CodeRequest {
@@ -88,17 +92,17 @@ impl CodeRequest {
                 single_selection(&caller, &parameters.selection(caller.limits.now_ms)?, MergeForm::Pprof).await?;
             let range = merge.range(&caller.limits)?;
             let function = parameters.get(FUNCTION).map(str::to_owned);
-            return Ok(CodeRequest { caller, wanted: merge.wanted, range, function });
+            return Ok(CodeRequest { caller, wanted: merge.wanted, range, function, only_largest: false });
         }
         let body = read_body(&parts, body, MAX_BODY_BYTES).await?;
         let parse = move || {
             let body: Body<'_> = serde_json::from_slice(&body)
                 .map_err(|e| Fault::invalid(format!("the body must be a JSON object with selection: {e}")))?;
             let merge = selection(body.selection).map_err(|fault| fault.at("selection"))?;
-            Ok::<_, Fault>((merge, body.function.filter(|name| !name.is_empty())))
+            Ok::<_, Fault>((merge, body.function.filter(|name| !name.is_empty()), body.only_largest))
         };
-        let (merge, function) = blocking(parse).await??;
+        let (merge, function, only_largest) = blocking(parse).await??;
         let range = merge.range(&caller.limits)?.map(without_end);
-        Ok(CodeRequest { caller, wanted: merge.wanted, range, function })
+        Ok(CodeRequest { caller, wanted: merge.wanted, range, function, only_largest })
     }
 }

@@ -589,6 +589,8 @@ export interface LineReport {
   total: number;
   /** The unit of all values, which are sums. */
   unit: string;
+  /** With `onlyLargest`: the next versions by total, whose lines were not read. */
+  unreadVersions?: UnreadVersion[];
   /** The label whose values are in `version` of the builds. */
   versionLabel?: string;
 }
@@ -1139,6 +1141,14 @@ export interface UnnamedBinary {
   stored?: string;
   /** The value of the stacks that pass through here. A stack counts once. */
   total: number;
+}
+
+/** The function in a version whose lines need a request of their own. */
+export interface UnreadVersion {
+  /** The value of the stacks that have the function. */
+  total: number;
+  /** A value of `versionLabel`. */
+  version: string;
 }
 
 /** The mean number of threads that wait in a function, in all affected instances together. */

@@ -4,7 +4,7 @@ import { type FlameGraph, fromLevels, type Levels, weighted } from '../flame/gra
 import type { FunctionOrigin } from '../flame/kinds';
 import { type ProfileType, profileType, sumOf } from '../query/profile-type';
 import { MINUTE, type Period, type Range } from '../query/time';
-import type { ComparisonReport, MissingNames } from './answers';
+import type { ComparisonReport, LineReport, MissingNames } from './answers';
 import { ApiError, type Client } from './client';
 import { type Comparison, readComparison } from './comparison';
 import { fields, type Labels, labels, list, number, string } from './decode';
@@ -243,6 +243,16 @@ export function readOrigin(value: unknown): FunctionOrigin {
   };
 }
 
+/** Repeats a call without an option, which a member of version 0.6 can refuse, or whose answer it cannot read. */
+async function withNewOption<T>(isWanted: boolean, call: (asks: boolean) => Promise<T>): Promise<T> {
+  try {
+    return await call(isWanted);
+  } catch (error) {
+    if (isWanted && error instanceof ApiError && [400, 500].includes(error.status)) return call(false);
+    throw error;
+  }
+}
+
 export class Querier {
   constructor(private readonly client: Client) {}
 
@@ -298,13 +308,9 @@ export class Querier {
     signal?: AbortSignal,
   ): Promise<Sandwich & { meaning: Values; summary: SeriesSummary; origins: FunctionOrigin[] }> {
     const options = { format: 'PROFILE_FORMAT_SANDWICH', sandwichFunction: name, maxNodes, ...WITH_FILES };
-    const merged = this.merge(selection, { ...options, ...(origins && { origins }) }, signal);
-    const { answer, meaning, summary, scale } = await merged.catch((error: unknown) => {
-      // A querier of version 0.6 refuses the origins of a sandwich, and such a query-frontend cannot read them.
-      const mayBeOfOldServer = origins && error instanceof ApiError && [400, 500].includes(error.status);
-      if (!mayBeOfOldServer) throw error;
-      return this.merge(selection, options, signal);
-    });
+    const { answer, meaning, summary, scale } = await withNewOption(origins, (asks) =>
+      this.merge(selection, { ...options, ...(asks && { origins }) }, signal),
+    );
     return {
       ...readSandwich(name, answer.sandwich, scale),
       meaning,
@@ -319,8 +325,11 @@ export class Querier {
     return string(fields(await this.ask('SelectMergeStacktraces', message, signal)).dot);
   }
 
-  async lines(selection: Selection, name: string, signal?: AbortSignal): Promise<Lines> {
-    return readLines(await this.client.call('api/v1/lines', { selection: select(selection), function: name }, signal));
+  async lines(selection: Selection, name: string, signal?: AbortSignal, onlyLargest = false): Promise<Lines> {
+    const body = { selection: select(selection), function: name };
+    const call = (asks: boolean) =>
+      this.client.call<LineReport>('api/v1/lines', { ...body, ...(asks && { onlyLargest }) }, signal);
+    return readLines(await withNewOption(onlyLargest, call));
   }
 
   missingNames(selection: Selection, signal?: AbortSignal): Promise<MissingNames> {

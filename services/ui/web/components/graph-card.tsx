@@ -12,7 +12,7 @@ import { instancesWithGraph } from '../state/glance';
 import { comesWithGraph, kindsOf, useKinds } from '../state/kinds';
 import { useLoad } from '../state/load';
 import { location, set } from '../state/location';
-import { defaultNodes, look } from '../state/look';
+import { defaultNodes, isNamedRun, look } from '../state/look';
 import { formatPath } from '../state/path';
 import { readQuery } from '../state/selection';
 import { querier } from '../state/session';
@@ -63,7 +63,7 @@ const isWhole = (selection: Selection) =>
   !narrowsStacks(selection) && !isRequest(selection) && readQuery(selection.selector).matchers.length === 0;
 
 const isOfRun = ({ summary }: MergedGraph, selection: Selection) =>
-  summary !== undefined && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary));
+  summary !== undefined && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary) || isNamedRun());
 
 function Detail({ nodes }: { nodes: number }) {
   return (

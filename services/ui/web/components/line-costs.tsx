@@ -1,12 +1,14 @@
 /** The cost of a function by source line, for one build at a time. */
 
 import type { SourceFile } from '../api/answers';
-import type { BuildCost, Lines } from '../api/lines';
+import { type BuildCost, type Lines, unreadVersionOf, withVersion } from '../api/lines';
 import type { Selection } from '../api/querier';
 import type { Source } from '../api/source';
 import { shortName } from '../flame/names';
 import { lineScale } from '../query/line-scale';
 import type { Unit } from '../query/profile-type';
+import { formatSelector, parseQuery } from '../query/selector';
+import { DAY } from '../query/time';
 import { formatShare } from '../query/units';
 import { countOf } from '../state/chart';
 import { useLoad } from '../state/load';
@@ -116,21 +118,25 @@ function FileLines(props: FileProps) {
   );
 }
 
-function BuildChoice({ lines: { builds, omittedBuilds }, chosen }: { lines: Lines; chosen: BuildCost }) {
-  const listed = builds.reduce((sum, { total }) => sum + total, 0);
+function BuildChoice({ lines, chosen }: { lines: Lines; chosen: BuildCost }) {
+  const { builds, omittedBuilds, unreadVersions = [] } = lines;
+  const all = [...builds, ...unreadVersions.map(({ version, total }) => ({ title: version, total }))];
+  const listed = all.reduce((sum, { total }) => sum + total, 0);
   return (
     <div class="notice stack">
       <p>
-        The function ran in {builds.length + omittedBuilds} builds. Their line numbers may differ, so they are not added
+        The function ran in {all.length + omittedBuilds} builds. Their line numbers may differ, so they are not added
         up. Callers and callees are those of all builds.
-        {omittedBuilds > 0 && ` Only the ${builds.length} largest are listed: filter by version to see another.`}
+        {omittedBuilds > 0 && ` Only the ${all.length} largest are listed: filter by version to see another.`}
       </p>
       <select aria-label="Build" value={chosen.title} onChange={(e) => set({ build: e.currentTarget.value })}>
-        {builds.map(({ title, total }) => (
-          <option key={title} value={title}>
-            {title}: {formatShare(total, listed)}
-          </option>
-        ))}
+        {all
+          .sort((a, b) => b.total - a.total)
+          .map(({ title, total }) => (
+            <option key={title} value={title}>
+              {title}: {formatShare(total, listed)}
+            </option>
+          ))}
       </select>
     </div>
   );
@@ -158,10 +164,15 @@ export function Builds({ name, lines, unit, marked }: BuildsProps) {
     return <p class="quiet">The selection is too large to keep its lines. Choose a shorter time range, or a filter.</p>;
   }
   const wanted = location.value.params.get('build');
-  const build = lines.builds.find(({ title }) => title === wanted) ?? lines.builds[0];
+  const build =
+    lines.builds.find(({ title }) => title === wanted) ??
+    lines.builds.find(({ version }) => version === wanted) ??
+    lines.builds[0];
   if (!build)
     return <p class="quiet">No profile with the function starts in this time range. Zoom out for its lines.</p>;
-  const several = lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines);
+  const several =
+    (lines.builds.length + lines.omittedBuilds > 1 && lines.builds.some(hasLines)) ||
+    lines.unreadVersions !== undefined;
   return (
     <div class="stack">
       {several && <BuildChoice lines={lines} chosen={build} />}
@@ -204,10 +215,25 @@ function scaledUnit(lines: Lines, name: string, whole: Props['whole']): Unit | u
   return whole && scale ? { ...whole.unit, factor: whole.unit.factor * scale } : undefined;
 }
 
+/** Over a longer range, the lines of a version are read only when it is chosen. */
+const ALL_BUILDS_RANGE = 2 * DAY;
+
+async function loadLargestAndChosen(selection: Selection, name: string, build: string | null, signal: AbortSignal) {
+  const matchers = parseQuery(selection.selector)?.matchers;
+  const lines = await querier.lines(selection, name, signal, matchers !== undefined);
+  const version = build && unreadVersionOf(lines, build);
+  if (!matchers || !lines.versionLabel || !version) return lines;
+  const selector = formatSelector([...matchers, { name: lines.versionLabel, op: '=', value: version }]);
+  return withVersion(lines, version, await querier.lines({ ...selection, selector }, name, signal));
+}
+
 function useLines(selection: Selection, name: string) {
+  const isLong = selection.range.end - selection.range.start > ALL_BUILDS_RANGE;
+  const build = isLong ? location.value.params.get('build') : null;
   return useLoad(
-    `lines ${JSON.stringify(selection)}`,
-    (signal) => querier.lines(selection, name, signal),
+    `lines ${JSON.stringify([selection, build])}`,
+    (signal) =>
+      isLong ? loadLargestAndChosen(selection, name, build, signal) : querier.lines(selection, name, signal),
     `${tenant.value} ${name}`,
   );
 }

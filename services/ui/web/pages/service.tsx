@@ -25,7 +25,7 @@ import { useDefaultSides } from '../state/default-sides';
 import { useDemoFindings } from '../state/demo';
 import { useLoad } from '../state/load';
 import { location } from '../state/location';
-import { valuesOf } from '../state/look';
+import { isNamedRun, valuesOf } from '../state/look';
 import { useOwnStacks } from '../state/own-stacks';
 import { parsePath } from '../state/path';
 import { AUTO } from '../state/picked-sides';
@@ -88,7 +88,7 @@ export function ServicePage({ tab }: { tab: Tab }) {
   const { data: stored } = useLoad(isFile ? 'stored' : undefined, (signal) => querier.stored(signal), tenant.value);
   const hasEarlier = stored !== undefined && range !== undefined && stored.oldest < range.start;
   const files = sides && namesOfFiles(params);
-  const isRun = isFile || Boolean(files) || Boolean(summary?.isShortRun);
+  const isRun = isFile || Boolean(files) || Boolean(summary?.isShortRun) || isNamedRun();
   // The server gives only a short run as sums by itself.
   const isLongFile = isFile && !summary.isShortRun;
   const selection = stacks && page === 'explore' ? { ...stacks, values: valuesOf(stacks, type, isLongFile) } : stacks;

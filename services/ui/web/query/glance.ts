@@ -20,7 +20,13 @@ export function lastDeploy(deploys: readonly DeployMark[]): DeployMark | undefin
 const SAME_TIME = 2 * MINUTE;
 
 /** These labels tell the containers of a pod apart, as in findings. */
-const CONTAINER_LABELS = ['k8s.container.name', 'k8s_container_name', 'container', 'container.image.name'];
+const CONTAINER_LABELS = [
+  'k8s.container.name',
+  'k8s_container_name',
+  'container',
+  'container.image.name',
+  'container_image_name',
+];
 const NAMESPACE_LABELS = ['namespace', 'k8s.namespace.name', 'k8s_namespace_name'];
 export const POD_LABELS = [...CONTAINER_LABELS, ...NAMESPACE_LABELS];
 

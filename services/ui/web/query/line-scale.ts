@@ -7,10 +7,15 @@ import { lineOf } from '../flame/names';
  * The factor for stored sums, from the `total` that the graph has for `name`; undefined if the two cannot be compared.
  * A name with a line is only that line in the graph, whereas the listing has all lines of its function.
  */
-export function lineScale({ builds, omittedBuilds }: Lines, name: string, total: number): number | undefined {
+export function lineScale(
+  { builds, omittedBuilds, unreadVersions = [] }: Lines,
+  name: string,
+  total: number,
+): number | undefined {
   const named = lineOf(name);
   const lines = builds.flatMap(({ files }) => files).flatMap((file) => file.lines);
-  const parts = named === undefined ? builds : lines.filter(({ line }) => line === named);
+  const parts = named === undefined ? [...builds, ...unreadVersions] : lines.filter(({ line }) => line === named);
   const stored = parts.map((part) => part.total).reduce((sum, value) => sum + value, 0);
-  return omittedBuilds > 0 || stored === 0 || total === 0 ? undefined : total / stored;
+  const lacksSome = omittedBuilds > 0 || (named !== undefined && unreadVersions.length > 0);
+  return lacksSome || stored === 0 || total === 0 ? undefined : total / stored;
 }

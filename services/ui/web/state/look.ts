@@ -97,12 +97,15 @@ export function setOrder(order: Order) {
   set({ order: order === defaultOrder(look().arrangement.inverted) ? null : order });
 }
 
-/** Rates are the default, except for a short run. A level has no sum over time, and a request or one profile is an amount. */
+/** The address says that the profiles are those of one run. The server can tell that only of a short one. */
+export const isNamedRun = () => location.value.params.get('run') === '1';
+
+/** Rates are the default, except for a run. A level has no sum over time, and a request or one profile is an amount. */
 export function valuesOf(selection: Selection, type: ProfileType, prefersSums = false): Selection['values'] {
   if (!type.cumulative) return 'mean';
   if (isRequest(selection)) return undefined;
   const sums = location.value.params.get('sums');
   if (selection.profiles?.length || sums === '1') return 'sum';
   if (sums === '0') return 'mean';
-  return prefersSums ? 'sum' : 'auto';
+  return prefersSums || isNamedRun() ? 'sum' : 'auto';
 }

@@ -6,7 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use flamestore_contract::Query;
 use flamestore_model::frame::function_of;
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::{Fault, LabelSet, Labels, Matcher, TreeQuery};
+use flamestore_model::{Fault, LabelSet, Labels, Matcher, TreeQuery, value_of};
+use flamestore_report::lines::UnreadVersion;
 
 use super::{GIT_REF, MAX_BUILDS, REPOSITORY, ROOT_PATH};
 use crate::confined::containing;
@@ -18,26 +19,41 @@ pub(super) struct ReadPlan {
     pub(super) reads: Vec<(Labels, Query)>,
     /// The total of the other parts.
     pub(super) unread_total: i64,
-    /// The number of other parts that may have the function.
+    /// The largest of them, if only one part is read.
+    pub(super) unread_versions: Vec<UnreadVersion>,
+    /// The number of further parts that may have the function.
     pub(super) omitted: usize,
     /// Empty if the profiles have none.
     pub(super) version_label: String,
 }
 
-pub(super) async fn plan(session: &Session, query: TreeQuery, function: &str) -> Result<ReadPlan, Fault> {
+pub(super) async fn plan(
+    session: &Session,
+    query: TreeQuery,
+    function: &str,
+    only_largest: bool,
+) -> Result<ReadPlan, Fault> {
     let version_labels = &session.limits.version_labels;
     let names = version_labels.iter().map(String::as_str).chain([SERVICE_NAME, REPOSITORY, GIT_REF, ROOT_PATH]);
     let names: BTreeSet<&str> = names.collect();
     let all = totals(session, query.clone(), &names).await?;
     // Reading the function to rank the parts is worthwhile only if some must be left out.
-    let with_function = containing(query.clone(), &function_of(function)).ok().filter(|_| all.len() > MAX_BUILDS);
+    let max_reads = if only_largest { 1 } else { MAX_BUILDS };
+    let with_function = containing(query.clone(), &function_of(function)).ok().filter(|_| all.len() > max_reads);
+    let has_function_totals = with_function.is_some();
     let mut ranked = Vec::from_iter(match with_function {
         Some(query) => totals(session, query, &names).await?,
         None => all.clone(),
     });
     ranked.sort_by_key(|(_, total)| Reverse(*total));
     let omitted = ranked.len().saturating_sub(MAX_BUILDS);
-    let chosen: Vec<LabelSet> = ranked.into_iter().take(MAX_BUILDS).map(|(set, _)| set).collect();
+    ranked.truncate(MAX_BUILDS);
+    let mut chosen = Vec::from_iter(ranked.iter().map(|(set, _)| set.clone()));
+    let candidates: Vec<String> = version_labels.iter().filter(|name| *name != GIT_REF).cloned().collect();
+    let label = version_label(&chosen, &candidates).map(|(name, _)| name.to_owned()).unwrap_or_default();
+    let unread_versions =
+        if only_largest && has_function_totals { later_versions(&ranked, &label) } else { Vec::new() };
+    chosen.truncate(chosen.len() - unread_versions.len());
 
     let unread = all.iter().filter(|(set, _)| !chosen.contains(*set));
     let used: BTreeSet<&str> = all.keys().chain(&chosen).flatten().map(|label| &*label.name).collect();
@@ -51,13 +67,25 @@ pub(super) async fn plan(session: &Session, query: TreeQuery, function: &str) ->
         }
         (labels, Query::Profile(query))
     };
-    let candidates: Vec<String> = version_labels.iter().filter(|name| *name != GIT_REF).cloned().collect();
     Ok(ReadPlan {
         reads: chosen.iter().map(read).collect(),
         unread_total: unread.fold(0, |sum: i64, (_, total)| sum.saturating_add(*total)),
+        unread_versions,
         omitted,
-        version_label: version_label(&chosen, &candidates).map(|(name, _)| name.to_owned()).unwrap_or_default(),
+        version_label: label,
     })
+}
+
+/// Returns the parts after the first one, or none unless a version selects each part alone.
+fn later_versions(ranked: &[(LabelSet, i64)], label: &str) -> Vec<UnreadVersion> {
+    let versions: BTreeSet<&str> = ranked.iter().filter_map(|(set, _)| value_of(set, label)).collect();
+    if versions.len() < ranked.len() {
+        return Vec::new();
+    }
+    let unread = |(set, total): &(LabelSet, i64)| {
+        Some(UnreadVersion { version: value_of(set, label)?.to_owned(), total: *total })
+    };
+    ranked.iter().skip(1).filter_map(unread).collect()
 }
 
 /// Returns the total of each group that has samples.
