@@ -35,7 +35,7 @@ struct State {
     /// Counts the stored sums, and those that are being computed.
     memory: Reservation,
     memory_of_symbols: Reservation,
-    /// What the plans so far have left of their shares. Each batch of a block gets these anew, and `max_bytes` limits the sum.
+    /// The unused part of the shares of earlier plans. Each batch of a block gets new shares, and `max_bytes` limits the sum.
     spare_bytes: usize,
 }
 
