@@ -112,8 +112,7 @@ fn advice_has_its_measured_cost_its_callers_and_a_link_in_the_api_flamectl_and_m
         "0.600 cores 20.0% shop regex-compile regexp.MustCompile, called by main.check",
         "Compile it once",
     ];
-    let table = rows.map(|row| row.replace(" cores", ""));
-    has(run(&server, &["advice", "--from", &from, "--until", &until]).text(), &table.each_ref().map(String::as_str));
+    has(run(&server, &["advice", "--from", &from, "--until", &until]).text(), &rows);
     let answer = call(&client, "advice", json!({"from": from, "until": until}));
     has(&answer, &rows);
     has(&answer, &["an item can be their start-up work"]);

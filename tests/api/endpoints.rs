@@ -47,13 +47,12 @@ fn each_span_name_of_each_service_has_its_cost_its_change_and_its_slowest_spans(
         "reports GET /report\n20.0 mcores - 120 <1 sample 10 ms",
         "gateway GET /report\n1.0 mcores +1.0 mcores 1 60 ms 60 ms",
     ];
-    let table = ["COST (mcores) CHANGE (mcores) SPANS USUAL (ms)", "50.0 +40.0 5 600 900", "20.0 - 120 <1 sample 10"];
-    has(run(&server, &["endpoints", "--from", &from, "--until", &until]).text(), &table);
+    has(run(&server, &["endpoints", "--from", &from, "--until", &until]).text(), &rows);
     let answer = call(&client, "endpoints", json!({"from": from, "until": until}));
     has(&answer, &rows);
     has(&answer, &["Values are CPU time"]);
     has(&follow(&client, &answer), &["900 ms", "handle"]);
-    has(run(&server, &["spans", "--from", &from, "--until", &until]).text(), &["900 525", "10 <1 sample"]);
+    has(run(&server, &["spans", "--from", &from, "--until", &until]).text(), &["900 ms 525 ms", "10 ms <1 sample"]);
 }
 
 #[test]

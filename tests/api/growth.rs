@@ -47,7 +47,7 @@ fn a_restart_does_not_hide_a_leak() {
     }
     let (ran, answer) = ask_clients(&server, &past, "restarted", 120);
     for text in [ran.text(), answer.as_str()] {
-        has(text, &["MiB/h", " steady ", "bytes.Clone, called by main.remember\n"]);
+        has(text, &["MiB/h steady", "bytes.Clone, called by main.remember\n"]);
         has(text, &["may be leaks", "Sudden falls count as restarts"]);
     }
     has(&answer, &["Next: lines", r#""function":"main.remember""#, r#""profile_type":"inuse_space""#]);

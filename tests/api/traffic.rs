@@ -159,7 +159,7 @@ fn a_busier_endpoint_is_traffic_and_a_slower_one_is_a_finding() {
     has(found["remedy"].as_str().unwrap(), &["requests_from"]);
 
     let endpoints = run(&scene.server, &["endpoints", "slower", "--from", "now-25m"]);
-    has(endpoints.text(), &["REQUESTS (/s) EACH (ms)", "60.0 30.0", "300 2.0"]);
+    has(endpoints.text(), &["REQUESTS EACH", "60.0/s 30.0 ms", "300/s 2.0 ms"]);
 }
 
 #[test]

@@ -21,10 +21,9 @@ const SHARE_TOLERANCE: f64 = 30.0;
 
 static TIME: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r"\d{4}-\d\d-\d\dT[\d:.]+Z|\b(from|until)=\d+").expect("a valid pattern"));
-/// Durations, their units in titles, shares, changes and the number of functions.
-static MEASUREMENT: LazyLock<Regex> = LazyLock::new(|| {
-    Regex::new(r"[\d.]+ (s|ms|µs|ns)\b|[+-]?\d+\.\d+(%|pp)?|\((s|ms)\)|\d+ functions").expect("a valid pattern")
-});
+/// Durations, shares, changes and the number of functions.
+static MEASUREMENT: LazyLock<Regex> =
+    LazyLock::new(|| Regex::new(r"[+-]?\d+\.\d+(%|pp)|[\d.]+ (s|ms|µs|ns)\b|\d+ functions").expect("a valid pattern"));
 /// The ends of verdicts that depend on the speed of the machine or on single samples.
 static ASIDE: LazyLock<Regex> =
     LazyLock::new(|| Regex::new(r" \(\+[\d.]+%.*|; (most grew|cost per).*|  \(new\)$").expect("a valid pattern"));

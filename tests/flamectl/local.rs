@@ -195,7 +195,7 @@ fn two_files_are_the_whole_gate_of_a_build() {
     let report = desk.read("report.md");
     assert!(report.starts_with("<!-- flamectl diff -->\n### CPU time: 1 function slower"), "{report}");
     assert!(report.contains("whole run +60.0%: 10.0 s → 16.0 s (noise ±"), "{report}");
-    assert!(report.contains("| `main.price` | slower | 3.0 | 9.0 | +6.0 |"), "{report}");
+    assert!(report.contains("| `main.price` | slower | 3.0 s | 9.0 s | +6.0 s |"), "{report}");
     assert_eq!(gate("before.pb.gz").code, Some(0));
     desk.write("other.folded", b"serve;render 900\n");
     gate("other.folded").failed(9, "almost no function in common");

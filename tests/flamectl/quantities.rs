@@ -10,8 +10,7 @@ fn one_core_is_one_core_in_every_range() {
     for minutes in [0..10, 3..4, -20..30] {
         let table = words(&fleet.run(minutes, &["query", "app"]));
         assert!(
-            table.contains(", mean 1.00 cores")
-                && table.contains("TOTAL (cores) TOTAL % FUNCTION\n0.75 75.00% 0.75 75.00% work\n"),
+            table.contains(", mean 1.00 cores") && table.contains("0.75 cores 75.00% 0.75 cores 75.00% work\n"),
             "{table}"
         );
     }
@@ -19,9 +18,9 @@ fn one_core_is_one_core_in_every_range() {
     // A range within a profile has the rate of this profile.
     let [from, until] = [20, 35].map(|seconds| (fleet.time(3) + seconds).to_string());
     let tree = words(&run(&fleet.server, &["query", "app", "-o", "tree", "--from", &from, "--until", &until]));
-    assert!(tree.contains("1.00 100.00% 0.00 total\n"), "{tree}");
+    assert!(tree.contains("1.00 cores 100.00% 0.00 cores total\n"), "{tree}");
     let watched = words(&run(&fleet.server, &["watch", "app", "--window", "3h", "--count", "1"]));
-    assert!(watched.contains("0.25 25.00% idle\n"), "{watched}");
+    assert!(watched.contains("0.25 cores 25.00% idle\n"), "{watched}");
 }
 
 #[test]
@@ -33,7 +32,7 @@ fn ten_pods_with_100_mib_have_1000_mib() {
     let query = |more: &[&str]| fleet.run(0..5, &[&["query", "app", "--type", "inuse_space"], more].concat());
     let table = words(&query(&[]));
     assert!(table.contains("mean 1000 MiB (10 instances with 100 MiB each), 3 functions"), "{table}");
-    assert!(table.contains("750 75.00% 750 75.00% cache\n"), "{table}");
+    assert!(table.contains("750 MiB 75.00% 750 MiB 75.00% cache\n"), "{table}");
     assert!(query(&["-o", "svg"]).text().contains("<title>queue: 250 MiB (25.00 %)"));
     assert!(words(&query(&["--sums"])).contains("total 4.88 GiB"));
 
@@ -53,7 +52,7 @@ fn a_gauge_leads_with_its_latest_value() {
     assert!(table.contains(", latest 600 MiB, mean 200 MiB, "), "{table}");
     let top = words(&fleet.run(0..10, &["top", "--type", "inuse_space", "--by", "service"]));
     assert!(top.starts_with("latest 600 MiB, mean 200 MiB from "), "{top}");
-    assert!(top.ends_with("LATEST (MiB) MEAN (MiB) MEAN % CHANGE SERVICE\n600 200 100.0% - app\n"), "{top}");
+    assert!(top.ends_with("LATEST MEAN MEAN % CHANGE SERVICE\n600 MiB 200 MiB 100.0% - app\n"), "{top}");
     // Neither a long range nor a long silence at its end blurs the value.
     let long = words(&fleet.run(-2000..40, &["query", "app", "--type", "inuse_space"]));
     assert!(long.contains(", latest 600 MiB, mean 200 MiB, "), "{long}");

@@ -23,7 +23,7 @@ fn every_output_format_shows_the_profile() {
 
     let table = query("table");
     let row = table.text().lines().find(|l| l.ends_with("  decode")).expect("a row of decode");
-    assert_eq!(row.split_whitespace().collect::<Vec<_>>().join(" "), "300 60.00% 300 60.00% decode");
+    assert_eq!(row.split_whitespace().collect::<Vec<_>>().join(" "), "300 ms 60.00% 300 ms 60.00% decode");
     assert!(table.text().contains("total 500 ms, 5 functions"), "{table:?}");
     assert!(!table.text().contains('\x1b'), "the output must have no colours without a terminal");
 
@@ -34,7 +34,7 @@ fn every_output_format_shows_the_profile() {
     );
 
     let tree = query("tree");
-    let lines: Vec<&str> = tree.text().lines().map(|l| l.get(32..).unwrap_or_default()).collect();
+    let lines: Vec<&str> = tree.text().lines().map(|l| l.get(25..).unwrap_or_default()).collect();
     assert_eq!(lines[1..5], ["total", "└─ main", "   ├─ work", "   │  └─ decode"], "{}", tree.text());
 
     let json = query("json").json();

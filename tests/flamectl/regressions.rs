@@ -33,9 +33,9 @@ fn a_slower_canary_beside_nine_pods_fails_the_build() {
             && table.contains("1.20 cores per instance, 1 instance,"),
         "{table}"
     );
-    assert!(table.contains("FUNCTION\n0.20 0.40 +0.20 slower cause\n"), "{table}");
+    assert!(table.contains("FUNCTION\n0.20 cores 0.40 cores +0.20 cores slower cause\n"), "{table}");
     assert!(
-        table.contains("+0.10 calls malloc\n") && table.contains("FAIL regression>5%: cause (+20.00%)\n"),
+        table.contains("+0.10 cores calls malloc\n") && table.contains("FAIL regression>5%: cause (+20.00%)\n"),
         "{table}"
     );
     assert_eq!(diff(&fleet, "2", "regression>25%").code, Some(0));
@@ -59,9 +59,9 @@ fn harmless_changes_pass_the_build() {
     fleet.push("app.cpu{version=busy}", 15..30, &USUAL.replace("600", "1200").replace("4800", "9600"));
     for (version, line) in [
         ("longer", "cost per instance 0.0% (noise ±0.8%): no function changed beyond noise\n"),
-        ("renamed", "0.00 0.20 +0.20 moved reason (was in cause)\n"),
+        ("renamed", "0.00 cores 0.20 cores +0.20 cores moved reason (was in cause)\n"),
         ("busy", "cost per instance +100.0% (noise ±0.8%): most functions grew alike\n"),
-        ("busy", "1.00 2.00 +1.00 load (more load"),
+        ("busy", "1.00 cores 2.00 cores +1.00 cores load (more load"),
     ] {
         let ran = diff(&fleet, version, "regression>0%");
         assert!(ran.code == Some(0) && words(&ran).contains(line), "{version}: {}", words(&ran));

@@ -23,10 +23,7 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     let listed = regressions(&[]);
     assert!(listed.text().contains(&format!("\n  http://{}/regression?service=app&", server.http())), "{listed:?}");
     let table = words(&listed);
-    assert!(
-        table.starts_with("STATE COST (cores) BEFORE AFTER INSTANCES SINCE SERVICE VERSION FUNCTION\nopen +0."),
-        "{table}"
-    );
+    assert!(table.starts_with("STATE COST BEFORE AFTER INSTANCES SINCE SERVICE VERSION FUNCTION\nopen +0."), "{table}");
     assert!(table.contains(" 3/3 ") && table.contains(&format!("Z app 3 {CAUSE} (called by {CALLER})\n")), "{table}");
     assert_eq!(regressions(&["-o", "json", "--service", "app"]).json()["regressions"][0]["function"], CAUSE);
 

@@ -67,7 +67,7 @@ fn an_id_is_found_in_all_services_and_types_and_a_span_adds_up_over_profiles() {
         fleet.server.stop();
         fleet.server.start_again();
     }
-    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 10 cpu ", SLOW, " shop pay pod=a "]);
+    has(&words(&fleet.run(0..10, &["spans", "shop"])), &["\n130 ms 10 ms cpu ", SLOW, " shop pay pod=a "]);
     assert!(fleet.run(0..10, &["spans", "--id", "00000000000000ff"]).err.contains("no sample has this id"));
     assert!(fleet.run(0..10, &["spans", "--id", "GET /pay"]).err.contains("is not an id"));
 }
@@ -86,11 +86,11 @@ fn a_trace_also_has_its_samples_outside_of_spans() {
 fn the_functions_of_a_span_are_amounts() {
     let fleet = fleet();
     let run = |args: &[&str]| words(&fleet.run(0..10, args));
-    has(&run(&["query", "shop", "--id", SLOW]), &["total 130 ms", "120 92.31% 120 92.31% retry"]);
+    has(&run(&["query", "shop", "--id", SLOW]), &["total 130 ms", "120 ms 92.31% 120 ms 92.31% retry"]);
     assert_eq!(run(&["query", "--id", SLOW, "--hide", "retry", "-o", "collapsed"]), "main;serve;render 10000000\n");
     assert_eq!(run(&["query", "--id", TRACE, "--keep", "/^bo/", "-o", "collapsed"]), "main;serve;book 20000000\n");
     let calls = run(&["calls", "shop", "serv", "--sums"]);
-    has(&calls, &["serve: 150 ms with callees", "150 100.0% main", "120 80.0% retry", "30 20.0% render"]);
+    has(&calls, &["serve: 150 ms with callees", "150 ms 100.0% main", "120 ms 80.0% retry", "30 ms 20.0% render"]);
     has(&run(&["query", &format!("{{service=\"shop\", span_id=\"{SLOW}\"}}")]), &["total 130 ms"]);
 
     let client = fleet.server.client();

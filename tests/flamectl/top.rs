@@ -96,7 +96,7 @@ fn a_version_that_ran_for_a_part_of_the_range_has_its_rate_in_that_time() {
     fleet.push("shop.cpu{version=all}", 0..50, "main.main 600\n");
     let notes = ["ran 40 of 50 min at 1.00 cores", "ran 10 of 50 min at 2.00 cores"];
     let table = words(&fleet.run(0..50, &["top", "--by", "version"]));
-    has(&table, &["TOTAL (cores)", "0.800 ", notes[0], "0.400 ", notes[1], "0.100 "]);
+    has(&table, &["0.800 cores", notes[0], "0.400 cores", notes[1], "0.100 cores"]);
     assert_eq!(table.matches("ran ").count(), 2, "{table}");
     let arguments = json!({"from": fleet.time(0), "until": fleet.time(50), "by": "version"});
     has(&call(&fleet.server.client(), "costs", arguments), &notes);
@@ -126,9 +126,9 @@ fn the_table_has_the_change_and_names_what_cannot_be_added() {
     let fleet = fleet();
     fleet.push("report.cpu{team=data}", 30..40, "main (job.py:4);price (job.py:8) 6000\n");
     let ran = fleet.run(30..40, &["top", "--compare", "30m", "report"]);
-    assert!(words(&ran).contains("\n1.00 100.0% 1.00 +0.50 own code price (job.py)\n"), "{ran:?}");
+    assert!(words(&ran).contains("\n1.00 cores 100.0% 1.00 cores +0.50 cores own code price (job.py)\n"), "{ran:?}");
     let ran = fleet.run(30..40, &["top", "--compare", "30m", "--by", "service"]);
-    assert!(words(&ran).contains("\n0.00 0.0% 0.00 -2.00 - shop\n"), "{ran:?}");
+    assert!(words(&ran).contains("\n0.00 cores 0.0% 0.00 cores -2.00 cores - shop\n"), "{ran:?}");
 
     push_pprof(&fleet, "waiting", [["wall", "nanoseconds"]; 2], &[["sleep", ""]], 600_000_000_000);
     let ran = fleet.run(0..10, &["top"]);
@@ -160,7 +160,7 @@ fn a_leak_is_the_first_row_of_a_comparison_and_memory_is_a_level() {
         assert!(ran.text().contains("cannot tell a leak from more use"), "{ran:?}");
     }
     let ran = fleet.run(60..120, &["top", "--type", "inuse_space", "--function", "load", "--by", "service"]);
-    assert!(words(&ran).contains("0 0.0% 200 - - app300\n"), "{ran:?}");
+    assert!(words(&ran).contains("0 MiB 0.0% 200 MiB - - app300\n"), "{ran:?}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The response of `/api/v1/growth`, and its wording.
 
 use flamestore_model::frame::label_of;
-use flamestore_model::measure::{Column, Gauge, Measure};
+use flamestore_model::measure::Measure;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
@@ -97,17 +97,14 @@ impl GrowthReport {
     pub const COLUMNS: [&str; 5] = ["growth", "trend", "level", "processes", "function"];
 
     pub fn cells(&self) -> Vec<[String; 5]> {
-        let gauge = Gauge::Level(Measure::of(&self.unit));
-        let growths = Column::of(gauge, self.rows.iter().map(|row| row.per_hour));
-        let levels = Column::of(gauge, self.rows.iter().map(|row| row.level));
-        self.rows.iter().map(|row| self.cells_of(row, &growths, &levels)).collect()
+        self.rows.iter().map(|row| self.cells_of(row)).collect()
     }
 
-    fn cells_of(&self, row: &GrowthRow, growths: &Column, levels: &Column) -> [String; 5] {
+    fn cells_of(&self, row: &GrowthRow) -> [String; 5] {
         [
-            format!("{}/h", growths.difference(0.0, row.per_hour)),
+            self.hourly(row.per_hour),
             if row.is_steady { "steady" } else { "-" }.to_owned(),
-            levels.show(row.level),
+            Measure::of(&self.unit).show_mean(row.level),
             format!("{}/{}", row.processes, self.processes),
             row.place(),
         ]

@@ -57,9 +57,7 @@ pub(super) fn write(
         rows.push((report.shown(line.costs), line.kind, line.words.to_owned()));
     }
     let column = Column::of(gauge, rows.iter().flat_map(|(costs, ..)| [costs.before, costs.after]));
-    let [before, after, difference] = ["before", "after", "difference"].map(|title| column.title(title));
-    writeln!(out, "| function | | {before} | {after} | {difference} |\n|---|---|--:|--:|--:|")?;
-    let column = column.without_unit();
+    writeln!(out, "| function | | before | after | difference |\n|---|---|--:|--:|--:|")?;
     for (CostChange { before, after, .. }, kind, function) in rows {
         let difference = column.difference(before, after);
         writeln!(out, "| {function} | {kind} | {} | {} | {difference} |", column.show(before), column.show(after))?;
@@ -102,7 +100,7 @@ mod tests {
             text.starts_with("<!-- flamectl diff -->\n### CPU time: cost per instance +20.0% (noise ±2.7%)"),
             "{text}"
         );
-        assert!(text.contains("\n| `shop.Price` | slower | 0.20 | 0.40 | +0.20 |\n"), "{text}");
+        assert!(text.contains("\n| `shop.Price` | slower | 0.20 cores | 0.40 cores | +0.20 cores |\n"), "{text}");
     }
 
     #[test]

@@ -69,11 +69,7 @@ impl Listing<'_> {
         if !url.is_empty() {
             writeln!(out, "{}", self.paint.faint(&plain(url)))?;
         }
-        let values = file.lines.iter().flat_map(|line| [line.own as f64, line.total as f64]);
-        let column = Column::of(Gauge::Level(Measure::of(&self.report.unit)), values);
-        let [own, total] = ["SELF", "TOTAL"].map(|title| column.title(title));
-        let column = column.without_unit();
-        let head = format!("{own:>11} {:>7} {total:>11} {:>7} {:>6}", "SELF %", "TOTAL %", "LINE");
+        let head = format!("{:>10} {:>7} {:>10} {:>7} {:>6}", "SELF", "SELF %", "TOTAL", "TOTAL %", "LINE");
         writeln!(out, "{}", self.paint.head(&head))?;
 
         let around = |line: i64| line.saturating_sub(self.context)..=line.saturating_add(self.context);
@@ -82,10 +78,12 @@ impl Listing<'_> {
         let near = near.filter(|number| (1..=text.len() as i64).contains(number));
         let mut rows: BTreeMap<i64, Option<&SourceLine>> = near.map(|number| (number, None)).collect();
         rows.extend(file.lines.iter().map(|line| (line.line, Some(line))));
+        let values = file.lines.iter().flat_map(|line| [line.own as f64, line.total as f64]);
+        let column = Column::of(Gauge::Level(Measure::of(&self.report.unit)), values);
         let mut previous = 0;
         for (number, cost) in rows {
             if !text.is_empty() && previous > 0 && number > previous + 1 {
-                writeln!(out, "{}", self.paint.faint(&format!("{:>46}", "…")))?;
+                writeln!(out, "{}", self.paint.faint(&format!("{:>44}", "…")))?;
             }
             previous = number;
             let [own, total] =
@@ -100,10 +98,10 @@ impl Listing<'_> {
 
     fn cells(&self, value: i64, column: &Column) -> String {
         if value == 0 {
-            return format!("{:>11} {:>7}", ".", "");
+            return format!("{:>10} {:>7}", ".", "");
         }
         let share = percent(value, self.report.total);
-        self.paint.heat(share, &format!("{:>11} {share:>6.2}%", column.show(value as f64)))
+        self.paint.heat(share, &format!("{:>10} {share:>6.2}%", column.show(value as f64)))
     }
 }
 

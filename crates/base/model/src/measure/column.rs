@@ -54,16 +54,6 @@ impl Column {
         Column { factor, unit: format!("{space}{name}{per_time}"), decimals }
     }
 
-    /// Returns a title with the unit, for cells [without it](Column::without_unit).
-    pub fn title(&self, name: &str) -> String {
-        if self.unit.is_empty() { name.to_owned() } else { format!("{name} ({})", self.unit.trim_start()) }
-    }
-
-    #[must_use]
-    pub fn without_unit(self) -> Column {
-        Column { unit: String::new(), ..self }
-    }
-
     pub fn show(&self, value: f64) -> String {
         self.text(self.steps(value), "")
     }
