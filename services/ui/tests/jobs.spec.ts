@@ -118,8 +118,8 @@ test('the most expensive library and its main caller take three clicks, and have
   await expect(rows).toHaveText([/^search34[78] 100 %1\.36 EUR\/mo$/]);
   await expect(page.locator('.fleet')).toContainText('means over the same time');
   await page.goto(address('', END - 6 * HOUR, 6 * HOUR));
-  // The first data is three hours old. Checkout ran for two of them, and search for one. Memory is that of the last 5 minutes.
-  await expect(page.locator('.totals')).toHaveText('4 services · 3.9 cores CPU time · 485 MiB Live heap');
+  // The first data is three hours old. Checkout ran for two of them, and search for one. Memory is that of the last minute.
+  await expect(page.locator('.totals')).toHaveText('4 services · 3.9 cores CPU time · 495 MiB Live heap');
   await expect(service(page, 'checkout').locator('.service-rate')).toHaveText('2.8');
   await expect(service(page, 'search').locator('.service-rate')).toHaveText('1.1');
 });
