@@ -41,7 +41,9 @@ pub use functions::{FunctionTable, FunctionTableRow};
 pub use levels::Flamegraph;
 pub use merge::{TreeMerger, wanted_stacks};
 pub use ordered_tree::OrderedTree;
-pub use origins::{FrameOrigin, LibraryTotals, ListedOrigin, NamesWithOrigins, TreeLabels, may_need_files};
+pub use origins::{
+    FrameOrigin, LibraryTotals, ListedOrigin, NamesWithOrigins, TreeLabels, may_need_files, stacks_with_value,
+};
 pub use profile_merge::{BinaryLines, CodeCost, FileLines, GoPgo, PprofChunks, PprofMeta, ProfileMerge, UnnamedCode};
 pub use samples::{SampleCollector, SampleTable, SampledProfile};
 pub use sandwich::{Half, HalfNode, Sandwich};

@@ -262,7 +262,7 @@ fn with_ancestors(parent: &[u32], mut is_marked: Vec<bool>) -> Vec<bool> {
 /// [`flamestore_stacks::StackTree::fn_node`].
 // With `vec!`, the allocator gets new pages from the system, which costs more than clearing used ones.
 #[allow(clippy::slow_vector_initialization)]
-pub(crate) fn fold(stack_values: &[i64], fn_node: &[u32], nodes: usize) -> Vec<i64> {
+fn fold(stack_values: &[i64], fn_node: &[u32], nodes: usize) -> Vec<i64> {
     let mut sums = Vec::new();
     sums.resize(nodes, 0i64);
     for (value, node) in stack_values.iter().zip(fn_node) {

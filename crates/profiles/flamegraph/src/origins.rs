@@ -18,7 +18,7 @@ use crate::tree::Tree;
 pub use labelled::TreeLabels;
 pub use listed::ListedOrigin;
 pub(crate) use names::profiled_program;
-pub use names::{NamesWithOrigins, may_need_files};
+pub use names::{NamesWithOrigins, may_need_files, stacks_with_value};
 
 /// Precedes each field of an origin in a name.
 const SEPARATOR: char = '\0';
@@ -148,6 +148,14 @@ impl Tree {
     /// Returns `None` if the tree has no origins.
     pub fn origin(&self, node: u32) -> Option<&FrameOrigin> {
         Some(&self.origins.distinct[*self.origins.of_node.get(node as usize)? as usize])
+    }
+
+    /// Returns for each node whether it has an origin that passes a test. Each distinct origin is tested once.
+    pub fn nodes_with_origin(&self, test: impl Fn(&FrameOrigin) -> bool) -> Vec<bool> {
+        let passes = Vec::from_iter(self.origins.distinct.iter().map(test));
+        let mut nodes = Vec::from_iter(self.origins.of_node.iter().map(|origin| passes[*origin as usize]));
+        nodes.resize(self.parent.len(), false);
+        nodes
     }
 
     /// Returns whether a node is own code, or `None` if that is unknown. The wrapper of a deferred call leaves its work

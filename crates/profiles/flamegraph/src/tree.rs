@@ -140,12 +140,17 @@ impl Tree {
             return None;
         }
         let mut tree = Tree { cuts: self.cuts, is_pruned: self.is_pruned, ..Tree::default() };
-        let mut ids: HashMap<Cow<'_, str>, u32> = [("".into(), 0)].into_iter().collect();
+        let mut ids: HashMap<Cow<'_, str>, u32> = HashMap::with_capacity(self.names.len());
+        ids.insert("".into(), 0);
         let new_id = |(id, function)| match self.cut_name == Some(id) {
             true => tree.name_for_cut(),
             false => *ids.entry(function).or_insert_with_key(|function| tree.names.push(function)),
         };
         let names: Vec<u32> = (0..).zip(stored.map(rename)).map(new_id).collect();
+        let stay_apart = names.iter().copied().eq(0..names.len() as u32);
+        if stay_apart && !names.iter().any(|name| is_interpreter_frame(tree.names.get(*name))) {
+            return Some(Tree { names: tree.names, ..self.clone() });
+        }
         let mut nodes = vec![ROOT; self.parent.len()];
         let mut index = ChildIndex::default();
         for node in 1..nodes.len() {

@@ -59,8 +59,8 @@ impl Results<'_> {
         labels: &TreeLabels,
     ) -> Result<Tree, Fault> {
         let labels = labels.clone();
-        let tree = blocking(move || tree.labelled(&labels)).await?;
-        self.decide_origins(tree, service, totals).await
+        let decide = self.origin_rules(service, totals);
+        blocking(move || decide(tree.labelled(&labels))).await
     }
 
     /// Returns the answer to a query with [files](TreeQuery::files).
@@ -74,9 +74,13 @@ impl Results<'_> {
         service: &str,
         totals: LibraryTotals,
     ) -> Result<Tree, Fault> {
+        let decide = self.origin_rules(service, totals);
+        blocking(move || decide(tree)).await
+    }
+
+    fn origin_rules(&self, service: &str, totals: LibraryTotals) -> impl FnOnce(Tree) -> Tree + use<> {
         let limits = self.session.limits.clone();
         let service = service.to_owned();
-        blocking(move || tree.with_origins_sharing(OwnCode { prefixes: &limits.own_code, service: &service }, &totals))
-            .await
+        move |tree| tree.with_origins_sharing(OwnCode { prefixes: &limits.own_code, service: &service }, &totals)
     }
 }

@@ -26,7 +26,7 @@ pub struct CallSite {
 pub fn call_sites(tree: &Tree) -> Vec<CallSite> {
     let is_own = (0..=tree.len() as u32).map(|node| node > 0 && tree.is_own_code(node) == Some(true)).collect();
     let values = tree.self_values().iter().map(|value| *value as f64).collect();
-    let is_profiler = (0..=tree.len() as u32).map(|node| Role::of(tree, node) == Role::Profiler).collect();
+    let is_profiler = tree.nodes_with_origin(|origin| Role::of_origin(origin) == Role::Profiler);
     CallTree { parents: tree.parents(), functions: tree.name_ids(), is_own, is_profiler, values }.call_sites()
 }
 

@@ -1,6 +1,6 @@
 //! The part that a frame can have in a cause.
 
-use flamestore_flamegraph::Tree;
+use flamestore_flamegraph::{FrameOrigin, Tree};
 use flamestore_model::frame::{CodeKind, is_profiler};
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -17,7 +17,10 @@ pub(crate) enum Role {
 
 impl Role {
     pub(crate) fn of(tree: &Tree, node: u32) -> Role {
-        let Some(origin) = tree.origin(node) else { return Role::Unknown };
+        tree.origin(node).map_or(Role::Unknown, Role::of_origin)
+    }
+
+    pub(crate) fn of_origin(origin: &FrameOrigin) -> Role {
         match origin.kind {
             CodeKind::Unknown => Role::Unknown,
             CodeKind::Own => Role::Application,

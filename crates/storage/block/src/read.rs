@@ -232,13 +232,8 @@ impl Block {
             let mut merger = std::mem::take(into);
             let stacks = query.stacks.clone();
             *into = try_blocking(move || {
-                for (_, values, names) in with_sums {
-                    let Some(values) = values.by_stack() else { continue };
-                    match names {
-                        StackNames::Plain(symbols) => merger.add_stacks(&symbols, values, &stacks),
-                        StackNames::WithOrigins(names) => merger.add_with_origins(&names, &values, &stacks),
-                        StackNames::All(all) => merger.add_stacks(&all.symbols, all.translate(values), &stacks),
-                    }
+                for (_, sums, names) in with_sums {
+                    names.add_to(&mut merger, sums, &stacks);
                 }
                 Ok(merger)
             })

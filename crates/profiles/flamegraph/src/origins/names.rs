@@ -8,7 +8,7 @@ use flamestore_stacks::{FnTree, Function, Line, Strings, Symbols};
 use hashbrown::HashMap;
 
 use super::{FrameOrigin, SplitName};
-use crate::merge::{TreeMerger, fold, with_value};
+use crate::merge::{TreeMerger, with_value};
 
 /// Stacks are few if at most one in this many has a value.
 const FEW_STACKS_DIVISOR: usize = 32;
@@ -26,12 +26,21 @@ pub struct NamesWithOrigins {
 impl NamesWithOrigins {
     /// `symbols` needs all its tables.
     pub fn new(symbols: &Symbols, service: &str) -> Self {
-        Self::of_stacks(symbols, service, &vec![true; symbols.stacks.parent.len()])
+        let mut finder = OriginFinder::new(symbols, service);
+        let Some(name) = finder.names_of_plain_nodes() else {
+            return Self::of_stacks(finder, &vec![true; symbols.stacks.parent.len()]);
+        };
+        NamesWithOrigins {
+            strings: finder.strings,
+            tree: FnTree { parent: symbols.fn_tree.parent.clone(), name },
+            stack_nodes: symbols.stacks.fn_node.clone(),
+            has_namesakes: false,
+        }
     }
 
     /// The wanted stacks must include their parents. The others get no node.
-    fn of_stacks(symbols: &Symbols, service: &str, is_wanted: &[bool]) -> Self {
-        let mut finder = OriginFinder::new(symbols, service);
+    fn of_stacks(mut finder: OriginFinder<'_>, is_wanted: &[bool]) -> Self {
+        let symbols = finder.symbols;
         let mut builder = TreeBuilder::new(&symbols.fn_tree);
         let mut stack_nodes = vec![ROOT; is_wanted.len()];
         for stack in (1..is_wanted.len()).filter(|stack| is_wanted[*stack]) {
@@ -68,14 +77,17 @@ impl NamesWithOrigins {
 }
 
 impl TreeMerger {
-    /// Like [`TreeMerger::add_stacks`], with origins in the names.
-    pub fn add_with_origins(&mut self, names: &NamesWithOrigins, stack_values: &[i64], filter: &StackFilter) {
-        if filter.wants_all()
-            && let Some((tree, values)) = few_nodes(&names.tree, &names.stack_nodes, stack_values)
-        {
+    /// Like [`TreeMerger::add_stacks`], with origins in the names. `stacks` has ids with values, and an id can occur several times.
+    pub fn add_with_origins(&mut self, names: &NamesWithOrigins, stacks: &[(u32, i64)], filter: &StackFilter) {
+        let leaves = stacks.iter().map(|(stack, value)| (names.stack_nodes[*stack as usize], *value));
+        if filter.wants_all() && stacks.len() <= names.stack_nodes.len() / FEW_STACKS_DIVISOR {
+            let (tree, values) = few_nodes(&names.tree, &Vec::from_iter(leaves));
             return self.add(&names.strings, &tree, values, filter);
         }
-        let mut values = fold(stack_values, &names.stack_nodes, names.tree.parent.len());
+        let mut values = vec![0i64; names.tree.parent.len()];
+        for (leaf, value) in leaves {
+            values[leaf as usize] = values[leaf as usize].saturating_add(value);
+        }
         if !filter.wants_all() {
             for (value, is_wanted) in values.iter_mut().zip(names.matches(filter)) {
                 *value *= i64::from(is_wanted);
@@ -92,40 +104,44 @@ impl TreeMerger {
         stack_values: &[i64],
         filter: &StackFilter,
     ) {
-        let names = NamesWithOrigins::of_stacks(symbols, service, &with_value(&symbols.stacks.parent, stack_values));
-        self.add_with_origins(&names, stack_values, filter);
+        let finder = OriginFinder::new(symbols, service);
+        let names = NamesWithOrigins::of_stacks(finder, &with_value(&symbols.stacks.parent, stack_values));
+        self.add_with_origins(&names, &stacks_with_value(stack_values), filter);
     }
 }
 
-/// Returns the part of a tree that has the stacks with a value, and its self values. `None` if these are many. An hour of a gauge
-/// has few of the stacks of its day, and each pass over all nodes would cost more than the rest of its merge.
-fn few_nodes(tree: &FnTree, stack_nodes: &[u32], stack_values: &[i64]) -> Option<(FnTree, Vec<i64>)> {
-    let max_stacks = stack_values.len() / FEW_STACKS_DIVISOR;
-    let with_value = stack_values.iter().zip(stack_nodes).filter(|(value, _)| **value != 0);
-    let stacks = Vec::from_iter(with_value.take(max_stacks + 1));
-    if stacks.len() > max_stacks {
-        return None;
-    }
+/// Returns the ids and the values of the stacks that have one.
+pub fn stacks_with_value(stack_values: &[i64]) -> Vec<(u32, i64)> {
+    (0..).zip(stack_values.iter().copied()).filter(|(_, value)| *value != 0).collect()
+}
+
+/// Returns the part of a tree that has some nodes, and its self values. An hour of a gauge has few of the stacks of its day, and
+/// the passes of a merge over all nodes would cost more than the rest of it.
+fn few_nodes(tree: &FnTree, leaves: &[(u32, i64)]) -> (FnTree, Vec<i64>) {
     let mut is_kept = vec![false; tree.parent.len()];
     is_kept[ROOT as usize] = true;
-    let mut kept = vec![ROOT];
-    for (_, leaf) in &stacks {
-        let mut node = **leaf;
+    for (leaf, _) in leaves {
+        let mut node = *leaf;
         while !std::mem::replace(&mut is_kept[node as usize], true) {
-            kept.push(node);
             node = tree.parent[node as usize];
         }
     }
-    kept.sort_unstable();
-    let place: HashMap<u32, u32> = kept.iter().copied().zip(0..).collect();
+    let mut kept = Vec::new();
+    let mut places = Vec::with_capacity(is_kept.len());
+    for (node, is_kept) in (0..).zip(is_kept) {
+        places.push(kept.len() as u32);
+        if is_kept {
+            kept.push(node);
+        }
+    }
     let mut values = vec![0i64; kept.len()];
-    for (value, leaf) in stacks {
-        let sum = &mut values[place[leaf] as usize];
+    for (leaf, value) in leaves {
+        let sum = &mut values[places[*leaf as usize] as usize];
         *sum = sum.saturating_add(*value);
     }
-    let parent = kept.iter().map(|node| place[&tree.parent[*node as usize]]).collect();
+    let parent = kept.iter().map(|node: &u32| places[tree.parent[*node as usize] as usize]).collect();
     let name = kept.iter().map(|node| tree.name[*node as usize]).collect();
-    Some((FnTree { parent, name }, values))
+    (FnTree { parent, name }, values)
 }
 
 /// Builds the tree with origins beside the plain one. Nearly every plain node becomes one node, which is found without hashing.
@@ -205,6 +221,26 @@ impl<'a> OriginFinder<'a> {
         }
     }
 
+    /// Returns the name of each node of the plain tree, if each function name has one origin. That holds for most compiled programs,
+    /// and the locations tell it, which are far fewer than the stacks.
+    fn names_of_plain_nodes(&mut self) -> Option<Vec<u32>> {
+        let symbols = self.symbols;
+        let mut by_plain_name = vec![None; symbols.strings.len()];
+        for location in 0..symbols.locations.len() as u32 {
+            if symbols.lines_of(location).is_empty() {
+                return None;
+            }
+            for frame in frames_of_lines(symbols, location) {
+                let name = self.name_with_origin(frame);
+                if *by_plain_name[frame.name as usize].get_or_insert(name) != name {
+                    return None;
+                }
+            }
+        }
+        let names = symbols.fn_tree.name.iter().skip(1).map(|name| by_plain_name[*name as usize]);
+        std::iter::once(Some(0)).chain(names).collect()
+    }
+
     /// Returns the names of the location in which a stack ends, from its innermost call.
     fn leaf_names(&mut self, stack: usize) -> &[u32] {
         let location = self.symbols.stacks.location[stack] as usize;
@@ -228,21 +264,23 @@ impl<'a> OriginFinder<'a> {
 /// Returns the frames of the location in which a stack ends, from its innermost call.
 fn leaf_frames(symbols: &Symbols, stack: usize) -> Vec<FrameIds> {
     let location = symbols.stacks.location[stack];
-    let mapping = symbols.mappings.get(symbols.locations[location as usize].mapping as usize);
-    let binary = mapping.map_or(0, |mapping| mapping.filename);
-    match symbols.lines_of(location) {
-        // Only the function tree has a name for it.
-        [] => {
-            let name = symbols.fn_tree.name[symbols.stacks.fn_node[stack] as usize];
-            vec![FrameIds { name, file: 0, start_line: 0, binary }]
-        }
-        lines => {
-            let functions = lines.iter().map(|line| symbols.functions[line.function as usize]);
-            functions
-                .map(|it| FrameIds { name: it.name, file: it.filename, start_line: it.start_line, binary })
-                .collect()
-        }
+    if !symbols.lines_of(location).is_empty() {
+        return frames_of_lines(symbols, location).collect();
     }
+    // Only the function tree has a name for it.
+    let name = symbols.fn_tree.name[symbols.stacks.fn_node[stack] as usize];
+    vec![FrameIds { name, file: 0, start_line: 0, binary: binary_of(symbols, location) }]
+}
+
+fn frames_of_lines(symbols: &Symbols, location: u32) -> impl Iterator<Item = FrameIds> {
+    let binary = binary_of(symbols, location);
+    let functions = symbols.lines_of(location).iter().map(|line| symbols.functions[line.function as usize]);
+    functions.map(move |it| FrameIds { name: it.name, file: it.filename, start_line: it.start_line, binary })
+}
+
+fn binary_of(symbols: &Symbols, location: u32) -> u32 {
+    let mapping = symbols.mappings.get(symbols.locations[location as usize].mapping as usize);
+    mapping.map_or(0, |mapping| mapping.filename)
 }
 
 /// Returns whether the functions of a dataset may need their files. Their names are enough to tell that.
@@ -272,15 +310,7 @@ mod tests {
     fn few_stacks_keep_their_callers_and_their_sums() {
         // The root has the chains 1;2;4 and 1;3, and the leaf 5.
         let tree = FnTree { parent: vec![ROOT, ROOT, 1, 1, 2, ROOT], name: vec![0, 11, 12, 13, 14, 15] };
-        let mut stack_nodes = vec![5; 3 * FEW_STACKS_DIVISOR];
-        let mut values = vec![0; stack_nodes.len()];
-        for (stack, node, value) in [(7, 4, 10), (9, 1, 20), (40, 4, 5)] {
-            stack_nodes[stack] = node;
-            values[stack] = value;
-        }
-        let (few, sums) = few_nodes(&tree, &stack_nodes, &values).unwrap();
+        let (few, sums) = few_nodes(&tree, &[(4, 10), (1, 20), (4, 5)]);
         assert_eq!((few.parent, few.name, sums), (vec![ROOT, ROOT, 1, 2], vec![0, 11, 12, 14], vec![0, 20, 0, 15]));
-        values[50] = 1;
-        assert!(few_nodes(&tree, &stack_nodes, &values).is_none());
     }
 }

@@ -1,7 +1,7 @@
 //! Tests the origins of the nodes of trees.
 
 use flamestore_flamegraph::{
-    FunctionTable, LibraryTotals, NamesWithOrigins, Tree, TreeLabels, TreeMerger, wanted_stacks,
+    FunctionTable, LibraryTotals, NamesWithOrigins, Tree, TreeLabels, TreeMerger, stacks_with_value, wanted_stacks,
 };
 use flamestore_model::frame::{CodeKind, OwnCode, without_position};
 use flamestore_model::{FrameFilter, FramePatterns, StackFilter};
@@ -16,7 +16,7 @@ const HANDLER: &str = "handle@/venv/lib/python3.12/site-packages/django/base.py"
 fn with_origins(datasets: &[Dataset], own: OwnCode<'_>, filter: &StackFilter) -> Tree {
     let mut merger = TreeMerger::default();
     for Dataset { symbols, values, .. } in datasets {
-        merger.add_with_origins(&NamesWithOrigins::new(symbols, own.service), values, filter);
+        merger.add_with_origins(&NamesWithOrigins::new(symbols, own.service), &stacks_with_value(values), filter);
     }
     let tree = merger.finish();
     assert!(!tree.lacks_origins());

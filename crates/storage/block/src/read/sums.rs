@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::wanted_stacks;
+use flamestore_flamegraph::{stacks_with_value, wanted_stacks};
 use flamestore_model::{Fault, Filter, StackFilter};
 use flamestore_tasks::blocking;
 use foldhash::HashMap;
@@ -77,6 +77,16 @@ impl StackSums {
             StackSums::ByStack(sums) => Some(sums),
             StackSums::Listed { samples, stacks } => Some(spread(samples, stacks)),
             StackSums::Sparse { sums, stacks, .. } => Some(spread(sums, stacks)),
+        }
+    }
+
+    /// Returns the ids of stacks with values. An id can occur several times.
+    pub(crate) fn listed(self) -> Vec<(u32, i64)> {
+        match self {
+            StackSums::Nothing | StackSums::Dropped => Vec::new(),
+            StackSums::ByStack(sums) => stacks_with_value(&sums),
+            StackSums::Listed { samples, .. } => samples,
+            StackSums::Sparse { sums, .. } => sums.into_iter().collect(),
         }
     }
 }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use flamestore_flamegraph::{NamesWithOrigins, may_need_files, wanted_stacks};
+use flamestore_flamegraph::{NamesWithOrigins, TreeMerger, may_need_files, wanted_stacks};
 use flamestore_model::{BuildId, Fault, StackFilter};
 use flamestore_stacks::native::{UsedTables, may_have_addresses, unnamed_locations};
 use flamestore_stacks::tables::{NO_MAPPING, ROOT};
@@ -23,6 +23,7 @@ use crate::read::batches::{contents, read_all};
 use crate::read::cache::{CachedItem, Entry};
 use crate::read::columns::Checked;
 use crate::read::naming::NameSources;
+use crate::read::sums::StackSums;
 use crate::refusal::corrupt;
 
 /// Maximum text size of one dataset, because string offsets have 32 bits.
@@ -37,6 +38,20 @@ pub(crate) enum StackNames {
 }
 
 impl StackNames {
+    pub(crate) fn add_to(&self, merger: &mut TreeMerger, sums: StackSums, filter: &StackFilter) {
+        match self {
+            StackNames::WithOrigins(names) => merger.add_with_origins(names, &sums.listed(), filter),
+            StackNames::Plain(symbols) => {
+                let Some(values) = sums.by_stack() else { return };
+                merger.add_stacks(symbols, values, filter);
+            }
+            StackNames::All(all) => {
+                let Some(values) = sums.by_stack() else { return };
+                merger.add_stacks(&all.symbols, all.translate(values), filter);
+            }
+        }
+    }
+
     pub(crate) fn may_need_files(&self) -> bool {
         match self {
             StackNames::Plain(symbols) => may_need_files(&symbols.strings),
