@@ -6,22 +6,22 @@ mod parts;
 mod requests;
 
 use flamestore_compare::{Comparer, RunLimit, Runs, Setting, Side, Sides};
-use flamestore_contract::{Merger, Query, QueryResult};
+use flamestore_contract::{Merger, QueryResult};
 use flamestore_detect::MAX_WARM_UP_MS;
 use flamestore_flamegraph::quantity::{QuantityKind, Summary};
 use flamestore_flamegraph::{LibraryTotals, TreeLabels};
+use flamestore_model::Fault;
 use flamestore_model::frame::is_anonymous;
 use flamestore_model::marks::Mark;
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::measure::{Measure, is_estimate};
-use flamestore_model::{Fault, TreeQuery};
 use flamestore_report::graph::DifferenceGraph;
 use flamestore_report::{Amount, Report, Row, RowKind, SideSummary, Warning};
 use flamestore_tasks::blocking;
 use serde::{Deserialize, Serialize};
 
 use crate::confined::{Confined, Grown, containing};
-use crate::origins::{TreeDetails, labelled};
+use crate::origins::{labelled, with_origins};
 use crate::quantities::without_end;
 use crate::search::Search;
 use crate::session::Session;
@@ -112,8 +112,8 @@ impl Session {
         }
         parts.sort_by_key(|(turn, ..)| *turn);
         let with_files = request.left.with_files || request.right.with_files;
-        let query_of = |query: &TreeQuery| TreeDetails { origins: query.origins, files: with_files }.of(query.clone());
-        let queries: Vec<Query> = parts.iter().map(|(.., part)| Query::Tree(query_of(&part.query))).collect();
+        // Instances need no origins, but the names without them would be a second read of each block.
+        let queries = Vec::from_iter(parts.iter().map(|(.., part)| with_origins(part.query.clone())));
         let mut comparer = Comparer::new(QuantityKind::of(&request.left.wanted.profile_type), self.max_bytes);
         let mut trees = self.read_all(&queries);
         let labels = TreeLabels::keeping(request.search.labels());
@@ -130,11 +130,11 @@ impl Session {
                 let whole = &mut wholes[side as usize];
                 *whole = std::mem::replace(whole, Merger::new(0)).add(QueryResult::Tree(tree.clone())).await?;
             }
-            let tree = match (part.query.origins, with_files) {
+            let tree = match (part.is_slice, with_files) {
                 (true, true) => trees.labelled_with_origins(tree, service, LibraryTotals::default(), &labels).await?,
                 (true, false) => trees.decide_origins(tree, service, LibraryTotals::default()).await?,
                 (false, true) => labelled(tree, &labels).await?,
-                (false, false) => tree,
+                (false, false) => blocking(move || tree.with_plain_names()).await?,
             };
             if runs != Runs::No {
                 benchmark = benchmark.into_iter().chain(Benchmark::of(&tree)).reduce(Benchmark::and);
