@@ -87,6 +87,23 @@ fn the_one_pod_that_leaks_is_named_and_a_few_samples_are_no_leak() {
 }
 
 #[test]
+fn the_stacks_of_earlier_days_are_read_if_their_total_grows() {
+    const DAY: i64 = 24 * 60;
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for (version, start, pace) in [(1, -3 * DAY, MIB / 4), (2, -2 * DAY, 0), (3, 0, 0)] {
+        let stacks = |minute: i64| format!("main.load {}\nmain.remember {}", 900 * MIB, MIB + (minute - start) * pace);
+        past.push_each(&client, "old.inuse_space", &format!("version={version}"), start..start + 120, stacks);
+    }
+    let report = past.get(&client, "growth", -3 * DAY..120, "old");
+    let leak = &report["rows"][0];
+    assert!(leak["name"] == "main.remember" && leak["isSteady"] == true && leak["processes"] == 3, "{report}");
+    // The three pods of the first version, and one of the last.
+    assert!(report["processes"] == 4 && report["unreadInstances"] == 5, "{report}");
+}
+
+#[test]
 fn a_profiler_that_cannot_see_a_leak_gives_no_all_clear() {
     let server = Server::start(&FLAGS);
     let client = server.client();

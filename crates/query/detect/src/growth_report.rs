@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use flamestore_compare::Sides;
-use flamestore_model::time::HOUR_MS;
+use flamestore_model::time::{DAY_MS, HOUR_MS};
 use flamestore_report::growth::{GrowthReport, GrowthRow};
 use futures::future::try_join_all;
 use futures::{StreamExt, TryStreamExt};
@@ -100,6 +100,9 @@ impl Choice {
         let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
         let ranked = ranker.rank().await?;
         let mut lives = ranker.choose(&ranked).await?;
+        // Each earlier day costs the symbols of its blocks and 20 trees, so the total must show a reason to read it.
+        let end_ms = lives.iter().map(|life| life.scope.until_ms).max().unwrap_or(0);
+        lives.retain(|life| life.has_grown || life.scope.until_ms > end_ms - DAY_MS);
         lives.sort_by_key(|life| life.scope.until_ms);
         Ok(Some(Choice { fleet, ranked, lives }))
     }

@@ -151,9 +151,14 @@ async fn leaks_of_life<H: History>(
     Ok(leaks)
 }
 
+/// Returns the growth of the smallest leak.
+pub(crate) fn min_amount(measure: ValueMeaning) -> f64 {
+    MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period))
+}
+
 fn leaks_in(levels: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> Vec<Leak> {
     let Some(last) = levels.0.last() else { return Vec::new() };
-    let min_amount = MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period));
+    let min_amount = min_amount(measure);
     let min_held = min_amount.max(demands.min_growth / 2.0 * last.value);
     let large: Vec<&str> = last.places.functions().filter(|it| last.places.amount(it) >= min_held).collect();
     // The other stacks stand for the load. A second leak among them would hide the first.

@@ -8,6 +8,7 @@ use futures::future::try_join_all;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
+use crate::leaks::min_amount;
 use crate::levels::resolution;
 use crate::ramp::Trend;
 use crate::restarts::{restarts, sudden_falls};
@@ -71,6 +72,8 @@ pub(crate) struct ProcessLifetime {
     pub(crate) timeline: Arc<Fleet>,
     /// Its total may have a fast leak.
     pub(crate) is_fast: bool,
+    /// Its total, or an end of it, grows by at least half of the smallest leak.
+    pub(crate) has_grown: bool,
     /// It starts with a fall of the level, which is only taken for a restart.
     pub(crate) follows_fall: bool,
     pub(crate) ends_with_fall: bool,
@@ -81,6 +84,8 @@ pub(crate) struct ProcessLifetime {
 struct Steepness {
     is_fast: bool,
     amount: f64,
+    /// The part of `amount` that the steepest end adds.
+    of_steepest_end: f64,
 }
 
 impl Steepness {
@@ -92,7 +97,9 @@ impl Steepness {
                 |part: &HistoryScope| timeline.load(&timeline.whole, part.from_ms, part.until_ms).per_instance();
             let levels: Vec<f64> = end.parts(3).iter().map(level).filter(|level| *level > 0.0).collect();
             let [early, middle, late] = levels[..] else { continue };
-            steepness.amount += (middle - early).min(late - middle);
+            let gain = (middle - early).min(late - middle);
+            steepness.amount += gain;
+            steepness.of_steepest_end = steepness.of_steepest_end.max(gain);
             steepness.is_fast |= end.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0;
         }
         steepness
@@ -265,11 +272,14 @@ impl<H: History> Ranker<'_, H> {
             let steepness = Steepness::of(&timeline, &scope, self.measure);
             if self.demands.admits(&scope, steepness) {
                 let follows_fall = scope.from_ms > start_ms;
+                let level = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms).per_instance();
+                let smallest_leak = min_amount(self.measure).max(self.demands.min_growth * level);
                 lives.push(ProcessLifetime {
                     span: instance.span,
                     scope,
                     timeline: timeline.clone(),
                     is_fast: steepness.is_fast,
+                    has_grown: 3.0 * steepness.of_steepest_end >= smallest_leak / 2.0,
                     follows_fall,
                     ends_with_fall: later_lives > 0,
                 });
