@@ -22,12 +22,16 @@ struct SeriesRange {
     rows: Range<u64>,
 }
 
+fn joined(first: Point, later: Point) -> Point {
+    Point { total: first.total.saturating_add(later.total), profile_id: ProfileId::default(), ..first }
+}
+
 impl Block {
     /// The times and totals of the matching profiles. A series can occur several times, in the order of time. Totals include
     /// only matching samples. Profiles without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
         let filter = &Filter::new(&query.select);
-        if query.joins_points && !query.timed {
+        if query.joins_points && !query.timed && query.reads_samples() {
             return Box::pin(self.series_totals(query, filter)).await;
         }
         let needed = if query.timed { Needed::AllProfiles } else { Needed::ProfilesWithIds };
@@ -63,6 +67,10 @@ impl Block {
                         let time_nanos = profile.time_nanos;
                         notes.extend(annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
                     }
+                }
+                if query.joins_points && !query.timed {
+                    points = Vec::from_iter(points.into_iter().reduce(joined));
+                    notes.clear();
                 }
                 if !points.is_empty() {
                     found.push(SeriesPoints { labels: query.labels_of(of.rows.labels(series.row)), points, notes });
