@@ -32,8 +32,7 @@ use crate::limits::QueryLimits;
 use crate::lines::{LinesRequest, NamesFileRequest};
 use crate::metadata::{BoundsRequest, CostRequest};
 use crate::missing_names::MissingNamesRequest;
-use crate::quantities::without_end;
-use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest};
+use crate::quantities::{QuantitiesRequest, TreeQuantity, WeightedTree, WeightedTreeRequest, without_end};
 use crate::regressions::{
     AnalyseRequest, Candidate, DeploysRequest, ExamineRequest, GrowthRequest, RecheckRequest, ScreenOutcome,
     ScreenRequest,

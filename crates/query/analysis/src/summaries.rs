@@ -104,7 +104,7 @@ impl Session {
     async fn merge_rest(&self, tenant: &TenantLimits, query: &Query, plan: &Plan) -> Result<Answer<Merger>, Fault> {
         let mut merger = Merger::new(self.max_bytes);
         let mut merged = Answer::whole(());
-        let rest = Vec::from_iter(plan.rest().map(|(service, range)| rest_of(query, service, range)));
+        let rest = plan.rest_queries(query);
         let reads = Vec::from_iter(rest.iter().map(|query| Box::pin(self.read_rest(tenant, query))));
         let mut answers = futures::stream::iter(reads).buffered(MAX_MERGES);
         while let Some(answer) = answers.try_next().await? {

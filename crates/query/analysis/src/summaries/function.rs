@@ -88,7 +88,6 @@ impl Session {
             };
             let borders = if needs.prefers_samples { Vec::new() } else { crossing_queries(query, &plan) };
             let (first_borders, further_borders) = borders.split_at(borders.len().min(MAX_MERGES));
-            let mut is_unknown = false;
             let mut has_uneven_borders = false;
             let of_pieces = async {
                 let (history, crossing) = futures::try_join!(
@@ -96,15 +95,16 @@ impl Session {
                     self.work_at(tenant, first_borders)
                 )?;
                 let Some(History { sum, has_function, .. }) = history else { return Ok(None) };
-                is_unknown = !has_function;
-                has_uneven_borders =
-                    has_function && self.has_much_work_at_borders(tenant, crossing, further_borders, &sum).await?;
-                Ok((has_function && !has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
+                // Only the frames of samples may have a name that no summary has.
+                if !has_function {
+                    skipped.skip_all();
+                    return Ok(None);
+                }
+                has_uneven_borders = self.has_much_work_at_borders(tenant, crossing, further_borders, &sum).await?;
+                Ok((!has_uneven_borders).then(|| QueryResult::Quantities(Box::new(sum))))
             };
-            let answer = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await?;
-            // Only the frames of samples may have a name that no summary has.
-            if answer.is_some() || is_unknown {
-                return Ok(answer);
+            if let Some(answer) = self.answer_plan(tenant, &Query::Quantities(query.clone()), &plan, of_pieces).await? {
+                return Ok(Some(answer));
             }
             needs.prefers_samples |= has_uneven_borders;
         }

@@ -4,8 +4,8 @@ use flamestore_contract::{Answer, FoundSummary, Query, QueryResult, produce, who
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
+use super::LONG_RANGE_NANOS;
 use super::plan::{Content, Needs, Plan, Skipped, is_day};
-use super::{LONG_RANGE_NANOS, rest_of};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -53,8 +53,7 @@ impl Session {
         let Some(mut plan) = self.plan_labels(tenant, &query).await? else { return Ok(()) };
         let mut sets = Vec::from_iter(plan.label_sets.drain());
         let mut read = plan.answer();
-        let query = Query::Labels(query);
-        let rest = &Vec::from_iter(plan.rest().map(|(service, range)| rest_of(&query, service, range)));
+        let rest = &plan.rest_queries(&Query::Labels(query));
         let mut parts = produce(|out| async move { self.reader.read(&tenant.id, rest, &out).await });
         for query in rest {
             sets.extend(read.add(whole(query, &mut parts, self.max_bytes).await?.labels()?));

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use flamestore_contract::{Answer, FoundSummary, SummaryFiles, SummarySearch};
+use flamestore_contract::{Answer, FoundSummary, Query, SummaryFiles, SummarySearch};
 use flamestore_flamegraph::budget;
 use flamestore_flamegraph::group::LabelList;
 use flamestore_flamegraph::minutes::{StepEnds, StepValues};
@@ -16,6 +16,7 @@ use flamestore_tasks::blocking;
 use foldhash::{HashMap, HashSet};
 use futures::StreamExt;
 
+use super::rest_of;
 use super::sections::{Question, Selection};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -106,6 +107,11 @@ pub(crate) struct Skipped {
 }
 
 impl Skipped {
+    /// Leaves the whole answer to samples.
+    pub(super) fn skip_all(&mut self) {
+        self.all = true;
+    }
+
     /// Skips a summary that is damaged or missing, and all of them if the bucket fails. Samples then give the answer, or
     /// report the failure.
     pub(crate) fn unless_read<T>(&mut self, window: TimeRange, read: Result<T, Fault>) -> Option<T> {
@@ -168,6 +174,11 @@ pub(crate) struct Plan {
 impl Plan {
     pub(crate) fn rest(&self) -> impl Iterator<Item = (Option<&str>, TimeRange)> {
         self.rest.iter().flat_map(|(service, ranges)| ranges.iter().map(|range| (service.as_deref(), *range)))
+    }
+
+    /// Returns a query for each part of the rest.
+    pub(super) fn rest_queries(&self, query: &Query) -> Vec<Query> {
+        self.rest().map(|(service, range)| rest_of(query, service, range)).collect()
     }
 
     /// Tells what was read so far, and whether a process was missing.

@@ -35,20 +35,21 @@ impl Session {
         let part_of = |summary: &FoundSummary, overlap| (overlap == summary.window).then_some(overlap);
         let mut skipped = Skipped::default();
         while let Some(plan) = self.plan(tenant, &needs, &mut skipped, &part_of).await? {
-            let mut is_unknown = false;
             let of_pieces = async {
                 let totals = match function {
                     Some(function) => function_totals(&plan, &needs, function, &mut skipped).await?,
                     None => Some(section_totals(&plan)),
                 };
-                is_unknown = function.is_some() && totals.as_ref().is_some_and(Totals::is_empty);
+                // Only the frames of samples may have a name that no summary has.
+                if function.is_some() && totals.as_ref().is_some_and(Totals::is_empty) {
+                    skipped.skip_all();
+                    return Ok(None);
+                }
                 let points = |totals: Totals| totals.into_iter().map(|it| one_point(it, query.select.range)).collect();
-                Ok(totals.filter(|_| !is_unknown).map(points).map(QueryResult::Points))
+                Ok(totals.map(points).map(QueryResult::Points))
             };
-            let answer = self.answer_plan(tenant, &Query::Points(query.clone()), &plan, of_pieces).await?;
-            // Only the frames of samples may have a name that no summary has.
-            if answer.is_some() || is_unknown {
-                return Ok(answer);
+            if let Some(answer) = self.answer_plan(tenant, &Query::Points(query.clone()), &plan, of_pieces).await? {
+                return Ok(Some(answer));
             }
         }
         Ok(None)

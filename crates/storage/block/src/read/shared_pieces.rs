@@ -13,7 +13,6 @@ use crate::meta::FileMeta;
 use crate::read::Block;
 use crate::read::cache::{CachedItem, Claim, Entry, Key};
 use crate::read::object::{Sparse, pieces};
-use crate::read::sums::row_count;
 use crate::refusal::unreadable;
 
 /// A larger read would push much out of the cache.
@@ -24,7 +23,8 @@ impl Block {
     pub(crate) async fn shared_pieces(&self, file: &FileMeta, wanted: &[Range<u64>]) -> Result<Option<Sparse>, Fault> {
         let key = self.key(&file.path);
         let runs = pieces(&key, file, wanted)?;
-        if row_count(&runs).saturating_mul(file.piece_bytes) > MAX_BYTES {
+        let count: u64 = runs.iter().map(|run| run.end - run.start).sum();
+        if count.saturating_mul(file.piece_bytes) > MAX_BYTES {
             return Ok(None);
         }
         let mut found = BTreeMap::new();
