@@ -87,7 +87,7 @@ fn the_one_pod_that_leaks_is_named_and_a_few_samples_are_no_leak() {
 }
 
 #[test]
-fn the_stacks_of_earlier_days_are_read_if_their_total_grows() {
+fn a_process_of_an_earlier_day_is_searched_unless_it_is_unchanged() {
     const DAY: i64 = 24 * 60;
     let server = Server::start(&FLAGS);
     let client = server.client();
@@ -101,6 +101,43 @@ fn the_stacks_of_earlier_days_are_read_if_their_total_grows() {
     assert!(leak["name"] == "main.remember" && leak["isSteady"] == true && leak["processes"] == 3, "{report}");
     // The three pods of the first version, and one of the last.
     assert!(report["processes"] == 4 && report["unreadInstances"] == 5, "{report}");
+
+    let killed =
+        |minute: i64| format!("main.load {}\nmain.remember {}", 900 * MIB, 10 * MIB * (minute + 2 * DAY - 35).max(1));
+    past.push_each(&client, "killed.inuse_space", "version=1", -2 * DAY..-2 * DAY + 70, killed);
+    past.push_each(&client, "killed.inuse_space", "version=2", 0..120, |_| killed(-2 * DAY));
+    let report = past.get(&client, "growth", -3 * DAY..120, "killed");
+    assert!(report["rows"][0]["name"] == "main.remember" && report["rows"][0]["isSteady"] == true, "{report}");
+
+    // The load falls faster than the leak grows.
+    let evening = |minute: i64| {
+        let age = minute + 2 * DAY;
+        format!("main.serve {}\nmain.remember {}", (2000 - age) * MIB, (10 + age / 2) * MIB)
+    };
+    past.push_each(&client, "evening.inuse_space", "version=1", -2 * DAY..-2 * DAY + 120, evening);
+    past.push_each(&client, "evening.inuse_space", "version=2", 0..120, |_| evening(-2 * DAY));
+    let report = past.get(&client, "growth", -3 * DAY..120, "evening");
+    assert!(report["rows"][0]["name"] == "main.remember" && report["rows"][0]["isSteady"] == true, "{report}");
+
+    // The latest version has too few profiles to be judged.
+    past.push_each(&client, "young.inuse_space", "version=1", -2 * DAY..-2 * DAY + 120, |_| killed(-2 * DAY));
+    past.push_each(&client, "young.inuse_space", "version=2", 0..20, |_| killed(-2 * DAY));
+    assert_ne!(past.get(&client, "growth", -3 * DAY..120, "young")["processes"], 0);
+}
+
+#[test]
+fn a_leak_of_twelve_versions_ago_is_listed() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    for age in 0..13 {
+        let start = -60 * age;
+        let pace = if age == 12 { 2 * MIB } else { 0 };
+        let stacks = |minute: i64| format!("main.load {}\nmain.remember {}", 900 * MIB, MIB + (minute - start) * pace);
+        past.push_each(&client, "often.inuse_space", &format!("version={age}"), start..start + 60, stacks);
+    }
+    let report = past.get(&client, "growth", -720..60, "often");
+    assert!(report["rows"][0]["isSteady"] == true && report["instances"] == 39, "{report}");
 }
 
 #[test]

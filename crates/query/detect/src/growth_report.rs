@@ -11,11 +11,11 @@ use futures::{StreamExt, TryStreamExt};
 use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::leaks::{Process, leaking};
+use crate::leaks::{Process, is_unchanged, leaking};
 use crate::levels::{GaugeReadings, cells};
 use crate::lives::{Demands, Instance, ProcessLifetime, Ranker};
 use crate::places::AmountsByPlace;
-use crate::ramp::Trend;
+use crate::ramp::{Ramp, Trend};
 
 /// The end of a long range that is reported if the whole shows no leak.
 const RECENT_MS: i64 = 6 * HOUR_MS;
@@ -63,8 +63,7 @@ pub async fn growth_report<H: History>(
         scopes.push(HistoryScope::all(until_ms - RECENT_MS, until_ms));
     }
     let choices = try_join_all(scopes.iter().map(|scope| Choice::read(history, measure, scope))).await?;
-    let lives = choices.iter().flatten().flat_map(|choice| &choice.lives);
-    let all_cells = Vec::from_iter(lives.map(|life| (&*life.timeline, cells(&life.timeline, &life.scope))));
+    let all_cells = Vec::from_iter(choices.iter().flatten().flat_map(Choice::first_cells));
     let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
 
     let mut first = None;
@@ -88,6 +87,8 @@ struct Choice {
     ranked: Vec<Instance>,
     /// By their end.
     lives: Vec<ProcessLifetime>,
+    /// The number of lives that ended before the last day. They are read in full only if their first and last cells differ.
+    earlier: usize,
 }
 
 impl Choice {
@@ -100,24 +101,43 @@ impl Choice {
         let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
         let ranked = ranker.rank().await?;
         let mut lives = ranker.choose(&ranked).await?;
-        // Each earlier day costs the symbols of its blocks and 20 trees, so the total must show a reason to read it.
-        let end_ms = lives.iter().map(|life| life.scope.until_ms).max().unwrap_or(0);
-        lives.retain(|life| life.has_grown || life.scope.until_ms > end_ms - DAY_MS);
         lives.sort_by_key(|life| life.scope.until_ms);
-        Ok(Some(Choice { fleet, ranked, lives }))
+        let latest = lives.iter().rfind(|life| Ramp::has_enough(cells_of(life).1.len()));
+        let last_day_ms = latest.map_or(i64::MIN, |life| life.scope.until_ms - DAY_MS);
+        let earlier = lives.partition_point(|life| life.scope.until_ms < last_day_ms);
+        Ok(Some(Choice { fleet, ranked, lives, earlier }))
+    }
+
+    /// Returns the cells of each life that are read first.
+    fn first_cells(&self) -> Vec<(&Fleet, Vec<HistoryScope>)> {
+        let mut all = Vec::from_iter(self.lives.iter().map(cells_of));
+        for (_, cells) in &mut all[..self.earlier] {
+            if let [first, .., last] = &cells[..] {
+                *cells = vec![first.clone(), last.clone()];
+            }
+        }
+        all
     }
 }
 
-/// `readings` has those of each life.
+fn cells_of(life: &ProcessLifetime) -> (&Fleet, Vec<HistoryScope>) {
+    (&life.timeline, cells(&life.timeline, &life.scope))
+}
+
+/// `readings` has the [first cells](Choice::first_cells) of each life.
 async fn report_of<H: History>(
     history: &H,
     measure: ValueMeaning,
-    Choice { fleet, ranked, lives }: Choice,
+    Choice { fleet, ranked, lives, earlier }: Choice,
     readings: Vec<GaugeReadings>,
 ) -> Result<Growth, H::Error> {
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
-    let searches =
-        Vec::from_iter(lives.into_iter().zip(readings).map(|(life, whole)| Process::of(&ranker, life, whole)));
+    let mut lives = lives.into_iter().zip(readings);
+    let changed = lives.by_ref().take(earlier).filter(|(_, ends)| !is_unchanged(ends, measure, ranker.demands));
+    let changed = Vec::from_iter(changed.map(|(life, _)| life));
+    let of_changed = GaugeReadings::read_each(history, None, &Vec::from_iter(changed.iter().map(cells_of))).await?;
+    let lives = changed.into_iter().zip(of_changed).chain(lives);
+    let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole)));
     let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
     let mut courses = BTreeMap::new();

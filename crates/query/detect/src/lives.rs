@@ -8,7 +8,6 @@ use futures::future::try_join_all;
 
 use crate::fleet::{Fleet, floor_to, usual_length};
 use crate::history::{History, HistoryScope, LoadPoint, ValueMeaning};
-use crate::leaks::min_amount;
 use crate::levels::resolution;
 use crate::ramp::Trend;
 use crate::restarts::{restarts, sudden_falls};
@@ -38,14 +37,21 @@ pub(crate) struct Demands {
     pub(crate) min_growth: f64,
     /// The growth must outlast a warm-up, and load must not explain it.
     pub(crate) is_for_alerts: bool,
+    /// Maximum number of spans whose instances are ranked, the latest first.
+    max_spans: usize,
 }
 
 impl Demands {
-    pub(crate) const FINDING: Demands =
-        Demands { min_life: MIN_LIFE_MS, max_remaining: 0.5, min_growth: 0.05, is_for_alerts: true };
-    /// A person who looks at one service also wants to see a growth that is still short or small.
+    pub(crate) const FINDING: Demands = Demands {
+        min_life: MIN_LIFE_MS,
+        max_remaining: 0.5,
+        min_growth: 0.05,
+        is_for_alerts: true,
+        max_spans: MAX_LIVES,
+    };
+    /// A person who looks at one service also wants to see a growth that is still short or small, or many versions ago.
     pub(crate) const REPORT: Demands =
-        Demands { min_life: 7 * MINUTE_MS, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false };
+        Demands { min_life: 7 * MINUTE_MS, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false, max_spans: 64 };
     /// A short life can show a leak that is known from another one.
     const TRACE: Demands = Demands { min_life: HOUR_MS / 2, ..Demands::FINDING };
 
@@ -72,8 +78,6 @@ pub(crate) struct ProcessLifetime {
     pub(crate) timeline: Arc<Fleet>,
     /// Its total may have a fast leak.
     pub(crate) is_fast: bool,
-    /// Its total, or an end of it, grows by at least half of the smallest leak.
-    pub(crate) has_grown: bool,
     /// It starts with a fall of the level, which is only taken for a restart.
     pub(crate) follows_fall: bool,
     pub(crate) ends_with_fall: bool,
@@ -84,8 +88,6 @@ pub(crate) struct ProcessLifetime {
 struct Steepness {
     is_fast: bool,
     amount: f64,
-    /// The part of `amount` that the steepest end adds.
-    of_steepest_end: f64,
 }
 
 impl Steepness {
@@ -97,9 +99,7 @@ impl Steepness {
                 |part: &HistoryScope| timeline.load(&timeline.whole, part.from_ms, part.until_ms).per_instance();
             let levels: Vec<f64> = end.parts(3).iter().map(level).filter(|level| *level > 0.0).collect();
             let [early, middle, late] = levels[..] else { continue };
-            let gain = (middle - early).min(late - middle);
-            steepness.amount += gain;
-            steepness.of_steepest_end = steepness.of_steepest_end.max(gain);
+            steepness.amount += (middle - early).min(late - middle);
             steepness.is_fast |= end.length() <= MIN_LIFE_MS && late - middle >= fast_growth(early, measure) / 6.0;
         }
         steepness
@@ -203,7 +203,7 @@ impl<H: History> Ranker<'_, H> {
         let mut spans: Vec<usize> = (0..all.len()).collect();
         spans.retain(|span| all[*span].until_ms - all[*span].from_ms >= self.shortest_life());
         spans.sort_by_key(|span| -all[*span].until_ms);
-        spans.truncate(MAX_LIVES);
+        spans.truncate(self.demands.max_spans);
         spans
     }
 
@@ -272,14 +272,11 @@ impl<H: History> Ranker<'_, H> {
             let steepness = Steepness::of(&timeline, &scope, self.measure);
             if self.demands.admits(&scope, steepness) {
                 let follows_fall = scope.from_ms > start_ms;
-                let level = timeline.load(&timeline.whole, scope.from_ms, scope.until_ms).per_instance();
-                let smallest_leak = min_amount(self.measure).max(self.demands.min_growth * level);
                 lives.push(ProcessLifetime {
                     span: instance.span,
                     scope,
                     timeline: timeline.clone(),
                     is_fast: steepness.is_fast,
-                    has_grown: 3.0 * steepness.of_steepest_end >= smallest_leak / 2.0,
                     follows_fall,
                     ends_with_fall: later_lives > 0,
                 });

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
-use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery, value_of};
 
 use crate::confined::has_endpoints;
@@ -24,6 +23,8 @@ const MIN_USUAL_SLICES: usize = 3;
 const WARM_UP_RATIO: f64 = 1.25;
 /// The number of steps that the costs of the slices are computed from.
 const STEPS: i64 = 600;
+/// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
+const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -150,7 +151,7 @@ impl Parts {
             let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
             let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
             let cost = if instances > 0.0 { value / instances } else { 0.0 };
-            Part { query: query(limits[0], limits[1]), cost, is_slice: true }
+            Part { query: TreeQuery { origins: true, ..query(limits[0], limits[1]) }, cost, is_slice: true }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
         let groups = instances(&quantities);
@@ -179,27 +180,13 @@ impl Parts {
 fn slice_limits(start_ms: i64, end_ms: i64, summary: &Summary) -> Vec<i64> {
     let count = i64::try_from(summary.profiles).unwrap_or(SLICES).clamp(1, SLICES);
     let length = summary.last_ms.saturating_sub(summary.first_ms) / count;
-    let alignment = alignment_ms(length);
+    let alignment = ALIGNMENTS_MS.into_iter().find(|alignment| length >= 2 * alignment).unwrap_or(1);
     let inner = (1..count).map(|n| (summary.first_ms + n * length + alignment / 2).div_euclid(alignment) * alignment);
     let mut limits: Vec<i64> =
         [start_ms].into_iter().chain(inner.filter(|ms| (start_ms..end_ms).contains(ms))).collect();
     limits.push(end_ms);
     limits.dedup();
     limits
-}
-
-/// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit. Those of
-/// a week have one or two days, because the sums of a day are far cheaper than those of its hours.
-fn alignment_ms(slice_ms: i64) -> i64 {
-    if slice_ms >= DAY_MS {
-        DAY_MS
-    } else if slice_ms >= 2 * HOUR_MS {
-        HOUR_MS
-    } else if slice_ms >= 2 * MINUTE_MS {
-        MINUTE_MS
-    } else {
-        1
-    }
 }
 
 /// Returns the groups that are instances, by name. Those that ran only briefly are left out. Returns none if the label
@@ -228,12 +215,5 @@ mod tests {
         assert_eq!(slice_limits(0, 90 * MINUTE, &data), [0, 35, 40, 45, 50, 55, 90].map(|minutes| minutes * MINUTE));
         assert_eq!(slice_limits(0, 90 * MINUTE, &Summary { profiles: 1, ..data }), [0, 90 * MINUTE]);
         assert_eq!(slice_limits(7, 8, &Summary::default()), [7, 8]);
-    }
-
-    #[test]
-    fn the_slices_of_a_week_begin_at_midnight() {
-        let week = Summary { first_ms: 9 * HOUR_MS, last_ms: 177 * HOUR_MS, profiles: 1000, ..Summary::default() };
-        let hours = [9, 48, 72, 96, 120, 144, 177];
-        assert_eq!(slice_limits(week.first_ms, week.last_ms, &week), hours.map(|hour| hour * HOUR_MS));
     }
 }
