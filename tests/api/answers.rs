@@ -59,6 +59,30 @@ fn the_earlier_side_is_the_baseline_if_the_sides_differ_only_in_time() {
     has(&call(&client, "compare", arguments), &["\nslower "]);
 }
 
+#[test]
+fn the_daily_cycle_is_no_noise_of_a_week_that_starts_at_any_hour() {
+    const HOUR: i64 = 3600;
+    const WEEK_HOURS: i64 = 7 * 24;
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let midnight = (Past::start().time_ms(0) / 1000 / (24 * HOUR) - 15) * 24 * HOUR;
+    for hour in 9..9 + 2 * WEEK_HOURS {
+        let load = if hour % 24 < 10 { 40_000 } else { 160_000 };
+        let samples = if hour < 9 + WEEK_HOURS { load } else { load * 103 / 100 };
+        let [from, until] = [hour, hour + 1].map(|hour| midnight + hour * HOUR);
+        let path = format!("/ingest?name=shop.cpu&format=folded&from={from}&until={until}&sampleRate=100");
+        let (status, text) = client.post(&path, "text/plain", &[], format!("main;work {samples}").as_bytes()).unwrap();
+        assert_eq!(status, 200, "{text}");
+    }
+    let side = |hour: i64| {
+        let [start, end] = [hour, hour + WEEK_HOURS].map(|hour| (midnight + hour * HOUR) * 1000);
+        json!({"profileTypeID": CPU, "labelSelector": "{}", "start": start, "end": end})
+    };
+    let report = client.call("api/v1/compare", &json!({"left": side(9), "right": side(9 + WEEK_HOURS)}));
+    let [change, noise] = ["change", "noise"].map(|field| report[field].as_f64().unwrap());
+    assert!((change - 0.03).abs() < 0.002 && noise < 0.01, "{report}");
+}
+
 /// Pushes an hour of a version. `stacks` returns those of each pod.
 fn push_version(client: &Client, past: &Past, version: i64, pods: usize, stacks: impl Fn(usize) -> String) {
     for minute in (60 * version..60 * (version + 1)).step_by(10) {

@@ -141,14 +141,14 @@ impl Session {
             }
             let cost = part.cost;
             let is_slice = part.is_slice;
-            let is_unusual = side == Side::Left && unusual_slices.contains(&turn);
+            let is_unusual = part.is_part_of_day || (side == Side::Left && unusual_slices.contains(&turn));
             let add = move || {
                 let sum = tree.total() as f64;
                 if is_slice {
                     sums[side as usize] += sum;
                 }
                 if is_unusual {
-                    comparer.add_unusual_slice(&tree);
+                    comparer.add_unusual_slice(side, &tree);
                 } else if is_slice {
                     comparer.add_slice(side, &tree, profiled(sum, cost));
                 } else {

@@ -77,9 +77,9 @@ impl Comparer {
         self.slices[side].add(&sums, sums[self.keys.total(ROOT)], profiled);
     }
 
-    /// Adds a slice of the baseline that does not count as its variation.
-    pub fn add_unusual_slice(&mut self, tree: &Tree) {
-        self.add_to_side(Side::Left, tree);
+    /// Adds a slice that does not count as the variation of its side.
+    pub fn add_unusual_slice(&mut self, side: Side, tree: &Tree) {
+        self.add_to_side(side, tree);
     }
 
     /// Adds the stacks of one instance, which the slices contain too. Two or more show the variation between instances.

@@ -1,10 +1,12 @@
 //! Divides a side into the parts that show its variation: slices of its time range, and some of its instances.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 
 use flamestore_contract::Query;
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, Summary};
 use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::time::{DAY_MS, HOUR_MS, MINUTE_MS};
 use flamestore_model::{Fault, LabelSet, Matcher, TimeRange, TreeQuery, value_of};
 
 use crate::confined::has_endpoints;
@@ -23,8 +25,12 @@ const MIN_USUAL_SLICES: usize = 3;
 const WARM_UP_RATIO: f64 = 1.25;
 /// The number of steps that the costs of the slices are computed from.
 const STEPS: i64 = 600;
-/// Slices begin at whole days, hours or minutes if they are long enough, so that stored sums and cached results fit.
-const ALIGNMENTS_MS: [i64; 3] = [86_400_000, 3_600_000, 60_000];
+/// Slices begin at whole hours or minutes if they are long enough, so that stored sums and cached results fit.
+const ALIGNMENTS_MS: [i64; 2] = [HOUR_MS, MINUTE_MS];
+/// A side with this many whole days is cut at midnight. Blocks have the sums of these days, and the daily cycle is no variation.
+const MIN_WHOLE_DAYS: i64 = 5;
+/// Each day of a week is a slice.
+const MAX_SLICES_OF_DAYS: i64 = 7;
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -74,6 +80,8 @@ pub(super) struct Part {
     /// The rate or level of an instance.
     pub(super) cost: f64,
     pub(super) is_slice: bool,
+    /// It is a slice before or after the whole days of its side, and has another part of the daily cycle than these.
+    pub(super) is_part_of_day: bool,
 }
 
 impl Session {
@@ -151,7 +159,9 @@ impl Parts {
             let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
             let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
             let cost = if instances > 0.0 { value / instances } else { 0.0 };
-            Part { query: TreeQuery { origins: true, ..query(limits[0], limits[1]) }, cost, is_slice: true }
+            let is_part_of_day = whole_days(&summary)
+                .is_some_and(|days| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0]);
+            Part { query: query(limits[0], limits[1]), cost, is_slice: true, is_part_of_day }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
         let groups = instances(&quantities);
@@ -159,7 +169,7 @@ impl Parts {
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
-            parts.push(Part { query, cost: group.summary.per_instance, is_slice: false });
+            parts.push(Part { query, cost: group.summary.per_instance, is_slice: false, is_part_of_day: false });
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
         let instances = if count > 0 { groups.len() as f64 } else { summary.instances };
@@ -178,15 +188,33 @@ impl Parts {
 
 /// Returns the limits of the slices. These divide the time that has data, and together they cover the range.
 fn slice_limits(start_ms: i64, end_ms: i64, summary: &Summary) -> Vec<i64> {
-    let count = i64::try_from(summary.profiles).unwrap_or(SLICES).clamp(1, SLICES);
-    let length = summary.last_ms.saturating_sub(summary.first_ms) / count;
-    let alignment = ALIGNMENTS_MS.into_iter().find(|alignment| length >= 2 * alignment).unwrap_or(1);
-    let inner = (1..count).map(|n| (summary.first_ms + n * length + alignment / 2).div_euclid(alignment) * alignment);
-    let mut limits: Vec<i64> =
-        [start_ms].into_iter().chain(inner.filter(|ms| (start_ms..end_ms).contains(ms))).collect();
+    let inner = whole_days(summary).map_or_else(|| even_limits(summary), midnights);
+    let mut limits = vec![start_ms];
+    limits.extend(inner.into_iter().filter(|ms| (start_ms..end_ms).contains(ms)));
     limits.push(end_ms);
     limits.dedup();
     limits
+}
+
+fn even_limits(summary: &Summary) -> Vec<i64> {
+    let count = i64::try_from(summary.profiles).unwrap_or(SLICES).clamp(1, SLICES);
+    let length = summary.last_ms.saturating_sub(summary.first_ms) / count;
+    let alignment = ALIGNMENTS_MS.into_iter().find(|alignment| length >= 2 * alignment).unwrap_or(1);
+    (1..count).map(|n| (summary.first_ms + n * length + alignment / 2).div_euclid(alignment) * alignment).collect()
+}
+
+fn midnights(days: Range<i64>) -> Vec<i64> {
+    let length = days.end - days.start;
+    let count = length.min(MAX_SLICES_OF_DAYS);
+    (0..=count).map(|n| (days.start + n * length / count) * DAY_MS).collect()
+}
+
+/// Returns the numbers of the days in UTC that the data covers, if they are enough to be the slices. A day can lack some minutes.
+fn whole_days(summary: &Summary) -> Option<Range<i64>> {
+    let margin_ms = 15 * MINUTE_MS;
+    let first = summary.first_ms.saturating_sub(margin_ms).div_euclid(DAY_MS) + 1;
+    let end = summary.last_ms.saturating_add(margin_ms).div_euclid(DAY_MS);
+    (end - first >= MIN_WHOLE_DAYS).then_some(first..end)
 }
 
 /// Returns the groups that are instances, by name. Those that ran only briefly are left out. Returns none if the label
@@ -215,5 +243,16 @@ mod tests {
         assert_eq!(slice_limits(0, 90 * MINUTE, &data), [0, 35, 40, 45, 50, 55, 90].map(|minutes| minutes * MINUTE));
         assert_eq!(slice_limits(0, 90 * MINUTE, &Summary { profiles: 1, ..data }), [0, 90 * MINUTE]);
         assert_eq!(slice_limits(7, 8, &Summary::default()), [7, 8]);
+    }
+
+    #[test]
+    fn a_long_side_is_cut_at_midnight() {
+        let hours = |from: i64, until: i64| {
+            let data = Summary { first_ms: from * HOUR_MS + 7, last_ms: until * HOUR_MS - 7, ..Summary::default() };
+            Vec::from_iter(slice_limits(from * HOUR_MS, until * HOUR_MS, &data).into_iter().map(|ms| ms / HOUR_MS))
+        };
+        assert_eq!(hours(9, 177), [9, 24, 48, 72, 96, 120, 144, 168, 177]);
+        assert_eq!(hours(0, 168), [0, 24, 48, 72, 96, 120, 144, 168]);
+        assert_eq!(hours(9, 369), [9, 24, 72, 120, 168, 216, 264, 312, 360, 369]);
     }
 }

@@ -171,7 +171,7 @@ fn a_change_that_begins_at_the_end_of_the_baseline_does_not_hide_itself() {
     let stacks = |slow: u32| tree(&format!("m;a 500, m;b 500, m;slow {slow}"));
     let mut comparer = Comparer::new(QuantityKind::Rate, usize::MAX);
     (0..5).for_each(|_| comparer.add_slice(Side::Left, &stacks(0), 10.0));
-    comparer.add_unusual_slice(&stacks(1000));
+    comparer.add_unusual_slice(Side::Left, &stacks(1000));
     (0..6).for_each(|_| comparer.add_slice(Side::Right, &stacks(1000), 10.0));
     assert_eq!(findings(&comparer.finish(Setting { profiled: [60.0; 2], ..SETTING })), ["slow Slower +71.4%"]);
 }
