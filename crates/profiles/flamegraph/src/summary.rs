@@ -200,6 +200,8 @@ pub enum CodeValues {
     Amounts,
     /// Also the plain sums, which are a quarter of the bytes.
     All,
+    /// Only the totals, both as amounts and as plain sums. The rows have no library and no kind.
+    Totals,
 }
 
 /// The sums of a function or a library in a section.

@@ -149,7 +149,11 @@ impl Tree {
         let names: Vec<u32> = (0..).zip(stored.map(rename)).map(new_id).collect();
         let stay_apart = names.iter().copied().eq(0..names.len() as u32);
         if stay_apart && !names.iter().any(|name| is_interpreter_frame(tree.names.get(*name))) {
-            return Some(Tree { names: tree.names, ..self.clone() });
+            tree.parent.clone_from(&self.parent);
+            tree.name.clone_from(&self.name);
+            tree.self_values.clone_from(&self.self_values);
+            tree.origins.clone_from(&self.origins);
+            return Some(tree);
         }
         let mut nodes = vec![ROOT; self.parent.len()];
         let mut index = ChildIndex::default();

@@ -170,7 +170,7 @@ impl Batch {
     }
 
     pub(super) async fn functions(&self) -> Result<CodeDecoder, Fault> {
-        self.piece.files.code(CodeTable::Functions, self.to_read(), CodeValues::All).await
+        self.piece.files.code(CodeTable::Functions, self.to_read(), CodeValues::Totals).await
     }
 
     async fn fetch(self) -> (Result<(CodeDecoder, LoadDecoder), Fault>, Batch) {

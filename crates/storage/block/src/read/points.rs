@@ -22,6 +22,10 @@ struct SeriesRange {
     rows: Range<u64>,
 }
 
+fn joins_points(query: &TreeQuery) -> bool {
+    query.joins_points && !query.timed
+}
+
 fn joined(first: Point, later: Point) -> Point {
     Point { total: first.total.saturating_add(later.total), profile_id: ProfileId::default(), ..first }
 }
@@ -31,7 +35,7 @@ impl Block {
     /// only matching samples. Profiles without a matching sample are skipped, unless the query is timed.
     pub async fn points(&self, query: &TreeQuery) -> Result<Vec<SeriesPoints>, Fault> {
         let filter = &Filter::new(&query.select);
-        if query.joins_points && !query.timed && query.reads_samples() {
+        if joins_points(query) && query.reads_samples() {
             return Box::pin(self.series_totals(query, filter)).await;
         }
         let needed = if query.timed { Needed::AllProfiles } else { Needed::ProfilesWithIds };
@@ -68,7 +72,7 @@ impl Block {
                         notes.extend(annotations.into_iter().map(|annotation| Note { time_nanos, annotation }));
                     }
                 }
-                if query.joins_points && !query.timed {
+                if joins_points(query) {
                     points = Vec::from_iter(points.into_iter().reduce(joined));
                     notes.clear();
                 }
@@ -80,7 +84,7 @@ impl Block {
         Ok(found)
     }
 
-    /// Returns one point for each series, so that roll-ups can answer.
+    /// Returns one point for each series, for a filter of samples. Roll-ups can then answer.
     async fn series_totals(&self, query: &TreeQuery, filter: &Filter<'_>) -> Result<Vec<SeriesPoints>, Fault> {
         let mut found = Vec::new();
         for batch in self.candidate_batches(filter, Keeps::Series) {

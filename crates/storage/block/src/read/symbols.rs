@@ -40,6 +40,7 @@ pub(crate) enum StackNames {
 impl StackNames {
     pub(crate) fn add_to(&self, merger: &mut TreeMerger, sums: StackSums, filter: &StackFilter) {
         match self {
+            _ if matches!(sums, StackSums::Nothing) => {}
             StackNames::WithOrigins(names) => merger.add_with_origins(names, &sums.listed(), filter),
             StackNames::Plain(symbols) => {
                 let Some(values) = sums.by_stack() else { return };

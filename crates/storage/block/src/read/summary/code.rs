@@ -28,8 +28,8 @@ pub struct EncodedCode {
 
 /// The columns of text. A table of libraries has no functions, and version 1 has no files.
 struct Names<'c> {
-    library: TextCursor<'c>,
-    kind: TextCursor<'c>,
+    library: Option<TextCursor<'c>>,
+    kind: Option<TextCursor<'c>>,
     function: Option<TextCursor<'c>>,
     file: Option<TextCursor<'c>>,
 }
@@ -48,6 +48,7 @@ impl SummaryReader {
             CodeValues::None => &["function_id", "self", "total", "self_amount", "total_amount"],
             CodeValues::Amounts => &["function_id", "self", "total"],
             CodeValues::All => &["function_id"],
+            CodeValues::Totals => &["function_id", "self", "self_amount", "library", "kind"],
         };
         let rows: Vec<_> = sections.iter().map(|section| section.rows(table)).collect();
         let columns = self.columns(Table::Summary(scope_of(&sections), table_of(table)), skipped, &rows).await?;
@@ -60,9 +61,10 @@ impl EncodedCode {
     pub fn decode(self, found: &mut CodeVisitor<'_>) -> Result<(), Fault> {
         let columns = &self.columns.check()?;
         let has_functions = self.table == CodeTable::Functions;
+        let has_origins = self.values != CodeValues::Totals;
         let mut names = Names {
-            library: TextCursor::new(columns, "library"),
-            kind: TextCursor::new(columns, "kind"),
+            library: has_origins.then(|| TextCursor::new(columns, "library")),
+            kind: has_origins.then(|| TextCursor::new(columns, "kind")),
             function: has_functions.then(|| TextCursor::new(columns, "function")),
             file: (has_functions && !self.is_version1).then(|| TextCursor::new(columns, "file")),
         };
@@ -73,13 +75,18 @@ impl EncodedCode {
                 left.start = rows.end;
                 let decoded = names.rows(rows.clone());
                 let mut decoded = decoded.ok_or_else(|| corrupt(columns.name(), "it has an unknown kind of code"))?;
-                if self.values == CodeValues::All {
-                    set_plain_sums(&mut decoded, columns, &rows)?;
-                }
-                if self.is_version1 {
-                    decoded.iter_mut().for_each(|row| row.amount = version1::code_amount(section, row.cost));
-                } else if self.values != CodeValues::None {
-                    set_amounts(&mut decoded, columns, &rows)?;
+                match self.values {
+                    CodeValues::None => {}
+                    CodeValues::Totals => set_totals(&mut decoded, columns, &rows)?,
+                    CodeValues::Amounts => set_amounts(&mut decoded, columns, &rows)?,
+                    CodeValues::All if self.is_version1 => {
+                        set_plain_sums(&mut decoded, columns, &rows)?;
+                        decoded.iter_mut().for_each(|row| row.amount = version1::code_amount(section, row.cost));
+                    }
+                    CodeValues::All => {
+                        set_plain_sums(&mut decoded, columns, &rows)?;
+                        set_amounts(&mut decoded, columns, &rows)?;
+                    }
                 }
                 found(at, &mut decoded)?;
             }
@@ -91,7 +98,7 @@ impl EncodedCode {
 impl Names<'_> {
     /// Moves to a row. Returns the end of the rows that all columns have decoded.
     fn seek(&mut self, row: u64) -> Result<u64, Fault> {
-        let cursors = [&mut self.library, &mut self.kind].into_iter().chain(&mut self.function).chain(&mut self.file);
+        let cursors = [&mut self.library, &mut self.kind, &mut self.function, &mut self.file].into_iter().flatten();
         let mut end = u64::MAX;
         for cursor in cursors {
             end = end.min(cursor.seek(row)?);
@@ -103,12 +110,16 @@ impl Names<'_> {
     fn rows(&self, rows: Range<u64>) -> Option<Vec<CodeRow<'_>>> {
         let mut decoded = Vec::with_capacity((rows.end - rows.start) as usize);
         for row in rows {
-            let kind = self.kind.get(row);
+            let library = self.library.as_ref().map_or("", |column| column.get(row));
+            let kind = match &self.kind {
+                Some(column) => CodeKind::of_stored(column.get(row), library)?,
+                None => CodeKind::Unknown,
+            };
             decoded.push(CodeRow {
                 function: self.function.as_ref().map_or("", |column| column.get(row)),
                 file: self.file.as_ref().map_or("", |column| column.get(row)),
-                library: self.library.get(row),
-                kind: CodeKind::of_stored(kind, self.library.get(row))?,
+                library,
+                kind,
                 cost: CodeCost::default(),
                 amount: CodeAmount::default(),
             });
@@ -122,6 +133,16 @@ fn set_plain_sums(decoded: &mut [CodeRow<'_>], columns: &Checked, rows: &Range<u
     let total = columns.i64s("total", slice::from_ref(rows))?;
     for (at, row) in decoded.iter_mut().enumerate() {
         row.cost = CodeCost { self_value: own[at], total: total[at] };
+    }
+    Ok(())
+}
+
+fn set_totals(decoded: &mut [CodeRow<'_>], columns: &Checked, rows: &Range<u64>) -> Result<(), Fault> {
+    let total = columns.i64s("total", slice::from_ref(rows))?;
+    let amount = columns.f64s("total_amount", slice::from_ref(rows))?;
+    for (at, row) in decoded.iter_mut().enumerate() {
+        row.cost.total = total[at];
+        row.amount.total = amount[at];
     }
     Ok(())
 }
