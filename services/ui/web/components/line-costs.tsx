@@ -241,7 +241,7 @@ function useLines(selection: Selection, name: string) {
 /** The lines of a function on the right side of a comparison, if it has any. */
 export function LinesCard({ selection, name, marked }: Omit<Props, 'whole'> & Pick<BuildsProps, 'marked'>) {
   const { data } = useLines(selection, name);
-  if (!data?.builds.some(hasLines)) return null;
+  if (!data || !(data.builds.some(hasLines) || data.unreadVersions?.length)) return null;
   return (
     <section class="card line-costs" aria-label="Lines">
       <h2>
