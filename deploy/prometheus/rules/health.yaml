@@ -321,7 +321,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $value }} members of the ring {{ $labels.name }} are unhealthy"
-          description: "They get no work. If they are ingesters, answers may lack their newest profiles."
+          description: "They have stopped, or the network between the members is cut. flamectl members lists them. If they are ingesters, answers may lack their newest profiles."
           runbook: docs/operations/runbook.md#flamestoremembersunhealthy
       - alert: FlamestoreMemberWithdrawn
         expr: flamestore_member_withdrawn == 1

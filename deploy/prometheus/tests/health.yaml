@@ -498,7 +498,7 @@ tests:
               name: ingester
             exp_annotations:
               summary: 1 members of the ring ingester are unhealthy
-              description: They get no work. If they are ingesters, answers may lack their newest profiles.
+              description: They have stopped, or the network between the members is cut. flamectl members lists them. If they are ingesters, answers may lack their newest profiles.
               runbook: docs/operations/runbook.md#flamestoremembersunhealthy
 
   - name: FlamestoreClockSkew
