@@ -9,6 +9,7 @@ pub mod datadog;
 pub mod detect;
 pub mod file;
 pub mod ingest;
+mod ingest_params;
 pub mod ingested;
 pub mod otlp;
 
@@ -45,7 +46,8 @@ pub use assumed::Assumed;
 pub use caps::DecodeLimits;
 pub use detect::Format;
 pub use inflate::without_zstd;
-pub use ingest::{IngestParams, IngestRequest};
+pub use ingest::IngestRequest;
+pub use ingest_params::IngestParams;
 pub use ingested::{Identity, Ingested, Notes, RawProfile};
 pub use jfr::threads::{OTHER_POOLS, pool_of};
 pub use perf_script::parts::PerfParts;

@@ -4,7 +4,8 @@ use bytes::Bytes;
 use flamestore_model::Fault;
 
 use crate::DecodeLimits;
-use crate::ingest::{IngestParams, IngestRequest, read};
+use crate::ingest::{IngestRequest, read};
+use crate::ingest_params::IngestParams;
 use crate::ingested::{Ingested, RawProfile};
 
 pub(crate) const NOW: i64 = 1_795_000_215_000_000_000;

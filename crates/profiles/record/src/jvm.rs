@@ -9,12 +9,13 @@ mod wall;
 use std::sync::Arc;
 use std::time::Duration;
 
-use flamestore_formats::DecodeLimits;
-use flamestore_formats::ingest::{self, IngestParams, IngestRequest};
+use flamestore_formats::ingest::{self, IngestRequest};
+use flamestore_formats::{DecodeLimits, IngestParams};
 use flamestore_model::Fault;
 use flamestore_model::senders::THREAD_ID_LABEL;
 
 use crate::account::{Account, Seen, Usage};
+use crate::budget::CpuBudget;
 use crate::jvm::sight::JavaCode;
 use crate::problem::{Problem, Reason};
 use crate::recorder::Recording;
@@ -124,8 +125,8 @@ impl FlightRecorder {
 }
 
 /// The flight recorder takes whole milliseconds.
-fn period_millis(recording: &Recording) -> i64 {
-    recording.budget.shortest_period_nanos() / 1_000_000
+fn period_millis(budget: &CpuBudget) -> i64 {
+    budget.shortest_period_nanos() / 1_000_000
 }
 
 /// Returns each event with one of its settings.
@@ -142,7 +143,7 @@ fn events(period: &str) -> [(ProfileKind, &str, &str, &str); KINDS.len()] {
 fn begin(jvm: &Jvm, recording: &Recording) -> Result<String, Problem> {
     let name = format!("flamestore-{:016x}", recording.parts.rng.next_u64());
     let mut settings = String::from("<?xml version=\"1.0\" encoding=\"UTF-8\"?><configuration version=\"2.0\">");
-    let period = format!("{}ms", period_millis(recording));
+    let period = format!("{}ms", period_millis(&recording.budget));
     for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| recording.target.wants(*kind)) {
         let setting = |(key, value)| format!("<setting name=\"{key}\">{value}</setting>");
         let all = [("enabled", "true"), ("stackTrace", "true"), (key, value)].map(setting).concat();
@@ -178,7 +179,7 @@ impl Profiler for FlightRecorder {
         let next = if is_last || self.name.is_none() { None } else { begin(&self.jvm, &self.recording).ok() };
         let usage = self.account.cut(next.is_none());
         let file = std::mem::replace(&mut self.name, next).map(|name| self.end(&name)).unwrap_or_default();
-        let mut seen = Seen { period_nanos: period_millis(&self.recording) * 1_000_000, ..Seen::default() };
+        let mut seen = Seen { period_nanos: period_millis(&self.recording.budget) * 1_000_000, ..Seen::default() };
         let mut profiles = Vec::new();
         let mut problems = Vec::new();
         let decoded = decode(file, seen.period_nanos);

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 
 use tempfile::TempDir;
 
-use super::{GRACE, STACK_DEPTH, events};
+use super::{GRACE, STACK_DEPTH, events, period_millis};
 use crate::budget::CpuBudget;
 use crate::process::{Process, Runtime, file_name};
 use crate::target::Target;
@@ -49,7 +49,7 @@ pub struct FirstRecording {
 impl FirstRecording {
     /// Returns `None` unless the command is a JVM that is known to accept the options. Any other one would refuse to start.
     pub fn of(program: &OsStr, arguments: &[OsString], target: &Target) -> Option<FirstRecording> {
-        let period = format!("{}ms", CpuBudget::new(target.cpu_budget).shortest_period_nanos() / 1_000_000);
+        let period = format!("{}ms", period_millis(&CpuBudget::new(target.cpu_budget)));
         let mut settings = String::new();
         for (_, event, key, value) in events(&period).into_iter().filter(|(kind, ..)| target.wants(*kind)) {
             settings += &format!(",+{event}#enabled=true,+{event}#stackTrace=true,+{event}#{key}={value}");
