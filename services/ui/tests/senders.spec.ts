@@ -104,6 +104,10 @@ test('a long recording reads as a run if its address says so', async ({ page, se
   await page.goto(address('explore', at, 2 * TEN, { ...of('suite'), run: '1' }));
   await expect(headline(page)).toContainText('54 s CPU time in a run of 3 min0.3 cores while it ran');
   await expect(page.getByRole('link', { name: 'Endpoints' })).toHaveCount(0);
+
+  await send(server, every(10, at + TEN, 10, 'dump.inuse_space', `main;work ${15 * 2 ** 20}`));
+  await page.goto(address('explore', at, HOUR, of('dump', 'inuse_space')));
+  await expect(page.locator('.mean')).toHaveText('15 MiB in one snapshot');
 });
 
 test('over several days, the lines of a version are read when it is chosen', async ({ page, server }) => {

@@ -3,7 +3,7 @@ import { kindOf } from '../api/costs';
 import { readUnit } from '../api/regressions';
 import { INFERRED, isKind, KINDS } from '../flame/kinds';
 import { formatRunningTime } from '../query/lead';
-import { formatDifference, formatMoney, formatValue, tableUnit, type Unit } from '../query/units';
+import { capitalised, formatDifference, formatMoney, formatValue, tableUnit, type Unit } from '../query/units';
 import { FunctionName } from './function-name';
 import { type Column, FunctionTable } from './function-table';
 import { Amount } from './functions';
@@ -77,7 +77,7 @@ export function CostTable({ costs, by, ofFrames, defaultSort, address }: Props) 
   const columns: (Column<CostRow> | false)[] = [
     {
       id: 'name',
-      title: ofCode || by === 'service' ? by.charAt(0).toUpperCase() + by.slice(1) : by,
+      title: ofCode || by === 'service' ? capitalised(by) : by,
       key: (row) => row.name,
       cell: (row) => {
         const name = <FunctionName name={row.name || `without ${by}`} />;

@@ -1,7 +1,7 @@
 import type { ComponentChildren } from 'preact';
 import { useEffect } from 'preact/hooks';
 import { markedTitle } from '../api/marks';
-import { isIncomplete, isOneProfile, type Series } from '../api/quantities';
+import { isIncomplete, isOneProfile, type Series, type SeriesSummary } from '../api/quantities';
 import { isRequest, type MergedGraph, narrowsStacks, type Selection } from '../api/querier';
 import { isEmpty } from '../flame/graph';
 import type { CodeOf } from '../flame/kinds';
@@ -65,6 +65,11 @@ const isWhole = (selection: Selection) =>
 const isOfRun = ({ summary }: MergedGraph, selection: Selection) =>
   summary !== undefined && !selection.profiles?.length && (summary.isShortRun || isOneProfile(summary) || isNamedRun());
 
+function meanWords(summary: SeriesSummary, type: ProfileType, isRun: boolean) {
+  if (!isRun) return 'on average';
+  return !type.cumulative && isOneProfile(summary) ? 'in one snapshot' : 'while it ran';
+}
+
 function Detail({ nodes }: { nodes: number }) {
   return (
     <select aria-label="Detail" value={String(nodes)} onChange={(e) => set({ nodes: e.currentTarget.value })}>
@@ -99,7 +104,7 @@ function Headline({ graph, type, selection }: { graph: MergedGraph; type: Profil
         <div class="mean">
           <Mean>{formatRate(summary.mean, type)}</Mean>{' '}
           {includesWaiting(type) && (shortTypeOf(type) === 'wall' ? 'running or waiting ' : 'waiting ')}
-          {isRun ? 'while it ran' : 'on average'}
+          {meanWords(summary, type, isRun)}
           {/* One profile or a short run is not expected to cover the range. */}
           {details(summary, type, isIncomplete(summary) && !isRun && !selection.profiles?.length)}
         </div>

@@ -2,7 +2,7 @@ import type { ComponentChildren } from 'preact';
 import { countsGaps, isIncomplete } from '../api/quantities';
 import type { Outlier } from '../query/glance';
 import { addsUp, formatRunningTime, latestOf, latestWords } from '../query/lead';
-import { formatChange, formatShare, formatValue, rateUnit, tableUnit } from '../query/units';
+import { capitalised, formatChange, formatShare, formatValue, rateUnit, tableUnit } from '../query/units';
 import type { Line, SelectionChart } from '../state/chart';
 import { href } from '../state/location';
 import { type Choice, carriedParams, withLabel, writeQuery } from '../state/selection';
@@ -115,7 +115,7 @@ export function LabelTable({ chart, choice, drawn, outliers }: Props) {
     },
     ...(type.cumulative
       ? []
-      : [mean('latest', latestWords(chart.range.step).replace(/^l/, 'L'), (line) => latestOf(line) ?? -1)]),
+      : [mean('latest', capitalised(latestWords(chart.range.step)), (line) => latestOf(line) ?? -1)]),
     ...(periodLeads ? [] : [mean('running', 'While it ran', (line) => line.summary.mean)]),
     mean('mean', 'Over the period', (line) => line.summary.rangeMean),
     numeric('share', 'Share of the period', (line) => line.summary.share, share),

@@ -3,6 +3,7 @@
 import type { DeployMark } from '../api/answers';
 import type { Point, Series } from '../api/quantities';
 import { MINUTE } from './time';
+import table from './types.json' with { type: 'json' };
 
 export interface Version {
   /** The versions at the end of the service's data, the newest first. */
@@ -20,14 +21,8 @@ export function lastDeploy(deploys: readonly DeployMark[]): DeployMark | undefin
 const SAME_TIME = 2 * MINUTE;
 
 /** These labels tell the containers of a pod apart, as in findings. */
-const CONTAINER_LABELS = [
-  'k8s.container.name',
-  'k8s_container_name',
-  'container',
-  'container.image.name',
-  'container_image_name',
-];
-const NAMESPACE_LABELS = ['namespace', 'k8s.namespace.name', 'k8s_namespace_name'];
+const CONTAINER_LABELS = table.containerLabels;
+const NAMESPACE_LABELS = table.namespaceLabels;
 export const POD_LABELS = [...CONTAINER_LABELS, ...NAMESPACE_LABELS];
 
 function containerOf({ labels }: Series): string {

@@ -105,6 +105,8 @@ const THREADS = [
   ['µs/min', 1e3 / 60],
 ] as const;
 
+export const capitalised = (text: string) => text.charAt(0).toUpperCase() + text.slice(1);
+
 export function formatCount(value: number): string {
   return scaled(value, 1000, COUNTS, ' ');
 }
