@@ -27,11 +27,13 @@ impl Column {
             smallest = smallest.min(size);
             is_whole &= size.fract() == 0.0;
         }
+        let mut per_time = if matches!(gauge, Gauge::Rate(Measure::Bytes(_) | Measure::Count)) { "/s" } else { "" };
         let (name, factor) = match gauge {
             Gauge::Cores(seconds) if largest > 0.0 && largest * seconds < MIN_CORES => ("mcores", seconds * 1e3),
             Gauge::Cores(seconds) => ("cores", seconds),
             Gauge::Rate(Measure::Time(seconds)) if largest * seconds >= 1.0 => ("threads", seconds),
             Gauge::Rate(measure @ Measure::Time(_)) => {
+                per_time = "/min";
                 let (name, factor) = unit_of(measure, largest * 60.0);
                 (name, factor * 60.0)
             }
@@ -46,11 +48,6 @@ impl Column {
             (-magnitude(smallest)).clamp(usual, usual + MAX_EXTRA_DIGITS).clamp(0, 9)
         };
         let space = if name.is_empty() { "" } else { " " };
-        let per_time = match gauge {
-            Gauge::Rate(Measure::Time(_)) if name != "threads" => "/min",
-            Gauge::Rate(Measure::Bytes(_) | Measure::Count) => "/s",
-            _ => "",
-        };
         Column { factor, unit: format!("{space}{name}{per_time}"), decimals }
     }
 

@@ -3,6 +3,7 @@
 use flamestore_compare::RunLimit;
 use flamestore_flamegraph::Tree;
 use flamestore_model::frame::without_position;
+use foldhash::HashMap;
 
 struct Tool {
     /// The name of one of its frames contains this.
@@ -54,9 +55,10 @@ const TOOLS: [Tool; 4] = [
 impl Benchmark {
     /// Returns `None` unless a tree has the frames of a known tool.
     pub(super) fn of(tree: &Tree) -> Option<Benchmark> {
-        let names = || (1..=tree.len() as u32).map(|node| tree.name_of(node));
-        let tool = TOOLS.iter().find(|tool| names().any(|name| name.contains(tool.marker)))?;
-        let is_in_tree = |end: &str| names().any(|name| without_position(name).ends_with(end));
+        let node_of_name: HashMap<u32, u32> = tree.name_ids().iter().copied().zip(0..).collect();
+        let names = Vec::from_iter(node_of_name.into_values().map(|node| tree.name_of(node)));
+        let tool = TOOLS.iter().find(|tool| names.iter().any(|name| name.contains(tool.marker)))?;
+        let is_in_tree = |end: &str| names.iter().any(|name| without_position(name).ends_with(end));
         let limits = tool.limits.iter().filter(|(end, _)| is_in_tree(end)).map(|(_, limit)| *limit);
         Some(Benchmark { limit: limits.reduce(shared).unwrap_or(RunLimit::Unknown), advice: tool.advice })
     }
