@@ -3,7 +3,7 @@
 //! Each version in `tests/golden/summaries` has the same two hours of four services. They use 1, 2, 3 and 4 cores in a
 //! function of their own, and half a core each in `gc`. In `1-only`, version 0.3.0 has deleted the profiles. From `3` on,
 //! each service runs in two zones, and the block is not split. In `4-marks`, the sample rate of `cart` was assumed, and
-//! `shop` has a tiny further profile without a duration. `4-details` is `4` with the minutes and trees of its day.
+//! `shop` has a tiny further profile without a duration. `4-details` is `4` with the details of its day.
 
 use std::path::Path;
 
@@ -151,6 +151,21 @@ fn the_details_that_version_0_7_adds_answer_without_blocks() {
     let bucket = bucket("4-details");
     let server = start(&bucket, &[KEEP_SUMMARIES, "-compactor.disabled-tenants=anonymous"]);
     assert_eq!(check_days(&server.client()), 0);
+
+    // The steps divide the day between its two hours, in which `gc` uses two cores.
+    std::fs::remove_dir_all(bucket.path().join("anonymous/summaries/hour")).unwrap();
+    let request = json!({
+        "profileTypeID": "process_cpu:cpu:nanoseconds:cpu:nanoseconds",
+        "labelSelector": "{}",
+        "start": (START - 19 * 3600) * 1000,
+        "end": (START + 41 * 3600) * 1000,
+        "step": 20 * 3600,
+        "stackTraceSelector": {"frameFilter": {"include": ["gc"]}},
+    });
+    let history = server.client().call("querier.v1.QuerierService/SelectQuantities", &request);
+    let points = history["total"]["points"].as_array().expect("points");
+    let cores = Vec::from_iter(points.iter().map(|point| (point["value"].as_f64().unwrap() / 1e6).round() / 1e3));
+    assert_eq!((cores, &history["isEstimate"]), (vec![2.0, 2.0], &json!(true)), "{history}");
 }
 
 #[test]

@@ -19,8 +19,8 @@ pub use scope::{BlockRef, DeletedProfiles, Scope, Unlisted, UnreadableBlock};
 pub use shared_labels::SharedLabels;
 pub use stream::{AnswerPart, AnswerSender, AnswerStream, next_part, produce};
 pub use summary::{
-    AmountDecoder, BlockSize, CachedResult, CodeDecoder, DeletedPart, FoundSummary, LoadDecoder, ResultCache,
-    SummaryFiles, SummarySearch, TotalDecoder, TreeDecoder,
+    AmountDecoder, BlockSize, CachedResult, CodeDecoder, DeletedPart, FoundSummary, HourDecoder, LoadDecoder,
+    ResultCache, SummaryFiles, SummarySearch, TotalDecoder, TreeDecoder,
 };
 pub use sums::{InstanceShare, QuantityQuery, QuantitySteps, SeriesQuery};
 pub use timed_points::{can_exclude_series, other_series, timed_points};

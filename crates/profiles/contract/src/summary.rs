@@ -8,8 +8,8 @@ use async_trait::async_trait;
 use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::minutes::StepValues;
 use flamestore_flamegraph::summary::{
-    AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionTotal, LibraryFilter, LoadRow, NeedsLabels, Section,
-    SectionScope, SummaryFile, TreeRows,
+    AmountVisitor, CodeTable, CodeValues, CodeVisitor, FunctionHour, FunctionTotal, LibraryFilter, LoadRow,
+    NeedsLabels, Section, SectionScope, SummaryFile, TreeRows,
 };
 use flamestore_model::{Fault, ProfileType, Reads, Select, Selector, TenantId, TimeRange};
 
@@ -137,6 +137,9 @@ pub type LoadDecoder =
 /// The same for trees.
 pub type TreeDecoder = Box<dyn FnOnce(&mut dyn FnMut(OrderedTree) -> Result<(), Fault>) -> Result<(), Fault> + Send>;
 
+/// Takes the index of a function in each section, and returns its hours. Those of a missing function are 0.
+pub type HourDecoder = Box<dyn FnOnce(&[Option<u64>]) -> Result<Vec<Vec<FunctionHour>>, Fault> + Send>;
+
 /// The sections of one call must have the same scope, and be in their stored order.
 #[async_trait]
 pub trait SummaryFiles: Send + Sync {
@@ -161,6 +164,9 @@ pub trait SummaryFiles: Send + Sync {
     -> Result<LoadDecoder, Fault>;
 
     async fn trees(&self, trees: Vec<TreeRows>) -> Result<TreeDecoder, Fault>;
+
+    /// All sections must have the hours of their functions.
+    async fn function_hours(&self, sections: Vec<Section>) -> Result<HourDecoder, Fault>;
 
     /// Returns the first row of each row group. Reads of different row groups share no page.
     async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault>;

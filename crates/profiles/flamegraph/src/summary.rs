@@ -77,6 +77,41 @@ pub struct Section {
     pub minutes: Option<MinuteRows>,
     /// Groups have none.
     pub tree: Option<TreeRows>,
+    /// The first row of the [hours of its functions](FunctionHour). Groups have none.
+    pub first_function_hour: Option<u64>,
+}
+
+/// The sums of a function in one hour of a day.
+#[derive(Debug, Clone, Copy, Default, PartialEq)]
+pub struct FunctionHour {
+    /// The plain sum of the stacks that contain it.
+    pub total: i64,
+    /// Its share of the hour's amount minus that of the hour's plain sum. It is 0 unless the profiles have different weights.
+    pub extra_share: f64,
+}
+
+impl FunctionHour {
+    /// Each function of a section has this many rows.
+    pub const ROWS: usize = 24;
+    /// A smaller extra share is an error of rounding.
+    const MIN_EXTRA_SHARE: f64 = 1e-10;
+
+    /// `hour` is the section that has the row.
+    pub fn of(row: &CodeRow<'_>, hour: &Section) -> Self {
+        let total = row.cost.total;
+        let extra_share = share(row.amount.total, hour.amount) - share(total as f64, hour.total as f64);
+        FunctionHour { total, extra_share: if extra_share.abs() < Self::MIN_EXTRA_SHARE { 0.0 } else { extra_share } }
+    }
+
+    /// Returns its share of the amount of an hour with this plain sum.
+    pub fn share(self, of_all: i64) -> f64 {
+        share(self.total as f64, of_all as f64) + self.extra_share
+    }
+}
+
+/// Returns 0 for a share of nothing.
+pub fn share(part: f64, whole: f64) -> f64 {
+    if whole > 0.0 { part / whole } else { 0.0 }
 }
 
 /// The rows of the tree of a section. Its names have their origins.

@@ -244,6 +244,7 @@ impl Optional {
 impl Table {
     pub(crate) const TREE: Table = Table::Summary(SectionScope::Service, SummaryTable::Tree);
     pub(crate) const TREE_NAMES: Table = Table::Summary(SectionScope::Service, SummaryTable::TreeNames);
+    pub(crate) const FUNCTION_HOURS: Table = Table::Summary(SectionScope::Service, SummaryTable::FunctionHours);
     /// It has the rows of both scopes.
     pub(crate) const MINUTES: Table = Table::Summary(SectionScope::Service, SummaryTable::Minutes);
 

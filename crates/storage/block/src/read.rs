@@ -62,7 +62,9 @@ pub use naming::{NameSources, Naming};
 pub use rows::{FetchedRows, MAX_FETCHED_ROWS, ProfileIds};
 pub use runs::{RunStart, SeriesRun};
 pub use sampled::SampleRead;
-pub use summary::{EncodedAmounts, EncodedCode, EncodedLoads, EncodedTotals, EncodedTrees, SummaryReader};
+pub use summary::{
+    EncodedAmounts, EncodedCode, EncodedHours, EncodedLoads, EncodedTotals, EncodedTrees, SummaryReader,
+};
 pub use verify::{BlockDamage, CHUNK_BYTES, MAX_PARALLEL_CHUNKS};
 
 use crate::meta::{DatasetMeta, Meta};

@@ -3,6 +3,8 @@
 //! A summary is a folder of Parquet files like a block, but it belongs to a window of time. So it stays valid when blocks are
 //! merged. See `docs/reference/summary-format.md` and ADR 26.
 
+mod code_sums;
+mod function_hours;
 mod minutes;
 mod trees;
 mod write;
@@ -14,9 +16,10 @@ use flamestore_model::{Fault, Hole, ProfileType, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use serde::{Deserialize, Serialize};
 
+pub use code_sums::CodeSums;
 pub use flamestore_flamegraph::quantity::read_range as summary_range;
 pub use minutes::MinutesByService;
-pub use write::{CodeSums, SectionInput, SummaryWriter, WrittenSummary};
+pub use write::{SectionInput, SummaryWriter, WrittenSummary};
 
 use crate::meta::{FileMeta, META_FILE};
 use crate::read::Hidden;

@@ -15,8 +15,8 @@ use flamestore_block::read::SummaryReader;
 use flamestore_block::summary::{ListedSummary, SUMMARY_VERSION, SummaryInfo};
 use flamestore_block::{BlockCache, Hidden};
 use flamestore_contract::{
-    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, LoadDecoder, Reader, SummaryFiles, TotalDecoder,
-    TreeDecoder,
+    AmountDecoder, Answer, CodeDecoder, DeletedProfiles, FoundSummary, HourDecoder, LoadDecoder, Reader, SummaryFiles,
+    TotalDecoder, TreeDecoder,
 };
 use flamestore_flamegraph::minutes::StepValues;
 use flamestore_flamegraph::summary::{
@@ -165,6 +165,12 @@ impl SummaryFiles for StoredSummary {
         let encoded = self.reported(self.open().await?.trees(trees).await)?;
         let report = self.reporter();
         Ok(Box::new(move |found| encoded.decode(found).inspect_err(report)))
+    }
+
+    async fn function_hours(&self, sections: Vec<Section>) -> Result<HourDecoder, Fault> {
+        let encoded = self.reported(self.open().await?.function_hours(&sections).await)?;
+        let report = self.reporter();
+        Ok(Box::new(move |functions| encoded.decode(functions).inspect_err(report)))
     }
 
     async fn row_groups(&self, scope: SectionScope, table: CodeTable) -> Result<Vec<u64>, Fault> {

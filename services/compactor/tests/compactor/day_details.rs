@@ -1,20 +1,22 @@
-//! Compares the minutes and trees of days with samples.
+//! Compares the minutes and trees of days with samples, and the hours of their functions with the summaries of hours.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use flamestore_analysis::AnyRequest;
 use flamestore_analysis::lines::LinesRequest;
+use flamestore_analysis::quantities::QuantitiesRequest;
 use flamestore_analysis::series::SeriesRequest;
 use flamestore_analysis::stacktraces::MergeRequest;
 use flamestore_contract::PushedProfile;
 use flamestore_flamegraph::quantity::QuantityOptions;
 use flamestore_flamegraph::series::SeriesOptions;
 use flamestore_index::{Index, Snapshot};
-use flamestore_model::TimeRange;
+use flamestore_model::{FrameFilter, FramePatterns, TimeRange};
 
 use crate::summaries::{
-    HOUR_MS, MEMORY, MINUTE_MS, START_MS, cpu_of, maintain, profile, push, quantities, run, set_limits, summary_objects,
+    HOUR_MS, MEMORY, MINUTE_MS, START_MS, assert_same, cpu_of, maintain, profile, push, quantities, run, set_limits,
+    summary_objects,
 };
 use crate::summary_reads::blocks_read;
 use crate::support::{TYPE, World, runtime, tenant_of};
@@ -107,6 +109,23 @@ async fn blocks_of_graph(world: &World, request: MergeRequest) -> u64 {
     fast.reads.blocks
 }
 
+/// Returns a request for the history of a function in steps that divide its days. The second one reads the summaries of hours,
+/// because it has a condition on a label.
+fn random_histories(world: &World) -> [QuantitiesRequest; 2] {
+    let step_ms = (4 + world.below(30) as i64) * HOUR_MS;
+    let start_ms = START_MS - (1 + world.below(10) as i64) * HOUR_MS;
+    let profile_type = [TYPE, MEMORY][world.below(2) as usize];
+    let function = ["runtime.gc", "main.run"][world.below(2) as usize];
+    ["{}", "{absent=\"\"}"].map(|selector| {
+        let group_by = vec!["service_name".to_owned()];
+        let options = QuantityOptions { step_ms: Some(step_ms), group_by, ..QuantityOptions::default() };
+        let mut request = quantities(profile_type, selector, [start_ms, START_MS + 3 * DAY_MS], options);
+        let patterns = FramePatterns { include: vec![function.to_owned()], ..FramePatterns::default() };
+        request.wanted.stacks.frames = FrameFilter::new(patterns).unwrap();
+        request
+    })
+}
+
 /// Checks random requests against samples. Returns the number of blocks that those for whole days have read.
 async fn compare(world: &World, count: usize) -> u64 {
     let mut blocks = 0;
@@ -115,6 +134,9 @@ async fn compare(world: &World, count: usize) -> u64 {
         blocks_read(world, random_request(world, false)).await;
         blocks += blocks_of_graph(world, random_graph(world, true)).await;
         blocks_of_graph(world, random_graph(world, false)).await;
+        let [of_days, of_hours] = random_histories(world);
+        let asked = format!("{of_days:?}");
+        assert_same(&run(world, of_days, true).await.value, &run(world, of_hours, true).await.value, &asked);
     }
     blocks
 }
@@ -172,12 +194,27 @@ fn steps_and_graphs_are_exact_in_other_histories() {
 }
 
 #[test]
-fn damaged_minutes_and_trees_change_no_answer() {
+fn the_history_of_a_function_needs_no_summary_of_an_hour() {
+    runtime().block_on(async {
+        let mut world = filled(10).await;
+        let [request, _] = random_histories(&world);
+        let whole = run(&world, request.clone(), true).await.value;
+        for key in summary_objects(&world).await.iter().filter(|key| key.contains("/hour/")) {
+            world.bucket.put(key, "damaged".into()).await.unwrap();
+        }
+        world.crash().await;
+        set_limits(&world, "10d");
+        let answer = run(&world, request, true).await;
+        assert_eq!((answer.value, answer.reads.blocks), (whole, 0));
+    });
+}
+
+#[test]
+fn damaged_details_change_no_answer() {
     runtime().block_on(async {
         let mut world = filled(8).await;
-        for key in
-            summary_objects(&world).await.iter().filter(|key| key.ends_with("minutes.parquet") || key.contains("/tree"))
-        {
+        let is_detail = |key: &&String| ["/minutes", "/tree", "/function_hours"].iter().any(|file| key.contains(file));
+        for key in summary_objects(&world).await.iter().filter(is_detail) {
             world.bucket.put(key, "damaged".into()).await.unwrap();
         }
         world.crash().await;

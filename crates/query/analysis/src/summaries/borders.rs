@@ -4,14 +4,14 @@
 //! reaches across such a border would count twice, or not at all.
 
 use std::collections::HashMap;
+use std::future::ready;
 
 use flamestore_contract::{QuantityQuery, QuantitySteps, Query};
 use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries, QuantitySum};
 use flamestore_model::time::HOUR_NANOS;
-use flamestore_model::{Fault, TimeRange};
+use flamestore_model::{Fault, StackFilter, TimeRange};
 use flamestore_tasks::blocking;
-use futures::FutureExt;
-use futures::future::try_join_all;
+use futures::{FutureExt, StreamExt, TryStreamExt};
 
 use super::narrowed;
 use super::plan::Plan;
@@ -23,40 +23,36 @@ use crate::session::{MAX_MERGES, Session};
 const MAX_CROSSING_SHARE: f64 = 0.02;
 
 impl Session {
-    /// Returns the work that crosses some borders.
-    pub(super) async fn work_at(&self, tenant: &TenantLimits, borders: &[Query]) -> Result<Vec<Quantities>, Fault> {
-        let read = async |query: &Query| {
-            let crossing = self.read_rest(tenant, query).await?;
-            self.note(tenant, &crossing)?;
-            finished(crossing).await
-        };
-        try_join_all(Vec::from_iter(borders.iter().map(|query| read(query).boxed()))).await
-    }
-
-    /// `crossing` is the work at the first borders, and `stored` the part of the answer that the summaries have.
+    /// `stored` is the part of the answer that the summaries have.
     pub(super) async fn has_much_work_at_borders(
         &self,
         tenant: &TenantLimits,
-        crossing: Vec<Quantities>,
-        further_borders: &[Query],
+        borders: &[Query],
         stored: &QuantitySum,
     ) -> Result<bool, Fault> {
-        if crossing.is_empty() {
+        if borders.is_empty() {
             return Ok(false);
         }
         let stored = stored.clone();
         let stored = blocking(move || stored.finish()).await?;
-        let has_much = |crossing: Vec<Quantities>| crossing.iter().any(|one| is_much_in_any_series(one, &stored));
-        if has_much(crossing) {
-            return Ok(true);
-        }
-        for borders in further_borders.chunks(MAX_MERGES) {
-            if has_much(self.work_at(tenant, borders).await?) {
-                return Ok(true);
-            }
-        }
-        Ok(false)
+        let has_much = async |query: &Query| {
+            let crossing = self.read_rest(tenant, query).await?;
+            self.note(tenant, &crossing)?;
+            Ok::<_, Fault>(is_much_in_any_series(&finished(crossing).await?, &stored))
+        };
+        // The work of all functions needs no samples, and for a large function even that is little.
+        let check = async |border: &Query| Ok(has_much(&of_all_stacks(border)).await? && has_much(border).await?);
+        let checks = Vec::from_iter(borders.iter().map(|border| check(border).boxed()));
+        futures::stream::iter(checks).buffered(MAX_MERGES).try_any(ready).await
     }
+}
+
+fn of_all_stacks(border: &Query) -> Query {
+    let mut query = border.clone();
+    if let Query::Quantities(query) = &mut query {
+        query.points.stacks = StackFilter::default();
+    }
+    query
 }
 
 fn is_much_in_any_series(crossing: &Quantities, stored: &Quantities) -> bool {

@@ -43,6 +43,8 @@ pub(crate) struct Needs {
     pub(crate) prefers_samples: bool,
     /// Summaries are used only where samples remain, because the request goes on to read those.
     pub(crate) needs_profiles: bool,
+    /// The hours of a day take its place if it misses any service.
+    pub(crate) prefers_hours: bool,
     /// The steps into which the hours of days must be cut.
     pub(crate) cuts: Option<StepEnds>,
 }
@@ -68,6 +70,7 @@ impl Needs {
             annotations: false,
             prefers_samples: false,
             needs_profiles: false,
+            prefers_hours: false,
             cuts: None,
         }
     }
@@ -107,6 +110,11 @@ pub(crate) struct Skipped {
 }
 
 impl Skipped {
+    /// Leaves the time of a summary to shorter ones.
+    pub(super) fn skip(&mut self, window: TimeRange) {
+        self.windows.insert(window);
+    }
+
     /// Leaves the whole answer to samples.
     pub(super) fn skip_all(&mut self) {
         self.all = true;
@@ -188,11 +196,11 @@ impl Plan {
         answer
     }
 
-    fn add(&mut self, choice: Choice, selection: Selection) {
+    fn add(&mut self, choice: Choice, selection: Selection, needs: &Needs) {
         let Choice { summary, range, lacks_samples, is_final } = choice;
         let Selection { services, groups, label_sets, missed, is_mostly_missed, lacks_history } = selection;
         self.listing.completeness.add_if(lacks_history, Missing::History);
-        if is_day(&summary) && missed.len() > if lacks_samples { 0 } else { MAX_MISSED_IN_DAY } {
+        if is_day(&summary) && missed.len() > if lacks_samples || needs.prefers_hours { 0 } else { MAX_MISSED_IN_DAY } {
             self.coarse_days.push(summary.window);
         }
         self.opened.extend(summary.files.clone());
@@ -301,7 +309,7 @@ impl Session {
         let mut is_complete = true;
         while let Some((window, selection)) = selected.next().await {
             match skipped.unless_read(window, selection) {
-                Some((choice, selection)) => plan.add(choice, selection),
+                Some((choice, selection)) => plan.add(choice, selection, needs),
                 None if skipped.all => return Ok(false),
                 None => is_complete = false,
             }

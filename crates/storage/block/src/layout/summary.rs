@@ -14,6 +14,7 @@ pub(crate) enum SummaryTable {
     Minutes,
     Tree,
     TreeNames,
+    FunctionHours,
 }
 
 /// A Parquet type, and its annotation.
@@ -85,6 +86,7 @@ impl SummaryTable {
             (_, SummaryTable::Minutes) => "minutes.parquet",
             (_, SummaryTable::Tree) => "tree.parquet",
             (_, SummaryTable::TreeNames) => "tree_names.parquet",
+            (_, SummaryTable::FunctionHours) => "function_hours.parquet",
         }
     }
 
@@ -110,6 +112,7 @@ impl SummaryTable {
                 ("tree_rows", INTEGER, Delta),
                 ("first_tree_name", INTEGER, Delta),
                 ("tree_names", INTEGER, Delta),
+                ("first_function_hour_row", INTEGER, Delta),
             ],
             SummaryTable::Load => &[
                 ("profile_type", TEXT, Dictionary),
@@ -131,6 +134,9 @@ impl SummaryTable {
                 ("value", INTEGER, Plain),
             ],
             SummaryTable::TreeNames => &[("profile_type", TEXT, Dictionary), ("name", TEXT, Plain)],
+            SummaryTable::FunctionHours => {
+                &[("profile_type", TEXT, Dictionary), ("total", INTEGER, Plain), ("extra_share", REAL, Plain)]
+            }
             SummaryTable::Minutes => &[
                 ("profile_type", TEXT, Dictionary),
                 ("minute", SMALL, Delta),
@@ -145,7 +151,7 @@ impl SummaryTable {
     pub(super) fn columns(self) -> Vec<Column> {
         let of_field = |&(path, _, encode): &(&'static str, Kind, Encode)| match (self, encode) {
             (SummaryTable::Minutes, Plain) => bulk(path, encode, 3).with_pages(MINUTE_PAGE_ROWS),
-            (SummaryTable::Tree, Plain) => sums(path, encode, 3),
+            (SummaryTable::Tree | SummaryTable::FunctionHours, Plain) => sums(path, encode, 3),
             (SummaryTable::TreeNames, Plain) => bulk(path, encode, 3).with_pages(NAME_PAGE_ROWS),
             _ => Column { statistics: false, ..column(path, encode) },
         };

@@ -2,6 +2,7 @@
 
 mod amounts;
 mod code;
+mod function_hours;
 mod minutes;
 mod sections;
 mod totals;
@@ -18,6 +19,7 @@ use flamestore_objstore::Bucket;
 
 pub use amounts::EncodedAmounts;
 pub use code::EncodedCode;
+pub use function_hours::EncodedHours;
 use minutes::EncodedMinutes;
 pub use totals::EncodedTotals;
 pub use trees::EncodedTrees;

@@ -3,16 +3,17 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use flamestore_flamegraph::OrderedTree;
 use flamestore_flamegraph::minutes::MinuteRows;
-use flamestore_flamegraph::summary::{CodeAmount, CodeRow, LoadRow, SectionScope, TreeRows};
-use flamestore_flamegraph::{CodeCost, OrderedTree};
+use flamestore_flamegraph::summary::{CodeRow, LoadRow, SectionScope, TreeRows};
 use flamestore_memory::Scratch;
-use flamestore_model::frame::CodeKind;
 use flamestore_model::marks::Marks;
 use flamestore_model::{Fault, Hole, TenantId, TimeRange};
 use flamestore_objstore::{Bucket, sealed};
 use parquet::data_type::ByteArray;
 
+use super::code_sums::CodeSums;
+use super::function_hours::HourWriter;
 use super::minutes::{MinuteWriter, MinutesByService};
 use super::trees::TreeWriter;
 use super::{SUMMARY_VERSION, SummaryInfo, SummaryMeta, has_function_ids, summary_folder};
@@ -20,47 +21,6 @@ use crate::layout::{Packing, SummaryTable, Table};
 use crate::meta::META_FILE;
 use crate::upload::put_file;
 use crate::write::table::{EncodeOptions, Encoded, Group, TableWriter};
-
-/// Sums by function and library.
-#[derive(Debug, Default)]
-pub struct CodeSums(BTreeMap<CodeKey, (CodeKind, CodeCost, CodeAmount)>);
-
-#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct CodeKey {
-    function: String,
-    library: String,
-    file: String,
-}
-
-impl CodeSums {
-    pub fn add(&mut self, CodeRow { function, file, library, kind, cost, amount }: CodeRow<'_>) {
-        let key = CodeKey { function: function.to_owned(), library: library.to_owned(), file: file.to_owned() };
-        self.add_key(key, kind, cost, amount);
-    }
-
-    fn rows(&self) -> impl Iterator<Item = CodeRow<'_>> {
-        self.0.iter().map(|(CodeKey { function, library, file }, &(kind, cost, amount))| CodeRow {
-            function,
-            file,
-            library,
-            kind,
-            cost,
-            amount,
-        })
-    }
-
-    fn merge(&mut self, other: CodeSums) {
-        other.0.into_iter().for_each(|(key, (kind, cost, amount))| self.add_key(key, kind, cost, amount));
-    }
-
-    fn add_key(&mut self, key: CodeKey, kind: CodeKind, cost: CodeCost, amount: CodeAmount) {
-        let (_, sum, amounts) = self.0.entry(key).or_insert((kind, CodeCost::default(), CodeAmount::default()));
-        sum.self_value = sum.self_value.saturating_add(cost.self_value);
-        sum.total = sum.total.saturating_add(cost.total);
-        amounts.own += amount.own;
-        amounts.total += amount.total;
-    }
-}
 
 /// A [`Section`](flamestore_flamegraph::summary::Section) with its rows.
 #[derive(Debug, Default)]
@@ -103,6 +63,7 @@ pub struct SummaryWriter {
     groups: Option<Files>,
     minutes: Option<MinuteWriter>,
     trees: Option<TreeWriter>,
+    function_hours: Option<HourWriter>,
     is_empty: bool,
     has_addresses: bool,
 }
@@ -117,9 +78,11 @@ struct Files {
 }
 
 /// The rows of a section in the files that only days have.
+#[derive(Default)]
 struct DetailRows {
     minutes: Option<MinuteRows>,
     tree: Option<TreeRows>,
+    first_function_hour: Option<u64>,
 }
 
 /// An encoded summary that is not uploaded yet.
@@ -138,6 +101,7 @@ impl SummaryWriter {
             groups: None,
             minutes: None,
             trees: None,
+            function_hours: None,
             is_empty: true,
             has_addresses: false,
         })
@@ -170,7 +134,7 @@ impl SummaryWriter {
             files.add(
                 &key,
                 group,
-                DetailRows { minutes: section.minutes.map(|rows| rows.of_group(at)), tree: None },
+                DetailRows { minutes: section.minutes.map(|rows| rows.of_group(at)), ..DetailRows::default() },
                 has_ids,
             )?;
         }
@@ -179,7 +143,13 @@ impl SummaryWriter {
             (Some(tree), Some(writer)) => Some(writer.add(&key, tree)?),
             (Some(tree), None) => Some(self.trees.insert(TreeWriter::new(&self.options)?).add(&key, tree)?),
         };
-        self.services.add(&key, section, DetailRows { minutes: section.minutes, tree }, has_ids)
+        let functions = &section.functions;
+        let first_function_hour = match &mut self.function_hours {
+            _ if !functions.has_hours() => None,
+            Some(writer) => Some(writer.add(&key, functions)?),
+            None => Some(self.function_hours.insert(HourWriter::new(&self.options)?).add(&key, functions)?),
+        };
+        self.services.add(&key, section, DetailRows { minutes: section.minutes, tree, first_function_hour }, has_ids)
     }
 
     pub fn finish(self, info: SummaryInfo) -> Result<WrittenSummary, Fault> {
@@ -194,6 +164,9 @@ impl SummaryWriter {
             files.push((Table::MINUTES.file(), minutes.table.finish()?));
         }
         files.extend(self.trees.map(TreeWriter::finish).transpose()?.into_iter().flatten());
+        if let Some(hours) = self.function_hours {
+            files.push((Table::FUNCTION_HOURS.file(), hours.table.finish()?));
+        }
         Ok(WrittenSummary { info, files })
     }
 }
@@ -214,7 +187,7 @@ impl Files {
         &mut self,
         key: &[ByteArray; 2],
         section: &SectionInput,
-        DetailRows { minutes, tree }: DetailRows,
+        DetailRows { minutes, tree, first_function_hour }: DetailRows,
         has_ids: bool,
     ) -> Result<(), Fault> {
         let row = next_row(&mut self.services, key)?;
@@ -226,8 +199,8 @@ impl Files {
         row.bool(6, section.has_annotations);
         row.text(7, &section.symbol_tables.as_str().into());
         row.u64(8, section.load.len() as u64);
-        row.u64(9, section.functions.0.len() as u64);
-        row.u64(10, section.libraries.0.len() as u64);
+        row.u64(9, section.functions.len() as u64);
+        row.u64(10, section.libraries.len() as u64);
         row.f64(11, section.amount);
         let mark_ids = Vec::from_iter(section.marks.iter().map(|mark| mark.id)).join(" ");
         row.text(12, &mark_ids.as_str().into());
@@ -240,6 +213,7 @@ impl Files {
         row.u64(17, nodes.end - nodes.start);
         row.u64(18, names.start);
         row.u64(19, names.end - names.start);
+        row.i64(20, first_function_hour.map_or(-1, u64::cast_signed));
         row.rows(1)?;
         self.load.dataset()?;
         for load in &section.load {

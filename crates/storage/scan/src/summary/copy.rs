@@ -3,9 +3,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use flamestore_block::summary::SummaryInfo;
+use flamestore_block::summary::{Period, SummaryInfo};
 use flamestore_contract::{CodeDecoder, LoadDecoder, SharedLabels, SummaryFiles};
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, Section, SectionScope, is_cpu_time};
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, ProfileType};
 use flamestore_tasks::blocking;
 
@@ -31,6 +32,8 @@ struct Fetched {
     loads: LoadDecoder,
     code: Vec<(CodeTable, CodeDecoder)>,
     bucket_nanos: i64,
+    /// The number of the hour in its day, if the day keeps the hours of these functions.
+    hour: Option<usize>,
 }
 
 impl Copier<'_> {
@@ -38,6 +41,7 @@ impl Copier<'_> {
         let mut sums = Sums::new();
         for (summary, sections) in self.sections() {
             let fetched = self.fetch(summary, sections.clone(), self.tables).await?;
+            let fetched = Fetched { hour: self.hour_of(summary), ..fetched };
             let add = move || {
                 for section in &sections {
                     sums.entry(section.service.clone()).or_default().add_labels(SharedLabels::parse(&section.labels)?);
@@ -91,6 +95,12 @@ impl Copier<'_> {
         Ok(sums)
     }
 
+    fn hour_of(&self, summary: &StoredSummary) -> Option<usize> {
+        let joins_hours = self.earlier.iter().all(|earlier| earlier.info.period == Period::Hour);
+        let nanos = summary.info.window().from_nanos - self.info.window().from_nanos;
+        (self.info.is_detailed && joins_hours).then_some((nanos / HOUR_NANOS) as usize)
+    }
+
     /// Returns the summaries that have sections of the batch, in the order of time.
     fn sections(&self) -> Vec<(&StoredSummary, Vec<Section>)> {
         let mut found: Vec<_> = self.earlier.iter().map(|summary| (summary, Vec::new())).collect();
@@ -110,7 +120,7 @@ impl Copier<'_> {
         let code: Vec<_> = tables.iter().map(|table| summary.code(*table, sections.clone(), CodeValues::All)).collect();
         let (loads, code) = futures::try_join!(summary.loads(sections.clone()), futures::future::try_join_all(code))?;
         let code = tables.iter().copied().zip(code).collect();
-        Ok(Fetched { sections, loads, code, bucket_nanos: self.info.period.bucket_nanos() })
+        Ok(Fetched { sections, loads, code, bucket_nanos: self.info.period.bucket_nanos(), hour: None })
     }
 }
 
@@ -125,8 +135,12 @@ impl Fetched {
         })?;
         for (table, decode) in self.code {
             decode(&mut |at, rows| {
-                if let Some(sums) = sums_of(all, at) {
-                    rows.iter().for_each(|row| sums.code(table).add(*row));
+                let Some(sums) = sums_of(all, at).map(|sums| sums.code(table)) else { return Ok(()) };
+                for row in rows.iter().copied() {
+                    match (table, self.hour) {
+                        (CodeTable::Functions, Some(hour)) => sums.add_of_hour(row, &self.sections[at], hour),
+                        _ => sums.add(row),
+                    }
                 }
                 Ok(())
             })?;

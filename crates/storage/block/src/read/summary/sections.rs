@@ -23,6 +23,7 @@ const DETAILS: [&str; 8] =
     ["service_name", "min_time", "max_time", "total_value", "has_annotations", "symbol_tables", "amount", "marks"];
 const MINUTE_ROWS: [&str; 3] = ["first_minute_row", "minute_stride", "minute_groups"];
 const TREE_ROWS: [&str; 4] = ["first_tree_row", "tree_rows", "first_tree_name", "tree_names"];
+const FUNCTION_HOUR_ROW: &str = "first_function_hour_row";
 const LABELS: &str = "labels";
 
 /// A section without its details.
@@ -121,7 +122,7 @@ impl SummaryReader {
         let places = try_blocking(move || places(&columns.check()?, all, asked.as_ref())).await?;
 
         let rows = joined(places.iter().map(|place| place.row..place.row + 1));
-        let mut paths = [&DETAILS[..], &MINUTE_ROWS, &TREE_ROWS].concat();
+        let mut paths = [&DETAILS[..], &MINUTE_ROWS, &TREE_ROWS, &[FUNCTION_HOUR_ROW]].concat();
         if has_labels {
             paths.push(LABELS);
         }
@@ -231,6 +232,7 @@ fn with_details(
     let amounts = if is_version1 { vec![0.0; totals.len()] } else { columns.f64s("amount", rows)? };
     let minutes = minute_rows(columns, rows)?;
     let trees = tree_rows(columns, rows)?;
+    let hour_rows = if columns.has(FUNCTION_HOUR_ROW) { columns.i64s(FUNCTION_HOUR_ROW, rows)? } else { Vec::new() };
     let section = |(at, place): (usize, Place)| Section {
         scope,
         profile_type: place.profile_type,
@@ -247,6 +249,7 @@ fn with_details(
         libraries: place.libraries,
         minutes: minutes.get(at).copied().filter(|rows| rows.groups > 0),
         tree: trees.get(at).cloned().flatten(),
+        first_function_hour: hour_rows.get(at).and_then(|row| u64::try_from(*row).ok()),
     };
     Ok(places.into_iter().enumerate().map(section).collect())
 }
