@@ -74,13 +74,19 @@ fn the_daily_cycle_is_no_noise_of_a_week_that_starts_at_any_hour() {
         let (status, text) = client.post(&path, "text/plain", &[], format!("main;work {samples}").as_bytes()).unwrap();
         assert_eq!(status, 200, "{text}");
     }
-    let side = |hour: i64| {
-        let [start, end] = [hour, hour + WEEK_HOURS].map(|hour| (midnight + hour * HOUR) * 1000);
+    let side = |hour: i64, hours: i64| {
+        let [start, end] = [hour, hour + hours].map(|hour| (midnight + hour * HOUR) * 1000);
         json!({"profileTypeID": CPU, "labelSelector": "{}", "start": start, "end": end})
     };
-    let report = client.call("api/v1/compare", &json!({"left": side(9), "right": side(9 + WEEK_HOURS)}));
-    let [change, noise] = ["change", "noise"].map(|field| report[field].as_f64().unwrap());
-    assert!((change - 0.03).abs() < 0.002 && noise < 0.01, "{report}");
+    let compare = |left: Value, right: Value| {
+        let report = client.call("api/v1/compare", &json!({"left": left, "right": right}));
+        ["change", "noise"].map(|field| report[field].as_f64().unwrap())
+    };
+    let [change, noise] = compare(side(9, WEEK_HOURS), side(9 + WEEK_HOURS, WEEK_HOURS));
+    assert!((change - 0.03).abs() < 0.002 && noise < 0.01, "{change} ± {noise}");
+    // One side has a further night, and the other a further day. That alone adds 10 %.
+    let [change, noise] = compare(side(24, 130), side(34 + WEEK_HOURS, 134));
+    assert!((change - 0.134).abs() < 0.005 && noise > 0.1, "{change} ± {noise}");
 }
 
 /// Pushes an hour of a version. `stacks` returns those of each pod.

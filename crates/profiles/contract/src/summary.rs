@@ -165,7 +165,7 @@ pub trait SummaryFiles: Send + Sync {
 
     async fn trees(&self, trees: Vec<TreeRows>) -> Result<TreeDecoder, Fault>;
 
-    /// All sections must have the hours of their functions.
+    /// All sections that have functions must have their hours.
     async fn function_hours(&self, sections: Vec<Section>) -> Result<HourDecoder, Fault>;
 
     /// Returns the first row of each row group. Reads of different row groups share no page.

@@ -156,8 +156,8 @@ fn min_amount(measure: ValueMeaning) -> f64 {
     MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period))
 }
 
-/// Returns whether the first and the last cell of a life rule out a leak: neither its total nor any place has changed by half of
-/// the smallest one. A fall counts too, because less load can hide a leak.
+/// Returns whether neither the total of a life nor any place has changed by half of the smallest leak, from its first cell to its
+/// last. A fall counts too, because less load can hide a leak.
 pub(crate) fn is_unchanged(ends: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> bool {
     let [first, last] = &ends.0[..] else { return false };
     let max_change = min_amount(measure).max(demands.min_growth * first.value) / 2.0;

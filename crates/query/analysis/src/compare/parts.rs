@@ -31,6 +31,8 @@ const ALIGNMENTS_MS: [i64; 2] = [HOUR_MS, MINUTE_MS];
 const MIN_WHOLE_DAYS: i64 = 5;
 /// Each day of a week is a slice.
 const MAX_SLICES_OF_DAYS: i64 = 7;
+/// A day is whole if it lacks at most this time at each end.
+const DAY_MARGIN_MS: i64 = 15 * MINUTE_MS;
 /// Sides have the same instances if they share this part of them.
 const MIN_SAME_INSTANCES: f64 = 0.8;
 
@@ -80,7 +82,7 @@ pub(super) struct Part {
     /// The rate or level of an instance.
     pub(super) cost: f64,
     pub(super) is_slice: bool,
-    /// It is a slice before or after the whole days of its side, and has another part of the daily cycle than these.
+    /// It is a slice before or after the whole days of its side, and both together have one daily cycle.
     pub(super) is_part_of_day: bool,
 }
 
@@ -138,7 +140,8 @@ impl Parts {
         let [start_ms, end_ms] = limits_ms(range);
         let is_adjacent = end_ms == limits_ms(later_range)[0];
         let has_warm_up = start_ms < self.summary.first_ms && others.iter().all(|cost| *first > WARM_UP_RATIO * cost);
-        let unusual = [is_adjacent.then_some(others.len()), has_warm_up.then_some(0)].into_iter().flatten();
+        let last = self.parts.iter().rposition(|part| part.is_slice && !part.is_part_of_day);
+        let unusual = [if is_adjacent { last } else { None }, has_warm_up.then_some(0)].into_iter().flatten();
         unusual.take(costs.len().saturating_sub(MIN_USUAL_SLICES)).collect()
     }
 
@@ -159,8 +162,8 @@ impl Parts {
             let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
             let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
             let cost = if instances > 0.0 { value / instances } else { 0.0 };
-            let is_part_of_day = whole_days(&summary)
-                .is_some_and(|days| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0]);
+            let is_beside = |days: Range<i64>| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0];
+            let is_part_of_day = has_whole_cycles(&summary) && whole_days(&summary).is_some_and(is_beside);
             Part { query: query(limits[0], limits[1]), cost, is_slice: true, is_part_of_day }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
@@ -209,12 +212,19 @@ fn midnights(days: Range<i64>) -> Vec<i64> {
     (0..=count).map(|n| (days.start + n * length / count) * DAY_MS).collect()
 }
 
-/// Returns the numbers of the days in UTC that the data covers, if they are enough to be the slices. A day can lack some minutes.
+/// Returns the numbers of the days in UTC that the data covers, if they are enough to be the slices.
 fn whole_days(summary: &Summary) -> Option<Range<i64>> {
-    let margin_ms = 15 * MINUTE_MS;
-    let first = summary.first_ms.saturating_sub(margin_ms).div_euclid(DAY_MS) + 1;
-    let end = summary.last_ms.saturating_add(margin_ms).div_euclid(DAY_MS);
-    (end - first >= MIN_WHOLE_DAYS).then_some(first..end)
+    let first = summary.first_ms.saturating_sub(DAY_MARGIN_MS).div_euclid(DAY_MS) + 1;
+    let end = summary.last_ms.saturating_add(DAY_MARGIN_MS).div_euclid(DAY_MS);
+    let is_mostly_covered =
+        2.0 * summary.covered_seconds * 1e3 >= summary.last_ms.saturating_sub(summary.first_ms) as f64;
+    (end - first >= MIN_WHOLE_DAYS && is_mostly_covered).then_some(first..end)
+}
+
+/// Returns whether the data has each hour of the day equally often. Otherwise the daily cycle changes its cost, and is noise.
+fn has_whole_cycles(summary: &Summary) -> bool {
+    let rest_ms = summary.last_ms.saturating_sub(summary.first_ms).rem_euclid(DAY_MS);
+    rest_ms.min(DAY_MS - rest_ms) <= 2 * DAY_MARGIN_MS
 }
 
 /// Returns the groups that are instances, by name. Those that ran only briefly are left out. Returns none if the label
@@ -248,11 +258,18 @@ mod tests {
     #[test]
     fn a_long_side_is_cut_at_midnight() {
         let hours = |from: i64, until: i64| {
-            let data = Summary { first_ms: from * HOUR_MS + 7, last_ms: until * HOUR_MS - 7, ..Summary::default() };
+            let data = Summary {
+                first_ms: from * HOUR_MS + 7,
+                last_ms: until * HOUR_MS - 7,
+                covered_seconds: (until - from) as f64 * 3600.0,
+                ..Summary::default()
+            };
             Vec::from_iter(slice_limits(from * HOUR_MS, until * HOUR_MS, &data).into_iter().map(|ms| ms / HOUR_MS))
         };
         assert_eq!(hours(9, 177), [9, 24, 48, 72, 96, 120, 144, 168, 177]);
         assert_eq!(hours(0, 168), [0, 24, 48, 72, 96, 120, 144, 168]);
         assert_eq!(hours(9, 369), [9, 24, 72, 120, 168, 216, 264, 312, 360, 369]);
+        let two_runs = Summary { first_ms: 0, last_ms: 7 * DAY_MS, covered_seconds: 3600.0, ..Summary::default() };
+        assert_eq!(whole_days(&two_runs), None);
     }
 }

@@ -25,6 +25,8 @@ use crate::session::Session;
 
 /// Number of summaries that are read concurrently.
 const PARALLEL_READS: usize = 16;
+/// More days than this are not read all at once, because each has 24 rows for a function.
+const PARALLEL_DAYS: usize = 31;
 /// Maximum number of functions that are fetched with one read, unless they are those of one service.
 const ROWS_PER_READ: u64 = 64 << 10;
 /// A summary counts the functions of a profile at its time, while samples spread them over its duration. So a profile may
@@ -46,7 +48,7 @@ struct HourSteps {
 }
 
 impl HourSteps {
-    fn divide(self, window: TimeRange) -> bool {
+    fn splits(self, window: TimeRange) -> bool {
         let step_of = |time_nanos: i64| time_nanos.saturating_sub(self.from_nanos) / self.step_nanos;
         step_of(window.from_nanos) != step_of(window.to_nanos)
     }
@@ -56,7 +58,7 @@ impl HourSteps {
 struct Rows {
     code: CodeDecoder,
     loads: LoadDecoder,
-    /// Only if the steps divide its day.
+    /// Only if the steps split its day.
     hours: Option<HourDecoder>,
 }
 
@@ -101,7 +103,7 @@ impl Session {
         let mut names = needs.select.selector.matchers.iter().map(|matcher| &matcher.name).chain(&needs.labels);
         let has_whole_services = names.all(|name| name == SERVICE_NAME || name.starts_with("__"));
         let part_of = |summary: &FoundSummary, overlap| {
-            let fits_steps = !steps.divide(summary.window) || (summary.is_detailed && has_whole_services);
+            let fits_steps = !steps.splits(summary.window) || (summary.is_detailed && has_whole_services);
             (overlap == summary.window && fits_steps && summary.window.nanos() >= HOUR_NANOS).then_some(overlap)
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
@@ -207,7 +209,7 @@ impl Batch {
     async fn fetch(self, steps: HourSteps) -> (Result<Rows, Fault>, Batch) {
         let files = &self.piece.files;
         let hours = async {
-            if steps.divide(self.piece.window) {
+            if steps.splits(self.piece.window) {
                 files.function_hours(self.to_read()).await.map(Some)
             } else {
                 Ok(None)
@@ -223,8 +225,9 @@ impl History {
     async fn add_plan(mut self, plan: &Plan, needs: &Needs, skipped: &mut Skipped) -> Result<Option<Self>, Fault> {
         let steps = self.steps;
         let mut is_complete = true;
-        for piece in plan.pieces.iter().filter(|piece| steps.divide(piece.window)) {
-            if piece.sections.iter().any(|chosen| chosen.section.first_function_hour.is_none()) {
+        let days = Vec::from_iter(plan.pieces.iter().filter(|piece| steps.splits(piece.window)));
+        for piece in &days {
+            if !has_function_hours(piece) {
                 skipped.skip(piece.window);
                 is_complete = false;
             }
@@ -233,7 +236,7 @@ impl History {
             return Ok(None);
         }
         let reads = futures::stream::iter(batches(plan)).map(|batch| batch.fetch(steps));
-        let mut reads = reads.buffered(parallel_reads(needs));
+        let mut reads = reads.buffered(if days.len() > PARALLEL_DAYS { PARALLEL_READS } else { parallel_reads(needs) });
         while let Some((fetched, batch)) = reads.next().await {
             let window = batch.piece.window;
             let add = move |rows| self.add_batch(&batch, rows).map(|missed| (self, missed));
@@ -287,6 +290,13 @@ impl Matches {
     pub(super) fn is_ambiguous(self) -> bool {
         self.rows > 1 || self.may_be_other_file
     }
+}
+
+/// A section without functions needs none.
+fn has_function_hours(day: &Piece) -> bool {
+    let sections = || day.sections.iter().map(|chosen| &chosen.section);
+    sections().any(|section| section.first_function_hour.is_some())
+        && sections().all(|section| section.first_function_hour.is_some() || section.functions.is_empty())
 }
 
 fn by_hour(loads: &[LoadRow]) -> impl Iterator<Item = &[LoadRow]> {

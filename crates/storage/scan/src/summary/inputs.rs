@@ -12,8 +12,8 @@ use flamestore_model::Fault;
 use super::StoredSummary;
 use super::build::{ServiceOutcomes, SummaryJob};
 
-/// A day has about twice the functions of an hour, and its groups have them several times.
-const ROWS_PER_FUNCTION: u64 = 8;
+/// A day has about twice the functions of an hour, with their hours, and its groups have them several times.
+const ROWS_PER_FUNCTION: u64 = 11;
 
 /// The sources of a section.
 #[derive(Default)]

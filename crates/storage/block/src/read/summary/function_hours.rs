@@ -23,12 +23,12 @@ impl SummaryReader {
     /// Fetches the hours of all functions of some sections. Looking for one function first would cost a round trip.
     pub async fn function_hours(&self, sections: &[Section]) -> Result<EncodedHours, Fault> {
         let rows_of = |section: &Section| {
-            let first = section.first_function_hour.ok_or_else(|| Fault::internal("a section has no hours"))?;
             let count = (section.functions.end - section.functions.start).saturating_mul(ROWS);
-            Ok(first..first.saturating_add(count))
+            section.first_function_hour.map_or(0..0, |first| first..first.saturating_add(count))
         };
-        let rows = sections.iter().map(rows_of).collect::<Result<Vec<_>, Fault>>()?;
-        let columns = Box::pin(self.files.columns(Table::FUNCTION_HOURS, &["total", "extra_share"], &rows)).await?;
+        let rows = Vec::from_iter(sections.iter().map(rows_of));
+        let stored = Vec::from_iter(rows.iter().filter(|rows| !rows.is_empty()).cloned());
+        let columns = Box::pin(self.files.columns(Table::FUNCTION_HOURS, &["total", "extra_share"], &stored)).await?;
         Ok(EncodedHours { columns, rows })
     }
 }
