@@ -18,7 +18,7 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.service_name }}{{ with $labels.version }} {{ . }}{{ end }}: {{ $labels.function }} has grown"
-          description: "The function takes a further {{ $value | humanizePercentage }} of the service's {{ $labels.profile_type }}."
+          description: "The function takes a further {{ $value | humanizePercentage }} of the service's {{ $labels.profile_type }}.{{ if match `^(memory:inuse_|goroutine)` $labels.profile_type }} It keeps growing, and may be a leak.{{ end }}"
           link: 'http://localhost:4040/regression?service={{ $labels.service_name | urlquery }}&type={{ $labels.profile_type | urlquery }}&function={{ $labels.function | urlquery }}{{ with $labels.version }}&version={{ . | urlquery }}{{ end }}&tenant={{ $labels.tenant | urlquery }}'
           runbook: docs/operations/runbook.md#profileregression
       - alert: FlamestoreEvaluationFailing

@@ -64,7 +64,7 @@ tests:
               function: lru.Add
             exp_annotations:
               summary: "cache: lru.Add has grown"
-              description: The function takes a further 25% of the service's memory:inuse_space:bytes:space:bytes.
+              description: The function takes a further 25% of the service's memory:inuse_space:bytes:space:bytes. It keeps growing, and may be a leak.
               link: http://localhost:4040/regression?service=cache&type=memory%3Ainuse_space%3Abytes%3Aspace%3Abytes&function=lru.Add&tenant=shop
               runbook: docs/operations/runbook.md#profileregression
       - alertname: ProfileRegression

@@ -815,7 +815,7 @@ spec:
             severity: warning
           annotations:
             summary: "{{ $labels.service_name }}{{ with $labels.version }} {{ . }}{{ end }}: {{ $labels.function }} has grown"
-            description: "The function takes a further {{ $value | humanizePercentage }} of the service's {{ $labels.profile_type }}."
+            description: "The function takes a further {{ $value | humanizePercentage }} of the service's {{ $labels.profile_type }}.{{ if match `^(memory:inuse_|goroutine)` $labels.profile_type }} It keeps growing, and may be a leak.{{ end }}"
             link: 'https://profiles.example.com/regression?service={{ $labels.service_name | urlquery }}&type={{ $labels.profile_type | urlquery }}&function={{ $labels.function | urlquery }}{{ with $labels.version }}&version={{ . | urlquery }}{{ end }}&tenant={{ $labels.tenant | urlquery }}'
             runbook: docs/operations/runbook.md#profileregression
         - alert: FlamestoreEvaluationFailing

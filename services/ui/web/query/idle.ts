@@ -15,7 +15,12 @@ const UNDERCOUNTED: Mark = {
 };
 
 /** The types that Go's profiler sends beside CPU time. Other profilers lack them, or give them another period. */
-const TYPES_OF_GO = /^(goroutines?:.*|(mutex|block):.*:contentions:count|memory:alloc_objects:count:space:bytes)$/;
+const TYPES_OF_GO = /^(goroutines?:.*|(mutex|block):.*:contentions:count)$/;
+/** By default, it sends only these. Datadog's profiler for Java has the first one too. */
+const DEFAULT_TYPES_OF_GO = ['memory:alloc_objects:count:space:bytes', 'process_cpu:samples:count:cpu:nanoseconds'];
+
+export const hasTypesOfGo = (types: readonly string[]) =>
+  types.some((id) => TYPES_OF_GO.test(id)) || DEFAULT_TYPES_OF_GO.every((id) => types.includes(id));
 
 /** `summary` must be that of all stacks of one service, and `types` the ids of all its types. */
 export function withIdleMark(
@@ -26,6 +31,6 @@ export function withIdleMark(
   const cores = (summary.perInstance * unit.factor) / 1e9;
   const isIdle = onCpu && unit.kind === 'time' && !summary.isShortRun && cores > 0 && cores < NEARLY_IDLE;
   // The SDK for Python sends allocations as Go does.
-  const isGo = types.some((id) => TYPES_OF_GO.test(id)) && !summary.marks.some(({ id }) => id === 'python-cpu');
+  const isGo = hasTypesOfGo(types) && !summary.marks.some(({ id }) => id === 'python-cpu');
   return isIdle && isGo ? { ...summary, marks: [...summary.marks, UNDERCOUNTED] } : summary;
 }
