@@ -8,7 +8,7 @@ import (
 )
 
 // answeredBySummaries matches the rows that read no samples, which the copies of a wide fleet lack.
-var answeredBySummaries = regexp.MustCompile(`Costs page|by library|first page|Grafana's series`)
+var answeredBySummaries = regexp.MustCompile(`Costs page|by library|first page`)
 
 // widened returns the history of at least some busy services, and the copies that make them of those of h.
 func (h *history) widened(busyServices int) (*history, []change) {
