@@ -8,6 +8,8 @@ const MIN_SCORE: f64 = 10.0;
 const MIN_PACE: f64 = 0.5;
 /// The number of starts that are tried between two points.
 const STARTS: usize = 8;
+/// The load explains a part of a growth only if that divides the deviation from the fit by this.
+const MIN_GAIN_OF_LOAD: f64 = 2.0;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ramp {
@@ -54,12 +56,19 @@ impl Ramp {
             let (earlier, later) = (points[n / STARTS].0, points[n / STARTS + 1].0);
             (n.div_ceil(STARTS), earlier + (later - earlier) * (n % STARTS) as f64 / STARTS as f64)
         });
-        let ramp = starts.flat_map(at_start).min_by(|a, b| a.noise.total_cmp(&b.noise))?;
+        let fits = Vec::from_iter(starts.flat_map(at_start));
+        let by_noise = |a: &&Ramp, b: &&Ramp| a.noise.total_cmp(&b.noise);
+        let ramp = fits.iter().min_by(by_noise)?;
         let grown = |at: usize| points[at].1 - if ramp.follows_load { ramp.base * relative(at) } else { 0.0 };
         let limit = |n: usize| ramp.first_cell + n * (points.len() - 1 - ramp.first_cell) / 3;
         let third = |n: usize| (limit(n)..=limit(n + 1)).map(|at| (points[at].0 - end_ms, grown(at)));
         let keeps_pace = |n| line(third(n)).1 >= MIN_PACE * ramp.slope;
-        (ramp.growth() > MIN_SCORE * ramp.noise && (0..3).all(keeps_pace)).then_some(ramp)
+        if ramp.growth() <= MIN_SCORE * ramp.noise || !(0..3).all(keeps_pace) {
+            return None;
+        }
+        // The other parts of the leaked objects look like a rising load. Chance would decide how much of the growth that takes.
+        let plain = fits.iter().filter(|fit| !fit.follows_load).min_by(by_noise)?;
+        Some(if plain.noise < MIN_GAIN_OF_LOAD * ramp.noise { *plain } else { *ramp })
     }
 
     pub(crate) fn duration(&self) -> f64 {
@@ -140,6 +149,15 @@ mod tests {
         let level = points(|time| 50.0 * load[time as usize].1 + 4.0 * (time - 6.5).max(0.0));
         let ramp = Ramp::fit(&level, &load.iter().map(|(_, load)| *load).collect::<Vec<_>>()).unwrap();
         assert_eq!((ramp.start_ms, ramp.growth().round()), (6.5, 50.0));
+    }
+
+    #[test]
+    fn other_functions_that_grow_with_a_leak_take_nothing_of_its_slope() {
+        let wave = |time: f64| (time * 2.0).sin();
+        let others = points(|time| 4.0 + 2.0 * time + 0.5 * wave(time));
+        let level = points(|time| 4.0 + 6.0 * time + wave(time) + (time * 5.0).sin());
+        let ramp = Ramp::fit(&level, &Vec::from_iter(others.iter().map(|(_, level)| *level))).unwrap();
+        assert_eq!(ramp.slope.round(), 6.0);
     }
 
     #[test]

@@ -53,9 +53,11 @@ impl GrowthCheck {
             self.fast_from = None;
             return false;
         }
-        let is_due = until_ms - from_ms >= 2 * WINDOW_MS && late - level as f64 >= fast_growth(level as f64, measure);
-        // The analysis may be a little too early to see the leak, so it is repeated after a window.
-        self.fast_from = Some((if is_due { until_ms - WINDOW_MS } else { from_ms }, level));
+        let fast_growths = (late - level as f64) / fast_growth(level as f64, measure);
+        let is_due = until_ms - from_ms >= 2 * WINDOW_MS && fast_growths >= 1.0;
+        // A leak has only a part of the growth, so the first analyses can be too early. Later ones pause for a window.
+        let pauses = is_due && fast_growths >= 2.0;
+        self.fast_from = Some((if pauses { until_ms - WINDOW_MS } else { from_ms }, level));
         is_due
     }
 }

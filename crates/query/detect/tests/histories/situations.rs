@@ -538,7 +538,7 @@ fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
         let (service, name) = heap(|hours| 1.5 * hours.min(0.75), |plan| plan.extras[0].times[0].start = start);
         let asked = screened(&service, 5..start + 60).into_iter().filter(|minute| *minute > start).collect::<Vec<_>>();
         let minute = *asked.iter().find(|minute| **minute >= start + 25).unwrap();
-        assert!(minute <= start + 30 && asked.len() <= 3, "{asked:?}");
+        assert!(minute <= start + 30 && asked.len() <= 5, "{asked:?}");
         let found = only(&service, 0..minute);
         assert_eq!((found.kind(), &found.function), (RegressionKind::Growth, &name));
         let state = |minute: usize| now(recheck(&service, service.measure(), &found, ms(start + minute)));
@@ -547,11 +547,12 @@ fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
 }
 
 #[test]
-fn a_fast_leak_is_analysed_again_within_15_minutes() {
+fn a_fast_leak_is_analysed_in_each_round_at_first_and_later_every_15_minutes() {
     let (service, _) = heap(|hours| 0.7 * hours, |plan| plan.daily_load = 0.0);
-    // It has added 40 % after 35 minutes.
-    let asked: Vec<usize> = screened(&service, 5..80).into_iter().filter(|minute| *minute >= 35).collect();
-    assert!(asked.len() >= 3 && asked.windows(2).all(|pair| pair[1] - pair[0] <= 15), "{asked:?}");
+    // It has added 40 % after 35 minutes, and twice that after 70.
+    let asked: Vec<usize> = screened(&service, 5..120).into_iter().filter(|minute| *minute >= 35).collect();
+    let pauses = Vec::from_iter(asked.windows(2).map(|pair| pair[1] - pair[0]));
+    assert!(asked[0] <= 45 && pauses.starts_with(&[5; 4]) && pauses.ends_with(&[15; 2]), "{asked:?}");
 }
 
 #[test]
