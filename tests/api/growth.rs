@@ -126,6 +126,23 @@ fn a_process_of_an_earlier_day_is_searched_unless_it_is_unchanged() {
 }
 
 #[test]
+fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    // The load rises for an hour and falls for an hour.
+    let stacks = |minute: i64| {
+        let load = 60 - (minute % 120 - 60).abs();
+        format!("main.load {}\nmain.serve {}\nmain.remember {}", 300 * MIB, (50 + load) * MIB, (1 + minute % 120) * MIB)
+    };
+    past.push_each(&client, "shop.inuse_space", "version=1", 0..120, stacks);
+    past.push_each(&client, "shop.inuse_space", "version=2", 120..180, stacks);
+    let report = past.get(&client, "growth", 0..180, "shop");
+    let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
+    assert_eq!(Vec::from_iter(steady.map(|row| &row["name"])), ["main.remember"], "{report}");
+}
+
+#[test]
 fn a_leak_of_twelve_versions_ago_is_listed() {
     let server = Server::start(&FLAGS);
     let client = server.client();

@@ -140,12 +140,18 @@ async fn report_of<H: History>(
     let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole)));
     let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
+    let mut all_levels = Vec::new();
     let mut courses = BTreeMap::new();
     while let Some(found) = searches.try_next().await? {
         if let Some((process, levels)) = found {
             add_courses(&mut courses, &levels);
             processes.push(process);
+            all_levels.push(levels);
         }
+    }
+    // A young process may have seen only rising load. The other ones show the fall too.
+    for process in &mut processes {
+        process.leaks.retain(|leak| !all_levels.iter().any(|levels| leak.is_given_back(levels)));
     }
     if processes.is_empty() {
         return Ok(Growth::default());
