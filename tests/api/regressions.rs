@@ -289,6 +289,24 @@ fn a_finding_starts_with_the_measured_change_and_has_the_work_of_the_runtime_as_
 }
 
 #[test]
+fn the_scheduler_is_a_part_of_a_cause_of_the_same_deploy_and_otherwise_a_finding() {
+    let server = start(&[]);
+    let past = Past::start();
+    let client = server.client();
+    let stacks = |search: u32, yields: u32| {
+        let others = String::from_iter((0..8).map(|n| format!("main.serve;main.page{n} 1000\n")));
+        format!("{others}main.serve;main.search {search}\nruntime.mcall;runtime.gosched_m {yields}\n")
+    };
+    for (service, search) in [("slower.cpu", 4000), ("same.cpu", 1000)] {
+        past.push_each(&client, service, "version=1", 90..150, |_| stacks(1000, 1000));
+        past.push_each(&client, service, "version=2", 150..END, |_| stacks(search, 2000));
+    }
+    let parts = |service| fields(&past.get(&client, "regressions", 120..END, service)["regressions"], &["parts"]);
+    assert_eq!(parts("slower"), json!([["+30 % in main.search, +10 % for the runtime"]]));
+    assert_eq!(parts("same"), json!([["+10 % in runtime.gosched_m"]]));
+}
+
+#[test]
 fn a_gate_that_passes_says_if_the_load_of_the_new_version_may_hide_a_regression() {
     let server = start(&[]);
     let past = Past::start();

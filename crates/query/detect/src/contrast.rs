@@ -74,7 +74,7 @@ impl Contrast {
         let proposal =
             Proposal { contrast: &contrast, grid, trees: trees.as_ref(), is_runtime: &is_runtime, explanation };
         let hypotheses = contrast.hypotheses(reader, proposal);
-        let of_program = hypotheses.iter().filter(|it| it.suspect.site.work.is_none());
+        let of_program = hypotheses.iter().filter(|it| !it.suspect.is_of_runtime());
         let explained = Vec::from_iter(of_program.flat_map(|it| &it.suspect.keys).copied());
         contrast.runtime =
             Sides::from_fn(|side| runtime_share(&trees[side], &is_runtime[side], &explained, &contrast.shares[side]));
@@ -197,11 +197,10 @@ impl Contrast {
         let load_ratio = self.load_ratio * cost_ratio / self.cost_ratio();
         let of_mean_instance = suspect.part * cost_ratio;
         let function = of_mean_instance / suspect.affected;
-        let others =
-            self.suspects.iter().filter(|other| other.function != suspect.function && other.site.work.is_none());
+        let others = self.suspects.iter().filter(|other| other.function != suspect.function && !other.is_of_runtime());
         let other_functions = others.map(|other| other.part * cost_ratio).sum();
         let mut runtime = runtime_change(self.runtime, cost_ratio, load_ratio);
-        if suspect.site.work.is_some() {
+        if suspect.is_of_runtime() {
             runtime = (runtime - of_mean_instance).max(0.0);
         }
         let range = |Window { scope, load }: Window| MeasuredRange {

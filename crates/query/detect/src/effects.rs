@@ -35,12 +35,15 @@ pub(crate) fn runtime_change(shares: Sides<Share>, cost_ratio: f64, load_ratio: 
 /// Turns the findings about work of the runtime into effects of the first cause that began with them. The findings must be
 /// sorted by cost, and stay so.
 pub(crate) fn with_effects(found: Vec<Finding>) -> Vec<Finding> {
-    let (of_runtime, mut causes): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.work().is_some());
+    let (of_runtime, mut causes): (Vec<_>, Vec<_>) =
+        found.into_iter().partition(|one| one.work().is_some() || one.is_of_scheduler());
     for one in of_runtime {
         match (causes.iter_mut().find(|cause| explains(cause, &one)), one.work()) {
             (Some(cause), Some(work)) => add_effect(cause, RuntimeEffect { work, cost: one.cost }),
-            _ if is_warm_up(&one) => {}
-            _ => causes.push(one),
+            // The measured change of the cause has it in the part of the runtime.
+            (Some(_), None) => {}
+            (None, _) if is_warm_up(&one) => {}
+            (None, _) => causes.push(one),
         }
     }
     causes.sort_by(|a, b| b.cost.total_cmp(&a.cost));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flamestore_compare::Sides;
 
 use crate::ShareEstimate;
-use crate::cause_site::Site;
+use crate::cause_site::{Site, is_runtime_alone};
 use crate::function_shares::Key;
 use crate::timeline::progress;
 
@@ -35,6 +35,11 @@ pub(crate) struct Suspect {
 }
 
 impl Suspect {
+    /// Returns whether it is work that the runtime does by itself, such as garbage collection or scheduling.
+    pub(crate) fn is_of_runtime(&self) -> bool {
+        self.site.work.is_some() || is_runtime_alone(&self.function, self.site.caller.as_deref())
+    }
+
     pub(crate) fn rise(&self) -> f64 {
         self.levels.after - self.levels.before
     }

@@ -56,7 +56,7 @@ impl Proposal<'_> {
     }
 
     /// If an instance costs clearly more after a deploy, returns a place that has far more than its share of the increase, apart
-    /// from some known causes. It need not exceed the scatter, so it is only listed.
+    /// from some known causes and more than each of them. It need not exceed the scatter, so it is only listed.
     fn largest_other_place(&self, known: &[Hypothesis]) -> Option<Hypothesis> {
         let cost_ratio = self.contrast.cost_ratio();
         if !self.contrast.is_of_deploy() || cost_ratio < 1.0 + CLEARLY_MORE {
@@ -65,10 +65,13 @@ impl Proposal<'_> {
         let causes = || known.iter().filter(|other| !other.is_fallback);
         let explained = Vec::from_iter(causes().flat_map(|other| &other.suspect.keys).copied());
         let rest = self.trees.map(|tree| FunctionShares::without(tree, &explained, 1.0));
+        let of_program = causes().filter(|other| !other.suspect.is_of_runtime());
+        let largest_cause = of_program.map(|other| other.suspect.part).fold(0.0, f64::max);
+        let min_part = largest_cause.max(MIN_PART_OF_INCREASE * (cost_ratio - 1.0) / cost_ratio);
         let is_large = |hypothesis: &Hypothesis| {
             let values = rest.as_ref().map(|rest| rest.share(&hypothesis.suspect.keys).value * rest.total);
             let part = (values.after - values.before * self.explanation.scale) / self.contrast.shares.after.total;
-            part.min(hypothesis.suspect.part) * cost_ratio >= MIN_PART_OF_INCREASE * (cost_ratio - 1.0)
+            part.min(hypothesis.suspect.part) >= min_part
         };
         let grown = self.explanation.grown.iter().filter_map(|cause| self.hypothesis(cause));
         for mut hypothesis in self.of_causes().chain(grown).filter(is_large) {
