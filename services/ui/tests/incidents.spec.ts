@@ -20,6 +20,7 @@ interface Finding {
   headline: string;
   parts?: string;
   remedy?: string;
+  isNotice?: boolean;
   size: { text: string };
   source: { line: number };
 }
@@ -46,7 +47,8 @@ const firstChange = (page: Page) => page.locator('.changes tbody .function-name'
 
 for (const { topic, service, cause, file, code } of INCIDENTS) {
   test(`${service} has one size on each page, in flamectl and for agents`, async ({ page, request, server, end }) => {
-    const { kind, headline, size, parts, remedy, source, profileType } = await findingOf(request, service, end);
+    const found = await findingOf(request, service, end);
+    const { kind, headline, size, parts, remedy, source, profileType, isNotice } = found;
     const [figure = ''] = /[\d.]+ \S+/.exec(size.text) ?? [];
     expect(figure).toMatch(/^\d/);
     expect(headline).toContain(figure);
@@ -55,6 +57,7 @@ for (const { topic, service, cause, file, code } of INCIDENTS) {
     const row = attention(page).getByRole('link', { name: new RegExp(`^${topic} ${service} `) });
     await expect(row.locator('.headline')).toHaveText(headline);
     await expect(row.locator('.cause')).toContainText(cause);
+    await expect(row.locator('.note')).toHaveText(isNotice ? [/^A notice/] : []);
     await expect(attention(page).getByRole('link', { name: new RegExp(`^Waste ${service} `) })).toHaveCount(0);
 
     await row.click();
@@ -92,7 +95,7 @@ test('well-known waste has its remedy, as a finding and as advice, and leads to 
   await openDemo(page);
   const waste = attention(page).getByRole('link', { name: /^Waste demo-search / });
   await expect(waste.locator('.cause')).toContainText('main.slugOf compiles a regular expression');
-  const remedy = await waste.locator('.remedy').innerText();
+  const remedy = await waste.locator('.note').innerText();
   const headline = await waste.locator('.headline').innerText();
   await waste.click();
   await expect(page.locator('.waste-head')).toContainText(headline);

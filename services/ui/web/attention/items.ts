@@ -1,7 +1,7 @@
 /** The rows of the list "Needs attention": findings and waste, in one form. */
 
 import type { Advice } from '../api/answers';
-import { describeAge, describeConfinement, shortCause, TOPICS } from '../finding/words';
+import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS } from '../finding/words';
 import { shortName } from '../flame/names';
 import { formatInstant } from '../query/time';
 import { formatShare } from '../query/units';
@@ -17,8 +17,8 @@ export interface Item {
   isOpen: boolean;
   headline: string;
   cause: string;
-  /** Only waste has it here, because a finding has a page of its own. */
-  remedy?: string;
+  /** The remedy of waste, or the remark on a notice. A finding has its remedy on its own page. */
+  note?: string;
   age?: { text: string; title: string };
   address: string;
 }
@@ -37,6 +37,7 @@ export function itemsOfFindings(findings: readonly Finding[]): Item[] {
     isOpen: finding.state === 'open',
     headline: finding.headline,
     cause: finding.cause ? [shortCause(finding), ...describeConfinement(finding)].join(', ') : '',
+    ...(finding.isNotice && { note: NOTICE }),
     age: { text: describeAge(finding, now.value), title: `Since ${formatInstant(finding.sinceMs, utc.value)}` },
     address: regressionAddress(finding),
   }));
@@ -55,7 +56,7 @@ export function itemOfWaste(waste: Advice): Item {
     isOpen: false,
     headline: `${waste.service} spends ${formatShare(waste.share, 1)} of its CPU on needless work`,
     cause: describeWaste(waste),
-    remedy: waste.remedy,
+    note: waste.remedy,
     address: wasteAddress(waste),
   };
 }

@@ -4,12 +4,12 @@ import type { Item } from './items';
 /** The number of rows that are shown at first. */
 const FIRST = 8;
 
-function Row({ item: { topic, isOpen, headline, cause, remedy, age, address } }: { item: Item }) {
+function Row({ item: { topic, isOpen, headline, cause, note, age, address } }: { item: Item }) {
   return (
     <a class="attention-row" href={address} data-page>
       <b class={isOpen ? 'topic grew' : 'topic quiet'}>{topic}</b> <span class="headline">{headline}</span>{' '}
       <span class="cause">
-        {cause} {remedy && <span class="remedy quiet">{remedy}</span>}
+        {cause} {note && <span class="note quiet">{note}</span>}
       </span>{' '}
       {age && (
         <span class="age quiet" title={age.title}>

@@ -6,7 +6,7 @@ import { Problem } from '../components/notices';
 import { formatInstant } from '../query/time';
 import { regressions, utc } from '../state/session';
 import { now } from '../state/time';
-import { describeAge, describeConfinement, shortCause, TOPICS } from './words';
+import { describeAge, describeConfinement, NOTICE, shortCause, TOPICS } from './words';
 
 /** Accepts an open regression, or opens an accepted one again. */
 export function AcceptButton({ regression: { id, state }, onDone }: { regression: Regression; onDone(): void }) {
@@ -41,6 +41,7 @@ export function FindingHead({ regression, children }: { regression: Regression; 
         <span class="quiet" title={`Since ${formatInstant(sinceMs, utc.value)}`}>
           {describeAge(regression, now.value)}
         </span>
+        {regression.isNotice && <span class="quiet"> · {NOTICE}</span>}
       </div>
       <h1>{headline}</h1>
       {cause && <p class="cause">{describeCause(regression)}</p>}

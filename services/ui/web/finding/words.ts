@@ -5,6 +5,8 @@ import type { Regression } from '../api/regressions';
 import { shortName } from '../flame/names';
 import { roughly } from '../query/time';
 
+export const NOTICE = 'A notice: by default it raises no alert.';
+
 export const TOPICS: Record<Topic, string> = {
   slower: 'Slower',
   leak: 'Leak',
