@@ -163,6 +163,37 @@ fn a_busier_endpoint_is_traffic_and_a_slower_one_is_a_finding() {
 }
 
 #[test]
+fn the_requests_of_a_finding_are_those_of_the_minutes_of_its_size() {
+    let scene = Scene::new(&[]);
+    // The traffic was twice as high until 20 minutes before the deploy.
+    let usual = Shop { requests: [100.0, 10.0], ..USUAL };
+    scene.version("shop", 1, OLD.start..190, Shop { requests: [200.0, 20.0], ..usual });
+    scene.version("shop", 1, 190..OLD.end, usual);
+    scene.version("shop", 2, NEW, Shop { millis: [2.0, 16.0], ..usual });
+    let report = scene.regressions("shop");
+    has(&report["regressions"][0]["summary"].to_string(), &["needs 20 % more CPU", "requests 0 %; cost of each +20 %"]);
+}
+
+#[test]
+fn versions_with_the_same_rate_of_requests_are_no_runs() {
+    let scene = Scene::new(&[]);
+    // The second one runs half as long again on a faster machine, so most functions have the same amount on both sides.
+    for (version, minutes, price, search) in [(1, 150..180, 1500.0, 300.0), (2, 180..225, 1000.0, 3800.0)] {
+        for minute in minutes.step_by(STEP as usize) {
+            let name = format!("shop{{version={version}}}");
+            let stacks = Vec::from_iter((0..6).map(|n| format!("main.page{n}")));
+            let stacks = Vec::from_iter(stacks.iter().map(|page| [page.as_str(), "net/http.serve"]));
+            let mut rows = Vec::from_iter(stacks.iter().map(|stack| (&stack[..], "", price * 1e7)));
+            rows.push((&["main.search", "net/http.serve"], "", search * 1e7));
+            scene.post(&name, minute, ["cpu", "nanoseconds"], &rows);
+            scene.post(&name, minute, ["requests", "count"], &[(&["requests"], "", 1200.0)]);
+        }
+    }
+    let report = scene.compare(&scene.server.client(), "shop");
+    assert_eq!((&report["runSeconds"], &report["requests"]["change"]), (&Value::Null, &json!(0.0)), "{report:#}");
+}
+
+#[test]
 fn requests_that_all_cost_more_are_a_regression_only_at_equal_traffic() {
     let scene = Scene::new(&[]);
     scene.deploy("dearer", ALL_SLOWER);
@@ -172,7 +203,7 @@ fn requests_that_all_cost_more_are_a_regression_only_at_equal_traffic() {
 
     ends_with(&scene.diff("dearer"), 1, &["FAIL regression>5%: requests cost 50 % more"]);
     let found = &scene.regressions("dearer")["regressions"];
-    let expected = json!([["(all functions)", "open", "dearer needs 50 % more CPU since 2"]]);
+    let expected = json!([["(all functions)", "open", "dearer needs 50 % more CPU since version 2"]]);
     assert_eq!(fields(found, &["function", "state", "headline"]), expected);
     assert!((found[0]["cost"].as_f64().unwrap() - 0.6).abs() < 0.01, "{found}");
 

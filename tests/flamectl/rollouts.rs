@@ -27,7 +27,8 @@ fn regressions_fail_a_rollout_and_too_little_data_does_not_pass_it() {
     assert!(table.contains(" 3/3 ") && table.contains(&format!("Z app 3 {CAUSE} (called by {CALLER})\n")), "{table}");
     assert_eq!(regressions(&["-o", "json", "--service", "app"]).json()["regressions"][0]["function"], CAUSE);
 
-    regressions(&["--fail"]).failed(1, &format!(" % more CPU since 3: {CALLER} spends the extra time in {CAUSE}"));
+    regressions(&["--fail"])
+        .failed(1, &format!(" % more CPU since version 3: {CALLER} spends the extra time in {CAUSE}"));
     regressions(&["--fail", "--service", "app", "--version", "3", "--min-share", "8%"]).failed(1, CAUSE);
     for passing in [["--version", "2"], ["--min-share", "9%"]] {
         let passed = regressions(&[&["--fail"], &passing[..]].concat());

@@ -42,6 +42,11 @@ pub mod names {
     pub const IDS: [&str; 3] = [SPAN_ID, TRACE_ID, PROFILE_ID];
     /// The name by which a query selects a profile type as if it were a label.
     pub const TYPE_IN_QUERY: &str = "profile_type";
+
+    /// Returns whether a label selects a part of a service, as `version` does. Internal labels do not count.
+    pub fn is_within_service(name: &str) -> bool {
+        name != SERVICE_NAME && !name.starts_with("__")
+    }
 }
 
 /// One label. Names and values are any UTF-8.

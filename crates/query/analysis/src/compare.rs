@@ -27,7 +27,7 @@ use crate::search::Search;
 use crate::session::Session;
 use crate::stacktraces::MergeRequest;
 use benchmarks::Benchmark;
-use parts::Parts;
+use parts::{PartKind, Parts};
 use requests::Counts;
 
 /// A side with less coverage is incomplete. The newest seconds of a range that ends now are always missing.
@@ -126,11 +126,11 @@ impl Session {
         for (turn, side, part) in parts {
             let service = &sides[side as usize].labels.service;
             let tree = trees.next().await?.tree()?.value;
-            if part.is_slice && max_nodes.is_some() {
+            if part.is_slice() && max_nodes.is_some() {
                 let whole = &mut wholes[side as usize];
                 *whole = std::mem::replace(whole, Merger::new(0)).add(QueryResult::Tree(tree.clone())).await?;
             }
-            let tree = match (part.is_slice, with_files) {
+            let tree = match (part.is_slice(), with_files) {
                 (true, true) => trees.labelled_with_origins(tree, service, LibraryTotals::default(), &labels).await?,
                 (true, false) => trees.decide_origins(tree, service, LibraryTotals::default()).await?,
                 (false, true) => labelled(tree, &labels).await?,
@@ -140,8 +140,8 @@ impl Session {
                 benchmark = benchmark.into_iter().chain(Benchmark::of(&tree)).reduce(Benchmark::and);
             }
             let cost = part.cost;
-            let is_slice = part.is_slice;
-            let is_unusual = part.is_part_of_day || (side == Side::Left && unusual_slices.contains(&turn));
+            let is_slice = part.is_slice();
+            let is_unusual = part.kind == PartKind::PartOfDay || (side == Side::Left && unusual_slices.contains(&turn));
             let add = move || {
                 let sum = tree.total() as f64;
                 if is_slice {
@@ -238,6 +238,7 @@ fn report(trees: AddedTrees, counts: &Counts, sides: &[Parts; 2], request: &Comp
         _ if concurrent || quantity == QuantityKind::Level => Runs::No,
         _ if counts.are_of_runs() => Runs::Benchmark(RunLimit::Iterations),
         Some(benchmark) => Runs::Benchmark(benchmark.limit),
+        None if runs == Runs::Perhaps && counts.have_kept_rate() => Runs::No,
         None => runs,
     };
     let comparison = comparer.finish(Setting {

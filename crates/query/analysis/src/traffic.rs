@@ -179,6 +179,11 @@ fn time_of(summary: &Summary) -> TimeRange {
 }
 
 impl Traffic {
+    /// Returns the requests of all instances in a second.
+    pub(crate) fn rate(&self) -> f64 {
+        self.requests.total
+    }
+
     /// Returns the number of all requests.
     pub(crate) fn number(&self) -> f64 {
         self.requests.total * self.profiles.covered_seconds

@@ -313,7 +313,7 @@ impl Block {
         let Select { selector, range, .. } = filter.select();
         let has_few_blocks = selector.service().is_some() && range.nanos() <= FEW_BLOCKS_NANOS;
         let mut names = selector.matchers.iter().map(|matcher| &matcher.name);
-        if has_few_blocks || !names.any(|name| name != names::SERVICE_NAME && !name.starts_with("__")) {
+        if has_few_blocks || !names.any(|name| names::is_within_service(name)) {
             return Ok(batch.to_vec());
         }
         let matching = self.matching(batch, filter).await?;

@@ -81,9 +81,21 @@ pub(super) struct Part {
     pub(super) query: TreeQuery,
     /// The rate or level of an instance.
     pub(super) cost: f64,
-    pub(super) is_slice: bool,
-    /// It is a slice before or after the whole days of its side, and both together have one daily cycle.
-    pub(super) is_part_of_day: bool,
+    pub(super) kind: PartKind,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum PartKind {
+    Slice,
+    /// A slice before or after the whole days of its side. Both together have one daily cycle.
+    PartOfDay,
+    Instance,
+}
+
+impl Part {
+    pub(super) fn is_slice(&self) -> bool {
+        self.kind != PartKind::Instance
+    }
 }
 
 impl Session {
@@ -135,12 +147,12 @@ impl Parts {
     /// last one, in which the change of an adjacent side may have begun, and the first one, if it has a warm-up.
     pub(super) fn unusual_slices(&self, later: &Parts) -> Vec<usize> {
         let (Some(range), Some(later_range)) = (self.range, later.range) else { return Vec::new() };
-        let costs = Vec::from_iter(self.parts.iter().filter(|part| part.is_slice).map(|part| part.cost));
+        let costs = Vec::from_iter(self.parts.iter().filter(|part| part.is_slice()).map(|part| part.cost));
         let [first, others @ ..] = costs.as_slice() else { return Vec::new() };
         let [start_ms, end_ms] = limits_ms(range);
         let is_adjacent = end_ms == limits_ms(later_range)[0];
         let has_warm_up = start_ms < self.summary.first_ms && others.iter().all(|cost| *first > WARM_UP_RATIO * cost);
-        let last = self.parts.iter().rposition(|part| part.is_slice && !part.is_part_of_day);
+        let last = self.parts.iter().rposition(|part| part.kind == PartKind::Slice);
         let unusual = [if is_adjacent { last } else { None }, has_warm_up.then_some(0)].into_iter().flatten();
         unusual.take(costs.len().saturating_sub(MIN_USUAL_SLICES)).collect()
     }
@@ -158,13 +170,14 @@ impl Parts {
             let TimeRange { from_nanos, to_nanos } = TimeRange::from_millis(from_ms, until_ms);
             side.wanted.over(TimeRange { from_nanos, to_nanos: to_nanos.saturating_sub(1) })
         };
+        let cycles = if has_whole_cycles(&summary) { whole_days(&summary) } else { None };
         let slice = |limits: &[i64]| {
             let points = quantities.total.points.iter().filter(|point| (limits[0]..limits[1]).contains(&point.time_ms));
             let (value, instances) = points.fold((0.0, 0.0), |sum, p| (sum.0 + p.value, sum.1 + p.instances));
             let cost = if instances > 0.0 { value / instances } else { 0.0 };
-            let is_beside = |days: Range<i64>| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0];
-            let is_part_of_day = has_whole_cycles(&summary) && whole_days(&summary).is_some_and(is_beside);
-            Part { query: query(limits[0], limits[1]), cost, is_slice: true, is_part_of_day }
+            let is_beside = |days: &Range<i64>| limits[1] <= days.start * DAY_MS || days.end * DAY_MS <= limits[0];
+            let kind = if cycles.as_ref().is_some_and(is_beside) { PartKind::PartOfDay } else { PartKind::Slice };
+            Part { query: query(limits[0], limits[1]), cost, kind }
         };
         let mut parts: Vec<Part> = slice_limits(start_ms, end_ms, &summary).windows(2).map(slice).collect();
         let groups = instances(&quantities);
@@ -172,7 +185,7 @@ impl Parts {
         for group in (0..count).map(|n| groups[n * groups.len() / count]) {
             let mut query = query(start_ms, end_ms);
             query.select.selector.matchers.extend(group.labels.iter().map(|(name, value)| Matcher::equal(name, value)));
-            parts.push(Part { query, cost: group.summary.per_instance, is_slice: false, is_part_of_day: false });
+            parts.push(Part { query, cost: group.summary.per_instance, kind: PartKind::Instance });
         }
         let names = groups.iter().flat_map(|group| &group.labels).map(|(_, value)| value.clone()).collect();
         let instances = if count > 0 { groups.len() as f64 } else { summary.instances };

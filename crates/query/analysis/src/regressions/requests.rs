@@ -130,6 +130,16 @@ impl StoredHistory<'_> {
     }
 }
 
+/// Returns the parts of the sides of a finding in which its size was measured.
+fn measured_scopes(found: &Finding) -> Option<Sides<HistoryScope>> {
+    let ranges = Sides::from(found.measured?.ranges?);
+    Some(Sides::from_fn(|side| HistoryScope {
+        from_ms: ranges[side].from_ms,
+        until_ms: ranges[side].until_ms,
+        ..found.scopes[side].clone()
+    }))
+}
+
 impl Counted<'_> {
     async fn traffic(&self, scopes: &Sides<HistoryScope>) -> Result<Option<Sides<Traffic>>, Fault> {
         let history = self.history;
@@ -158,6 +168,11 @@ impl Counted<'_> {
             self.add_remark(remarks, found.version, &traffic).await?;
             return Ok(None);
         }
+        // The requests stand beside the measured change, so they are those of the same minutes.
+        let traffic = match measured_scopes(&found) {
+            Some(scopes) => self.traffic(&scopes).await?.unwrap_or(traffic),
+            None => traffic,
+        };
         // This comparison knows no causes, so its verdict on all requests would be wrong.
         let change = Changes(traffic.as_ref()).describe(Circumstances::default());
         Ok(Some(Finding { requests: Some(TrafficChange { all_requests: None, ..change }), ..found }))

@@ -13,7 +13,7 @@ use flamestore_contract::{
 use flamestore_flamegraph::quantity::QuantitySum;
 use flamestore_flamegraph::summary::{CodeTable, CodeValues, FunctionHour, LoadRow, Section, SectionLoad, share};
 use flamestore_model::frame::{Frame, function_of};
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::labels::names::is_within_service;
 use flamestore_model::time::{DAY_NANOS, HOUR_NANOS};
 use flamestore_model::{Fault, FramePatterns, Select, StackFilter, TimeRange};
 use futures::StreamExt;
@@ -101,7 +101,7 @@ impl Session {
             ..Needs::of(Content::Code(CodeTable::Functions))
         };
         let mut names = needs.select.selector.matchers.iter().map(|matcher| &matcher.name).chain(&needs.labels);
-        let has_whole_services = names.all(|name| name == SERVICE_NAME || name.starts_with("__"));
+        let has_whole_services = !names.any(|name| is_within_service(name));
         let part_of = |summary: &FoundSummary, overlap| {
             let fits_steps = !steps.splits(summary.window) || (summary.is_detailed && has_whole_services);
             (overlap == summary.window && fits_steps && summary.window.nanos() >= HOUR_NANOS).then_some(overlap)

@@ -1,7 +1,7 @@
 //! Answers queries for labels from summaries, and finds the services that a selector can match.
 
 use flamestore_contract::{Answer, FoundSummary, Query, QueryResult, produce, whole};
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::labels::names::{SERVICE_NAME, is_within_service};
 use flamestore_model::{Fault, LabelQuery, LabelsWanted, MatchOp, Matcher, Select, Selector, TimeRange};
 
 use super::LONG_RANGE_NANOS;
@@ -83,7 +83,7 @@ fn common_select(queries: &[Query]) -> Option<Select> {
     let is_common = |matcher: &&Matcher| all.iter().all(|select| select.selector.matchers.contains(matcher));
     let matchers: Vec<Matcher> = first.selector.matchers.iter().filter(is_common).cloned().collect();
     let range = all.iter().map(|select| select.range).reduce(TimeRange::span)?;
-    let has_label = matchers.iter().any(|matcher| matcher.name != SERVICE_NAME && !matcher.name.starts_with("__"));
+    let has_label = matchers.iter().any(|matcher| is_within_service(&matcher.name));
     let is_long = all.iter().any(|select| select.range.nanos() >= LONG_RANGE_NANOS);
     let has_one_type = all.iter().all(|select| select.profile_type == first.profile_type);
     let profile_type = first.profile_type.clone().filter(|_| has_one_type);

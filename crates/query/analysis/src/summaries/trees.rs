@@ -6,7 +6,7 @@ use std::sync::Arc;
 use flamestore_contract::{Answer, FoundSummary, Query, QueryResult, TreeDecoder};
 use flamestore_flamegraph::summary::TreeRows;
 use flamestore_flamegraph::{Tree, TreeMerger, budget};
-use flamestore_model::labels::names::SERVICE_NAME;
+use flamestore_model::labels::names::is_within_service;
 use flamestore_model::time::DAY_NANOS;
 use flamestore_model::{Fault, FaultId, StackFilter, TreeQuery};
 use flamestore_tasks::blocking;
@@ -30,7 +30,7 @@ impl Session {
         query: &TreeQuery,
     ) -> Result<Option<Answer<QueryResult>>, Fault> {
         let selector = &query.select.selector;
-        let has_label = selector.matchers.iter().any(|it| it.name != SERVICE_NAME && !it.name.starts_with("__"));
+        let has_label = selector.matchers.iter().any(|it| is_within_service(&it.name));
         let is_part_of_service = selector.service().is_some() && has_label;
         if query.select.range.nanos() < MIN_RANGE_NANOS || !query.stacks.wants_all() || is_part_of_service {
             return Ok(None);

@@ -110,15 +110,15 @@ impl Regression {
     }
 
     /// The size stands alone in lists, so it also has the part of the function if that and the runtime are far from
-    /// the measured change.
+    /// the measured change, or if other causes are larger.
     fn more_resource(&self, topic: Topic) -> String {
         let resource = self.resource(topic);
-        let Some(MeasuredChange { change, function, runtime, .. }) = self.usable_measurement() else {
+        let Some(MeasuredChange { change, function, runtime, other_functions, .. }) = self.usable_measurement() else {
             return format!("{} more {resource}", self.amount(self.cost / f64::from(self.instances.affected.max(1))));
         };
         let mut text = format!("{} {} {resource}", percent(change.abs()), if change < 0.0 { "less" } else { "more" });
         text += &self.basis();
-        if !(0.5..=2.0).contains(&((function + runtime) / change)) {
+        if !(0.5..=2.0).contains(&((function + runtime) / change)) || other_functions > function {
             text += &format!(" ({} from this cause)", signed_percent(function));
         }
         text
@@ -272,7 +272,12 @@ impl Regression {
             headline += " per instance";
         }
         if let Some(version) = &self.version {
-            headline += &format!(" {} {version}", if has_ended { "with" } else { "since" });
+            headline += if has_ended { " with" } else { " since" };
+            // A bare number would read like a time.
+            if version.bytes().all(|byte| byte.is_ascii_digit()) {
+                headline += " version";
+            }
+            headline += &format!(" {version}");
         }
         if self.is_gradual {
             headline += " after a slow rise";

@@ -10,7 +10,7 @@ use crate::read::Block;
 use crate::read::batches::Keeps;
 use crate::read::pick::Detail;
 use crate::read::rollup::{Joining, by_table};
-use crate::read::sums::row_count;
+use crate::read::sums::total_length;
 
 impl Block {
     /// Estimates what a query would read. If `exact` is set, it reads (and caches) the lists of series. Otherwise it
@@ -66,13 +66,13 @@ impl Block {
         let rest = self.pick(&matching, filter, Detail::Samples).await?;
         let mut costs = Vec::with_capacity(batch.len());
         for ((all, totals), rest) in all.iter().zip(totals).zip(rest) {
-            let mut profile_bytes = self.bytes_of(Table::Samples, row_count(&rest.samples))?;
+            let mut profile_bytes = self.bytes_of(Table::Samples, total_length(&rest.samples))?;
             for (table, rows) in by_table(&totals) {
-                profile_bytes += self.bytes_of(table, row_count(&rows))?;
+                profile_bytes += self.bytes_of(table, total_length(&rows))?;
             }
             let profiles = all.series.iter().map(|series| series.profiles as u64).sum();
             let series = BTreeSet::from_iter(all.series.iter().map(|series| series.row)).len() as u64;
-            let samples = row_count(&all.samples);
+            let samples = total_length(&all.samples);
             costs.push(Cost { series, profiles, samples, profile_bytes, ..Cost::default() });
         }
         Ok(costs)

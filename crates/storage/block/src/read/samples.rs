@@ -10,7 +10,7 @@ use crate::layout::{SPAN_FILTER_SAMPLES, SPAN_ID, TRACE_ID, Table};
 use crate::read::Block;
 use crate::read::columns::{Checked, Cursor, Decoded};
 use crate::read::pieces::{joined, overlaps};
-use crate::read::sums::row_count;
+use crate::read::sums::total_length;
 use crate::refusal::corrupt;
 
 /// The rows that are fetched at once take about this much in their file.
@@ -91,7 +91,7 @@ impl Block {
         visit: impl Fn(&mut S, usize, SampleBatch<'_>) -> Result<(), Fault> + Send + Sync + 'static,
     ) -> Result<S, Fault> {
         let mut parts: Vec<(usize, Range<u64>)> = ranges.iter().cloned().enumerate().collect();
-        if table == Table::Samples && self.uses_span_filters(filter) && row_count(ranges) >= MIN_FILTERED_ROWS {
+        if table == Table::Samples && self.uses_span_filters(filter) && total_length(ranges) >= MIN_FILTERED_ROWS {
             let found = Box::pin(self.rows_with_ids(ranges, filter.links())).await?;
             let parts_of = |(at, rows): (usize, Range<u64>)| overlaps(&found, rows).map(move |rows| (at, rows));
             parts = parts.into_iter().flat_map(parts_of).collect();

@@ -13,6 +13,7 @@ use crate::meta::FileMeta;
 use crate::read::Block;
 use crate::read::cache::{CachedItem, Claim, Entry, Key};
 use crate::read::object::{Sparse, pieces};
+use crate::read::sums::total_length;
 use crate::refusal::unreadable;
 
 /// A larger read would push much out of the cache.
@@ -23,7 +24,7 @@ impl Block {
     pub(crate) async fn shared_pieces(&self, file: &FileMeta, wanted: &[Range<u64>]) -> Result<Option<Sparse>, Fault> {
         let key = self.key(&file.path);
         let runs = pieces(&key, file, wanted)?;
-        let count: u64 = runs.iter().map(|run| run.end - run.start).sum();
+        let count = total_length(&runs);
         if count.saturating_mul(file.piece_bytes) > MAX_BYTES {
             return Ok(None);
         }

@@ -110,7 +110,7 @@ pub(crate) struct SumsPlan {
 
 impl SumsPlan {
     fn row_count(&self) -> u64 {
-        self.rows.values().map(|rows| row_count(rows)).sum()
+        self.rows.values().map(|rows| total_length(rows)).sum()
     }
 
     fn listed_bytes(&self) -> usize {
@@ -157,8 +157,8 @@ impl SampleRanges {
 /// Whether each stack of a dataset matches a filter.
 type WantedStacks = Vec<bool>;
 
-pub(crate) fn row_count(ranges: &[Range<u64>]) -> u64 {
-    ranges.iter().map(|rows| rows.end.saturating_sub(rows.start)).sum()
+pub(crate) fn total_length(ranges: &[Range<u64>]) -> u64 {
+    ranges.iter().map(|range| range.end.saturating_sub(range.start)).sum()
 }
 
 /// Cuts ranges that may overlap into sorted ones that do not. Each has the positions of the ranges that it is a part of.
@@ -258,7 +258,7 @@ impl Block {
     ) -> Result<Vec<Option<i64>>, Fault> {
         let datasets = datasets.into_iter().filter(|of| !of.rows.is_empty());
         let symbol_rows = |dataset: usize| if stacks.wants_all() { 0 } else { self.symbol_rows(dataset) };
-        let all = batches(datasets, |of| row_count(&of.rows).saturating_add(symbol_rows(of.dataset)));
+        let all = batches(datasets, |of| total_length(&of.rows).saturating_add(symbol_rows(of.dataset)));
         read_all(all.into_iter().map(|batch| self.scan_range_sums(table, batch, filter, stacks).boxed()).collect())
             .await
     }
