@@ -51,7 +51,7 @@ struct Fetch<T> {
 impl RowScan<'_> {
     /// Returns the number of blocks or fetches that are read at a time. Without samples they are small, and mostly wait for the bucket.
     pub(super) fn max_parallel(&self) -> usize {
-        self.context.max_parallel_blocks * if self.query.reads_samples() { 1 } else { 2 }
+        self.context.max_parallel_blocks * if self.query.reads_samples() { 1 } else { 4 }
     }
 
     /// Passes the rows of each run up to about `until_nanos` to the sink, or as many as one fetch takes. Returns the rest.
@@ -66,9 +66,10 @@ impl RowScan<'_> {
         let row_bytes = if self.query.reads_samples() { SUMMED_ROW_BYTES } else { ENCODED_ROW_BYTES };
         let rows_in_memory = (self.context.bounds.max_bytes / row_bytes) as u64;
         let max_rows = (rows_in_memory / MIN_PARALLEL).clamp(MAX_FETCHED_ROWS / 16, MAX_FETCHED_ROWS);
-        let fitting = (rows_in_memory / max_rows).max(MIN_PARALLEL) as usize;
-        let parallel = self.max_parallel().clamp(1, fitting);
         let fetches = divide(runs, until_nanos, max_rows);
+        let largest_fetch = fetches.iter().map(|fetch| fetch.rows).max().unwrap_or(0).max(1);
+        let fitting = (rows_in_memory / largest_fetch).max(MIN_PARALLEL) as usize;
+        let parallel = self.max_parallel().clamp(1, fitting);
         let _memory = self
             .context
             .bounds
