@@ -1,11 +1,16 @@
 //! Finds the verdicts that the profiles of two runs do not support, although a reading gives them.
 
+use flamestore_model::frame::synthetic;
 use flamestore_report::{Report, Row, RowKind};
 
 /// Beside a saving of this many times its size, a growth can be a part of that saving: work that has moved.
 const OUTWEIGHS: f64 = 3.0;
 /// The totals of two runs of a fixed time differ by less.
 const SAME_TOTAL: f64 = 0.1;
+/// The starts of the names of compilers, which `go test` and `cargo test` start before the benchmark.
+const COMPILERS: [&str; 3] = ["cmd/compile/", "cmd/link/", "rustc_"];
+/// A compiler with this share of a run dilutes the changes of the benchmark.
+const LARGE_BUILD: f64 = 0.25;
 
 /// The reason why a condition cannot be judged, with its remedy.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -16,6 +21,8 @@ pub(crate) enum Doubt {
     FixedTime,
     SetUp,
     OtherTraffic,
+    Build,
+    Scheduler,
 }
 
 impl Doubt {
@@ -29,6 +36,8 @@ impl Doubt {
             }
             Doubt::SetUp => "the slower code has kept its amount, as a set-up does with fewer iterations",
             Doubt::OtherTraffic => "requests cost more, at another traffic",
+            Doubt::Build => "the runs include the compiler",
+            Doubt::Scheduler => "the scheduler and the kernel also need more on a busy machine",
         }
     }
 
@@ -44,6 +53,8 @@ impl Doubt {
             Doubt::OtherTraffic => {
                 "Compare sides with the same traffic, or use 'slower>N%' to judge only single functions"
             }
+            Doubt::Build => "Build first, as with `go test -c`, and record only the benchmark",
+            Doubt::Scheduler => "Record both runs again. To fail on that too, use 'slower>N%'",
         }
     }
 }
@@ -59,8 +70,18 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
     // Only code that one run lacks shows its direction in a fixed time. Any other change of shares can be read the other way.
     let is_fixed_time = report.requests.is_none() && has_fixed_time(report, added - saved);
     if !is_over_limit(added) {
+        let is_large = |row: &Row| row.total.left.share.max(row.total.right.share) >= LARGE_BUILD;
+        if report.rows.iter().any(|row| is_compiler(row) && is_large(row)) {
+            return Some(Doubt::Build);
+        }
         let gone = percent(RowKind::Faster, |row| row.costs.is_some_and(|costs| costs.after == 0.0));
         return (is_fixed_time && is_over_limit(saved) && gone < saved / 2.0).then_some(Doubt::FixedTime);
+    }
+    if !is_over_limit(added - percent(RowKind::Slower, is_compiler)) {
+        return Some(Doubt::Build);
+    }
+    if !is_over_limit(added - percent(RowKind::Slower, is_scheduler)) {
+        return Some(Doubt::Scheduler);
     }
     if saved >= OUTWEIGHS * added {
         return Some(Doubt::LargerSaving);
@@ -73,6 +94,16 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
     }
     let new = percent(RowKind::Slower, |row| row.costs.is_some_and(|costs| costs.before == 0.0));
     (is_fixed_time && !is_over_limit(new)).then_some(Doubt::FixedTime)
+}
+
+fn is_compiler(row: &Row) -> bool {
+    COMPILERS.iter().any(|start| row.name.starts_with(start))
+}
+
+/// Returns whether a row is work of Go's scheduler or of the kernel, which no own code calls.
+fn is_scheduler(row: &Row) -> bool {
+    let mut names = row.folded.iter().chain([&row.name]);
+    row.caller.is_none() && names.any(|name| name == "runtime.mcall" || name == synthetic::KERNEL)
 }
 
 /// The second run has fewer iterations, and a smaller total. So a fixed time is not the reason.

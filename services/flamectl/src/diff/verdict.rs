@@ -151,6 +151,7 @@ fn with_all_requests(verdict: Verdict, condition: &Condition, report: &Report, a
         RequestVerdict::CostMore => {
             let mut found = verdict.found;
             found.extend((outcome == Outcome::Holds).then(|| "total".to_owned()));
+            let says = if report.is_of_runs() { format!("{says}. A slower machine looks the same") } else { says };
             Verdict { outcome, found, says, ..verdict }
         }
         RequestVerdict::OtherTraffic if outcome != verdict.outcome => {
@@ -351,6 +352,26 @@ mod tests {
         };
         assert_eq!(outcomes(0.3), [Outcome::Holds; 2]);
         assert_eq!(outcomes(0.7), [Outcome::Undecided(Doubt::LargerSaving), Outcome::Holds]);
+    }
+
+    #[test]
+    fn neither_the_compiler_nor_the_scheduler_decides_a_gate() {
+        // A function adds 20 %, if it is slower.
+        let outcome = |name: &str, kind: RowKind, share: f64| {
+            let mut report = Report { noise: 0.0, ..report() };
+            report.left.run_seconds = Some(1.0);
+            let mut row = Row { name: name.to_owned(), kind, ..report.rows[0].clone() };
+            row.total.left.share = share;
+            row.total.right.share = share;
+            report.rows = vec![row];
+            judge_in("regression>5%", &report).unwrap().outcome
+        };
+        let compiler = "cmd/compile/internal/ssagen.Compile";
+        assert_eq!(outcome(compiler, RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Build));
+        assert_eq!(outcome(compiler, RowKind::Noise, 0.4), Outcome::Undecided(Doubt::Build));
+        assert_eq!(outcome(compiler, RowKind::Noise, 0.1), Outcome::Passes);
+        assert_eq!(outcome("runtime.mcall", RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Scheduler));
+        assert_eq!(outcome("main.parse", RowKind::Slower, 0.4), Outcome::Holds);
     }
 
     #[test]
