@@ -129,11 +129,16 @@ impl StepEnds {
             && self.are_multiples_of(if has_parts_of_minutes { MILLISECOND_NANOS } else { MINUTE_NANOS })
     }
 
-    /// Returns the ends in a range that are within an hour.
+    /// Returns the ends of a range, and those of the steps in it, that are within an hour.
     pub fn cuts(self, range: TimeRange) -> Vec<i64> {
         let first = range.from_nanos.checked_add((self.start_nanos - range.from_nanos).rem_euclid(self.step_nanos));
         let ends = std::iter::successors(first, |time| time.checked_add(self.step_nanos));
-        ends.take_while(|time| range.contains(*time)).filter(|time| time % HOUR_NANOS != 0).collect()
+        let mut cuts = vec![range.from_nanos];
+        cuts.extend(ends.take_while(|time| range.contains(*time)));
+        cuts.push(range.to_nanos.saturating_add(1));
+        cuts.dedup();
+        cuts.retain(|time| time % HOUR_NANOS != 0);
+        cuts
     }
 }
 

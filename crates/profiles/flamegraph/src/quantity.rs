@@ -68,6 +68,9 @@ pub struct QuantityOptions {
     /// The labels that [`QuantitySum::tree_plans_by`] will get. `None` allows all, and keeps the weights of each series.
     #[serde(default)]
     pub plans_by: Option<Vec<String>>,
+    /// The caller uses only the points. The other figures may then be inexact for the hours at the ends of the range.
+    #[serde(default)]
+    pub only_points: bool,
 }
 
 /// The quantities of a selection.

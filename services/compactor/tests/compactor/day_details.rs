@@ -114,7 +114,8 @@ async fn blocks_of_graph(world: &World, request: MergeRequest) -> u64 {
 /// because it has a condition on a label.
 fn random_histories(world: &World) -> [QuantitiesRequest; 2] {
     let step_ms = (4 + world.below(30) as i64) * HOUR_MS;
-    let start_ms = START_MS - (1 + world.below(10) as i64) * HOUR_MS;
+    // It starts before the day, or among its profiles.
+    let start_ms = [START_MS, START_MS + DAY_MS][world.below(2) as usize] - (1 + world.below(6) as i64) * HOUR_MS;
     let profile_type = [TYPE, MEMORY][world.below(2) as usize];
     let function = ["runtime.gc", "main.run"][world.below(2) as usize];
     ["{}", "{absent=\"\"}"].map(|selector| {
@@ -137,12 +138,34 @@ async fn history(world: &World, request: QuantitiesRequest) -> Value {
     answer
 }
 
+/// Checks the points of a gauge whose range begins and ends among profiles. Returns the number of blocks that were read.
+async fn blocks_of_points(world: &World) -> u64 {
+    let within = |length_ms: i64| world.below(length_ms as u64) as i64;
+    let options = QuantityOptions {
+        step_ms: Some(MINUTE_MS + within(2 * HOUR_MS)),
+        group_by: vec![["service_name", "version"][world.below(2) as usize].to_owned()],
+        only_points: true,
+        ..QuantityOptions::default()
+    };
+    let request = quantities(MEMORY, "{}", [FIRST_MS + within(7 * HOUR_MS), LAST_MS - within(3 * HOUR_MS)], options);
+    let points = |answer: &Value| {
+        let groups = answer["Quantities"]["groups"].as_array().unwrap().iter();
+        let with_points = groups.filter(|group| !group["points"].as_array().unwrap().is_empty());
+        Value::from_iter(with_points.map(|group| (group["labels"].to_string(), group["points"].clone())))
+    };
+    let fast = run(world, request.clone(), true).await;
+    let slow = run(world, request.clone(), false).await;
+    assert_same(&points(&fast.value), &points(&slow.value), &format!("{request:?}"));
+    fast.reads.blocks
+}
+
 /// Checks random requests against samples. Returns the number of blocks that those for whole days have read.
 async fn compare(world: &World, count: usize) -> u64 {
     let mut blocks = 0;
     for _ in 0..count {
         blocks += blocks_read(world, random_request(world, true)).await;
         blocks_read(world, random_request(world, false)).await;
+        blocks += blocks_of_points(world).await;
         blocks += blocks_of_graph(world, random_graph(world, true)).await;
         blocks_of_graph(world, random_graph(world, false)).await;
         let [of_days, of_hours] = random_histories(world);

@@ -172,7 +172,14 @@ async fn means(caller: &Caller, request: SeriesRequest, step_ms: i64) -> Result<
     // The mean of a longer step has the same height.
     let step_ms = step_ms * (end_ms.saturating_sub(start_ms).max(0) / step_ms / MAX_STEPS + 1);
     let is_grouped = !group_by.is_empty();
-    let options = QuantityOptions { step_ms: Some(step_ms), group_by, limit, exemplars, ..QuantityOptions::default() };
+    let options = QuantityOptions {
+        step_ms: Some(step_ms),
+        group_by,
+        limit,
+        exemplars,
+        only_points: true,
+        ..QuantityOptions::default()
+    };
     let found = caller.run(QuantitiesRequest { wanted, start_ms, end_ms, options }).await?;
 
     let point = |point: QuantityPoint| SeriesPoint {

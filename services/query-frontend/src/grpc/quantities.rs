@@ -24,13 +24,12 @@ pub(super) fn request(r: &wire::SelectQuantitiesRequest) -> Result<QuantitiesReq
         stacks: stack_selector(r.stack_trace_selector.as_ref())?.0,
     };
     let options = QuantityOptions {
-        plans_by: None,
         step_ms: optional_step_ms(r.step)?,
         group_by: r.group_by.clone(),
         limit: r.limit as usize,
         points_limit: r.points_limit as usize,
         exemplars: r.exemplars,
-        ends_now: false,
+        ..QuantityOptions::default()
     };
     Ok(QuantitiesRequest { wanted: fields.read()?, start_ms: millis(r.start), end_ms: millis(r.end), options })
 }

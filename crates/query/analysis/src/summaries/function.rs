@@ -19,6 +19,7 @@ use flamestore_model::{Fault, FramePatterns, Select, StackFilter, TimeRange};
 use futures::StreamExt;
 
 use super::borders::crossing_queries;
+use super::loads::whole_buckets;
 use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped};
 use crate::limits::TenantLimits;
 use crate::session::Session;
@@ -103,8 +104,10 @@ impl Session {
         let mut names = needs.select.selector.matchers.iter().map(|matcher| &matcher.name).chain(&needs.labels);
         let has_whole_services = !names.any(|name| is_within_service(name));
         let part_of = |summary: &FoundSummary, overlap| {
-            let fits_steps = !steps.splits(summary.window) || (summary.is_detailed && has_whole_services);
-            (overlap == summary.window && fits_steps && summary.window.nanos() >= HOUR_NANOS).then_some(overlap)
+            if !steps.splits(summary.window) {
+                return (overlap == summary.window && summary.window.nanos() >= HOUR_NANOS).then_some(overlap);
+            }
+            (summary.is_detailed && has_whole_services).then(|| whole_buckets(overlap, HOUR_NANOS))
         };
         needs.prefers_samples = self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
 

@@ -56,7 +56,12 @@ impl Session {
         });
         needs.cuts = cuts_of(steps, select);
         let can_cut = needs.cuts.is_some();
-        let part_of = |summary: &FoundSummary, overlap| exact_part(steps, can_cut, summary, overlap);
+        // The minutes of a day then also cut the hours at the ends, for which each block of that time would be opened.
+        let cuts_ends = can_cut && options.only_points && is_gauge(select) && window.nanos() >= MIN_CUT_NANOS;
+        let part_of = |summary: &FoundSummary, overlap| match cuts_ends && summary.is_detailed {
+            true => Some(overlap),
+            false => exact_part(steps, can_cut, summary, overlap),
+        };
         needs.prefers_samples = options.exemplars || self.are_blocks_cheaper(tenant, &needs, &part_of).await?;
         let sum = LoadSum {
             empty: query.empty_sum(self.max_bytes),
@@ -124,8 +129,11 @@ impl Session {
 
 /// Returns the steps if the hours of a day must be cut for them, and can be.
 fn cuts_of(steps: Option<StepEnds>, select: &Select) -> Option<StepEnds> {
-    let is_gauge = select.profile_type.as_ref().is_some_and(|it| QuantityKind::of(it) == QuantityKind::Level);
-    steps.filter(|steps| !steps.are_multiples_of(HOUR_NANOS) && steps.can_cut(is_gauge))
+    steps.filter(|steps| !steps.are_multiples_of(HOUR_NANOS) && steps.can_cut(is_gauge(select)))
+}
+
+fn is_gauge(select: &Select) -> bool {
+    select.profile_type.as_ref().is_some_and(|it| QuantityKind::of(it) == QuantityKind::Level)
 }
 
 /// Returns the part of an overlap for which a summary has the sums of all steps.
@@ -147,7 +155,7 @@ fn parallel_reads(needs: &Needs) -> usize {
     PARALLEL_LOADS.min(PARALLEL_MINUTES / minutes.max(1))
 }
 
-fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
+pub(super) fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
     TimeRange {
         from_nanos: range.from_nanos + (-range.from_nanos).rem_euclid(bucket_nanos),
         to_nanos: range.to_nanos - (range.to_nanos + 1).rem_euclid(bucket_nanos),

@@ -22,7 +22,7 @@ pub(super) struct EncodedMinutes {
     columns: Columns,
     /// Sorted by row.
     runs: Vec<Run>,
-    /// Sorted, and at most one in a minute.
+    /// Sorted.
     pub(super) cuts: Vec<i64>,
     values: StepValues,
 }
@@ -82,9 +82,9 @@ impl EncodedMinutes {
     pub(super) fn decode(self, sections: usize) -> Result<Vec<Vec<HourSums>>, Fault> {
         let EncodedMinutes { columns, runs, cuts, values } = self;
         let columns = columns.check()?;
-        let mut cut_in = vec![None; HOURS_OF_DAY * MINUTES_OF_HOUR];
+        let mut cuts_in = vec![Vec::new(); HOURS_OF_DAY * MINUTES_OF_HOUR];
         for (at, cut) in cuts.iter().enumerate() {
-            cut_in[minute_of_day(*cut)] = Some(at);
+            cuts_in[minute_of_day(*cut)].push(at);
         }
         let has_lists = has_parts_of_minutes(&cuts);
         let mut found = vec![vec![HourSums::default(); cuts.len()]; sections];
@@ -93,7 +93,7 @@ impl EncodedMinutes {
             let each = runs.iter().flat_map(|run| (0..run.rows.end - run.rows.start).map(move |at| (run, at)));
             for (row, (run, at)) in each.enumerate() {
                 let hour = at as usize % HOURS_OF_DAY;
-                if let Some(cut) = cut_in[hour * MINUTES_OF_HOUR + run.minute] {
+                for &cut in &cuts_in[hour * MINUTES_OF_HOUR + run.minute] {
                     found[run.section][cut] += rows.until(row, cuts[cut].rem_euclid(MINUTE_NANOS));
                 }
             }
