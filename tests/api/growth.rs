@@ -140,6 +140,13 @@ fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
     let report = past.get(&client, "growth", 0..180, "shop");
     let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
     assert_eq!(Vec::from_iter(steady.map(|row| &row["name"])), ["main.remember"], "{report}");
+
+    // The function now grows far beyond what load has made of it.
+    past.push_each(&client, "leaky.inuse_space", "version=1", 0..120, stacks);
+    let leaks = |minute: i64| format!("main.load {}\nmain.serve {}", 300 * MIB, (50 + 3 * (minute - 120)) * MIB);
+    past.push_each(&client, "leaky.inuse_space", "version=2", 120..180, leaks);
+    let report = past.get(&client, "growth", 0..180, "leaky");
+    assert!(report["rows"][0]["name"] == "main.serve" && report["rows"][0]["isSteady"] == true, "{report}");
 }
 
 #[test]

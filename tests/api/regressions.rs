@@ -301,9 +301,14 @@ fn the_scheduler_is_a_part_of_a_cause_of_the_same_deploy_and_otherwise_a_finding
         past.push_each(&client, service, "version=1", 90..150, |_| stacks(1000, 1000));
         past.push_each(&client, service, "version=2", 150..END, |_| stacks(search, 2000));
     }
+    // A library calls this function of the runtime, so it is a cause of its own.
+    let copies = |search, copies: u32| format!("{}net/http.serve;runtime.memmove {copies}\n", stacks(search, 0));
+    past.push_each(&client, "copies.cpu", "version=1", 90..150, |_| copies(1000, 1000));
+    past.push_each(&client, "copies.cpu", "version=2", 150..END, |_| copies(2000, 3000));
     let parts = |service| fields(&past.get(&client, "regressions", 120..END, service)["regressions"], &["parts"]);
     assert_eq!(parts("slower"), json!([["+30 % in main.search, +10 % for the runtime"]]));
     assert_eq!(parts("same"), json!([["+10 % in runtime.gosched_m"]]));
+    assert_eq!(parts("copies").as_array().unwrap().len(), 2);
 }
 
 #[test]

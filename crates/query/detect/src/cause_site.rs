@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use flamestore_compare::{CauseSite, Sides};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_model::frame::RuntimeWork;
 use foldhash::HashSet;
 
 /// The parts of a function that has kept its shape agree this far.
@@ -37,12 +37,6 @@ impl Site {
             new_share: unknown_share(trees.after, function, &functions(trees.before)),
         }
     }
-}
-
-/// Returns whether a function belongs to the runtime, and no own code calls it. The scheduler is an example.
-pub(crate) fn is_runtime_alone(function: &str, caller: Option<&str>) -> bool {
-    caller.is_none()
-        && Frame { name: function, ..Frame::default() }.origin(OwnCode::default()).kind == CodeKind::Runtime
 }
 
 /// Returns whether a function divides its time among its callees as before. One with a single part has no shape.

@@ -16,7 +16,7 @@ use flamestore_flamegraph::Tree;
 use flamestore_report::regressions::{InstanceCount, MeasuredChange, MeasuredRange};
 
 use crate::cause_site::{Site, compiling};
-use crate::effects::{runtime_change, runtime_share};
+use crate::effects::{drop_explained_runtime, runtime_change, runtime_share};
 use crate::explain::{OwnCodeUse, explain, locate};
 use crate::finding::{Evidence, Finding};
 use crate::fleet::Fleet;
@@ -80,6 +80,7 @@ impl Contrast {
             Sides::from_fn(|side| runtime_share(&trees[side], &is_runtime[side], &explained, &contrast.shares[side]));
         drop(trees);
         contrast.suspects = instances::confirm(reader, grid, &contrast, hypotheses).await?;
+        drop_explained_runtime(&mut contrast.suspects);
         Ok(contrast)
     }
 

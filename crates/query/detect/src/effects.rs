@@ -9,6 +9,7 @@ use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
 use crate::finding::Finding;
 use crate::function_shares::{FunctionShares, Key, values_without};
 use crate::statistics::{LIKELY_SCORE, Share};
+use crate::suspect::Suspect;
 
 /// A cause with a smaller part of the cost of an effect does not explain it.
 const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
@@ -32,18 +33,26 @@ pub(crate) fn runtime_change(shares: Sides<Share>, cost_ratio: f64, load_ratio: 
     if change >= MIN_CAUSE && expected.score(shares.after, 0.0) >= LIKELY_SCORE { change } else { 0.0 }
 }
 
+/// Removes the runtime's work that is no [`RuntimeWork`], such as scheduling, if a cause explains it. The measured change of that
+/// cause has it as a part.
+pub(crate) fn drop_explained_runtime(suspects: &mut Vec<Suspect>) {
+    let causes = suspects.iter().filter(|suspect| suspect.is_certain && !suspect.is_of_runtime());
+    let largest_cause = causes.map(|cause| cause.part).fold(0.0, f64::max);
+    suspects.retain(|suspect| {
+        let is_explained = largest_cause >= MIN_CAUSE_OF_EFFECT * suspect.part;
+        !(suspect.has_runtime_stacks && suspect.site.work.is_none() && is_explained)
+    });
+}
+
 /// Turns the findings about work of the runtime into effects of the first cause that began with them. The findings must be
 /// sorted by cost, and stay so.
 pub(crate) fn with_effects(found: Vec<Finding>) -> Vec<Finding> {
-    let (of_runtime, mut causes): (Vec<_>, Vec<_>) =
-        found.into_iter().partition(|one| one.work().is_some() || one.is_of_scheduler());
+    let (of_runtime, mut causes): (Vec<_>, Vec<_>) = found.into_iter().partition(|one| one.work().is_some());
     for one in of_runtime {
         match (causes.iter_mut().find(|cause| explains(cause, &one)), one.work()) {
             (Some(cause), Some(work)) => add_effect(cause, RuntimeEffect { work, cost: one.cost }),
-            // The measured change of the cause has it in the part of the runtime.
-            (Some(_), None) => {}
-            (None, _) if is_warm_up(&one) => {}
-            (None, _) => causes.push(one),
+            _ if is_warm_up(&one) => {}
+            _ => causes.push(one),
         }
     }
     causes.sort_by(|a, b| b.cost.total_cmp(&a.cost));

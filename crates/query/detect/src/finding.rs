@@ -3,14 +3,13 @@
 mod stored;
 
 use flamestore_compare::Sides;
-use flamestore_model::frame::{RuntimeWork, label_of};
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, label_of};
 use flamestore_report::regressions::{
     FindingIdentity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
 };
 use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
-use crate::cause_site::is_runtime_alone;
 use crate::history::HistoryScope;
 use stored::StoredFinding;
 
@@ -106,8 +105,7 @@ impl Finding {
     pub fn is_notice(&self) -> bool {
         match &self.evidence {
             Evidence::Episode | Evidence::Creep => true,
-            // Without a deploy, the scheduler changes with the load, as when it wakes idle threads more often.
-            Evidence::Share { is_certain, .. } => !is_certain || (self.version.is_none() && self.is_of_scheduler()),
+            Evidence::Share { is_certain, .. } => !is_certain || self.is_step_of_scheduler(),
             Evidence::AllFunctions | Evidence::AllRequests | Evidence::Waiting(_) | Evidence::Leak(_) => false,
         }
     }
@@ -171,9 +169,9 @@ impl Finding {
         }
     }
 
-    /// Returns whether the function is the runtime's own, and none of the kinds of [`RuntimeWork`].
-    pub(crate) fn is_of_scheduler(&self) -> bool {
-        let is_share = matches!(self.evidence, Evidence::Share { work: None, .. });
-        is_share && is_runtime_alone(&self.function, self.caller.as_deref())
+    /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.
+    fn is_step_of_scheduler(&self) -> bool {
+        let kind = Frame { name: &self.function, ..Frame::default() }.origin(OwnCode::default()).kind;
+        self.version.is_none() && self.work().is_none() && self.caller.is_none() && kind == CodeKind::Runtime
     }
 }

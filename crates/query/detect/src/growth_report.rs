@@ -151,7 +151,7 @@ async fn report_of<H: History>(
     }
     // A young process may have seen only rising load. The other ones show the fall too.
     for process in &mut processes {
-        process.leaks.retain(|leak| !all_levels.iter().any(|levels| leak.is_given_back(levels)));
+        process.leaks.retain(|leak| !all_levels.iter().any(|levels| leak.is_load_in(levels)));
     }
     if processes.is_empty() {
         return Ok(Growth::default());

@@ -103,6 +103,12 @@ impl Process {
 }
 
 impl Leak {
+    /// Returns whether its function has had about the same level in a process, and has given it back there.
+    pub(crate) fn is_load_in(&self, levels: &GaugeReadings) -> bool {
+        let peak = levels.of(&self.function).into_iter().map(|(_, level)| level).fold(0.0, f64::max);
+        self.after.held <= MIN_OUTGROWTH * peak && self.is_given_back(levels)
+    }
+
     pub(crate) fn is_given_back(&self, levels: &GaugeReadings) -> bool {
         gives_back(&levels.of(&self.function), self.ramp.growth())
     }

@@ -8,7 +8,7 @@ const MIN_SCORE: f64 = 10.0;
 const MIN_PACE: f64 = 0.5;
 /// The number of starts that are tried between two points.
 const STARTS: usize = 8;
-/// The load explains a part of a growth only if that divides the deviation from the fit by this.
+/// A rising load explains a part of a growth only if that divides the deviation from the fit by this.
 const MIN_GAIN_OF_LOAD: f64 = 2.0;
 
 #[derive(Debug, Clone, Copy)]
@@ -66,9 +66,10 @@ impl Ramp {
         if ramp.growth() <= MIN_SCORE * ramp.noise || !(0..3).all(keeps_pace) {
             return None;
         }
-        // The other parts of the leaked objects look like a rising load. Chance would decide how much of the growth that takes.
+        // The other parts of the leaked objects look like a rising load, which would take a random part of the growth.
         let plain = fits.iter().filter(|fit| !fit.follows_load).min_by(by_noise)?;
-        Some(if plain.noise < MIN_GAIN_OF_LOAD * ramp.noise { *plain } else { *ramp })
+        let is_load_doubtful = plain.slope > ramp.slope && plain.noise < MIN_GAIN_OF_LOAD * ramp.noise;
+        Some(if is_load_doubtful { *plain } else { *ramp })
     }
 
     pub(crate) fn duration(&self) -> f64 {

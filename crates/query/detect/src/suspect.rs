@@ -5,7 +5,7 @@ use std::sync::Arc;
 use flamestore_compare::Sides;
 
 use crate::ShareEstimate;
-use crate::cause_site::{Site, is_runtime_alone};
+use crate::cause_site::Site;
 use crate::function_shares::Key;
 use crate::timeline::progress;
 
@@ -21,6 +21,8 @@ pub(crate) struct Suspect {
     /// The part of the second side that the change is.
     pub(crate) part: f64,
     pub(crate) site: Site,
+    /// Most of its stacks are the runtime's own, as those of a scheduler are.
+    pub(crate) has_runtime_stacks: bool,
     /// The change that the caller of `site` has at least, by its own growth or by that of the causes below it.
     /// 0 if that caller is too large to tell.
     pub(crate) caller_change: f64,
@@ -37,7 +39,7 @@ pub(crate) struct Suspect {
 impl Suspect {
     /// Returns whether it is work that the runtime does by itself, such as garbage collection or scheduling.
     pub(crate) fn is_of_runtime(&self) -> bool {
-        self.site.work.is_some() || is_runtime_alone(&self.function, self.site.caller.as_deref())
+        self.site.work.is_some() || self.has_runtime_stacks
     }
 
     pub(crate) fn rise(&self) -> f64 {

@@ -114,14 +114,15 @@ async fn blocks_of_graph(world: &World, request: MergeRequest) -> u64 {
 /// because it has a condition on a label.
 fn random_histories(world: &World) -> [QuantitiesRequest; 2] {
     let step_ms = (4 + world.below(30) as i64) * HOUR_MS;
-    // It starts before the day, or among its profiles.
+    // Each end is outside of the profiles, or among them.
     let start_ms = [START_MS, START_MS + DAY_MS][world.below(2) as usize] - (1 + world.below(6) as i64) * HOUR_MS;
+    let end_ms = [LAST_MS - 2 * HOUR_MS, START_MS + 3 * DAY_MS][world.below(2) as usize];
     let profile_type = [TYPE, MEMORY][world.below(2) as usize];
     let function = ["runtime.gc", "main.run"][world.below(2) as usize];
     ["{}", "{absent=\"\"}"].map(|selector| {
         let group_by = vec!["service_name".to_owned()];
         let options = QuantityOptions { step_ms: Some(step_ms), group_by, ..QuantityOptions::default() };
-        let mut request = quantities(profile_type, selector, [start_ms, START_MS + 3 * DAY_MS], options);
+        let mut request = quantities(profile_type, selector, [start_ms, end_ms], options);
         let patterns = FramePatterns { include: vec![function.to_owned()], ..FramePatterns::default() };
         request.wanted.stacks.frames = FrameFilter::new(patterns).unwrap();
         request
@@ -231,7 +232,10 @@ fn steps_and_graphs_are_exact_in_other_histories() {
 fn the_history_of_a_function_needs_no_summary_of_an_hour() {
     runtime().block_on(async {
         let mut world = filled(10).await;
-        let [request, _] = random_histories(&world);
+        let [mut request, _] = random_histories(&world);
+        request.start_ms = FIRST_MS + 2 * HOUR_MS;
+        request.end_ms = LAST_MS - 2 * HOUR_MS;
+        request.options.step_ms = Some(4 * HOUR_MS);
         let whole = run(&world, request.clone(), true).await.value;
         for key in summary_objects(&world).await.iter().filter(|key| key.contains("/hour/")) {
             world.bucket.put(key, "damaged".into()).await.unwrap();

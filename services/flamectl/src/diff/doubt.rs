@@ -9,6 +9,8 @@ const OUTWEIGHS: f64 = 3.0;
 const SAME_TOTAL: f64 = 0.1;
 /// The starts of the names of compilers, which `go test` and `cargo test` start before the benchmark.
 const COMPILERS: [&str; 3] = ["cmd/compile/", "cmd/link/", "rustc_"];
+/// Other programs use these parts of the compiler too.
+const CRATES_OF_RUSTC: [&str; 2] = ["rustc_hash", "rustc_demangle"];
 /// A compiler with this share of a run dilutes the changes of the benchmark.
 const LARGE_BUILD: f64 = 0.25;
 
@@ -77,10 +79,11 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
         let gone = percent(RowKind::Faster, |row| row.costs.is_some_and(|costs| costs.after == 0.0));
         return (is_fixed_time && is_over_limit(saved) && gone < saved / 2.0).then_some(Doubt::FixedTime);
     }
-    if !is_over_limit(added - percent(RowKind::Slower, is_compiler)) {
+    let of_program = added - percent(RowKind::Slower, is_compiler);
+    if !is_over_limit(of_program) {
         return Some(Doubt::Build);
     }
-    if !is_over_limit(added - percent(RowKind::Slower, is_scheduler)) {
+    if !is_over_limit(of_program - percent(RowKind::Slower, is_scheduler_or_kernel)) {
         return Some(Doubt::Scheduler);
     }
     if saved >= OUTWEIGHS * added {
@@ -97,13 +100,15 @@ pub(crate) fn of_regression(report: &Report, is_over_limit: impl Fn(f64) -> bool
 }
 
 fn is_compiler(row: &Row) -> bool {
-    COMPILERS.iter().any(|start| row.name.starts_with(start))
+    let is_of = |starts: &[&str]| starts.iter().any(|start| row.name.starts_with(start));
+    is_of(&COMPILERS) && !is_of(&CRATES_OF_RUSTC)
 }
 
 /// Returns whether a row is work of Go's scheduler or of the kernel, which no own code calls.
-fn is_scheduler(row: &Row) -> bool {
-    let mut names = row.folded.iter().chain([&row.name]);
-    row.caller.is_none() && names.any(|name| name == "runtime.mcall" || name == synthetic::KERNEL)
+fn is_scheduler_or_kernel(row: &Row) -> bool {
+    let mut chain = row.folded.iter().chain([&row.name]);
+    let is_scheduler = row.name.starts_with("runtime.") && chain.any(|name| name == "runtime.mcall");
+    row.caller.is_none() && (is_scheduler || row.name == synthetic::KERNEL)
 }
 
 /// The second run has fewer iterations, and a smaller total. So a fixed time is not the reason.

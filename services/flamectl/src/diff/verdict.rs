@@ -360,7 +360,8 @@ mod tests {
         let outcome = |name: &str, kind: RowKind, share: f64| {
             let mut report = Report { noise: 0.0, ..report() };
             report.left.run_seconds = Some(1.0);
-            let mut row = Row { name: name.to_owned(), kind, ..report.rows[0].clone() };
+            let folded = vec!["runtime.mcall".to_owned(), "[kernel]".to_owned()];
+            let mut row = Row { name: name.to_owned(), kind, folded, ..report.rows[0].clone() };
             row.total.left.share = share;
             row.total.right.share = share;
             report.rows = vec![row];
@@ -370,8 +371,12 @@ mod tests {
         assert_eq!(outcome(compiler, RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Build));
         assert_eq!(outcome(compiler, RowKind::Noise, 0.4), Outcome::Undecided(Doubt::Build));
         assert_eq!(outcome(compiler, RowKind::Noise, 0.1), Outcome::Passes);
-        assert_eq!(outcome("runtime.mcall", RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Scheduler));
-        assert_eq!(outcome("main.parse", RowKind::Slower, 0.4), Outcome::Holds);
+        for name in ["runtime.goschedImpl", "[kernel]"] {
+            assert_eq!(outcome(name, RowKind::Slower, 0.1), Outcome::Undecided(Doubt::Scheduler));
+        }
+        for name in ["shop::flush", "rustc_hash::hash_bytes"] {
+            assert_eq!(outcome(name, RowKind::Slower, 0.4), Outcome::Holds);
+        }
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Adds the counts of requests to a comparison.
 
-use flamestore_compare::Sides;
+use flamestore_compare::{STEADIER, Sides};
 use flamestore_model::meaning::is_waiting;
 use flamestore_model::meaning::table::REQUESTS;
 use flamestore_model::{Fault, QuantityKind};
@@ -31,11 +31,11 @@ impl Counts {
         matches!(self, Counts::Used(used) if used.1.before.is_one_number && used.1.after.is_one_number)
     }
 
-    /// Returns whether the sides agree better in their rates of requests than in their numbers, as those of a service do.
+    /// Returns whether the sides agree far better in their rates of requests than in their numbers, as those of a service do.
     pub(super) fn have_kept_rate(&self) -> bool {
         let Counts::Used(used) = self else { return false };
         let change = |of: fn(&Traffic) -> f64| used.1.as_ref().map(of).ratio().ln().abs();
-        change(Traffic::rate) < change(Traffic::number)
+        STEADIER * change(Traffic::rate) < change(Traffic::number)
     }
 
     /// Returns the ratio between the sides of the number of requests.

@@ -56,7 +56,7 @@ impl Session {
         });
         needs.cuts = cuts_of(steps, select);
         let can_cut = needs.cuts.is_some();
-        // The minutes of a day then also cut the hours at the ends, for which each block of that time would be opened.
+        // The minutes of a day can also cut the hours at the ends of the range. That saves opening all blocks of these hours.
         let cuts_ends = can_cut && options.only_points && is_gauge(select) && window.nanos() >= MIN_CUT_NANOS;
         let part_of = |summary: &FoundSummary, overlap| match cuts_ends && summary.is_detailed {
             true => Some(overlap),

@@ -139,11 +139,11 @@ fn one_for_each_function(hypotheses: Vec<Hypothesis>) -> Vec<Suspect> {
     let mut has_fallback = false;
     for Hypothesis { suspect, is_fallback, .. } in hypotheses {
         // Work of the runtime is an effect, so its cause may still be missing.
-        let is_effect = |other: &Suspect| other.site.work.is_some() && suspect.site.work.is_none();
+        let is_effect = |other: &Suspect| other.is_of_runtime() && !suspect.is_of_runtime();
         if (is_fallback && !suspects.iter().all(is_effect)) || (has_fallback && !suspect.is_certain) {
             continue;
         }
-        has_fallback |= is_fallback && suspect.site.work.is_none();
+        has_fallback |= is_fallback && !suspect.is_of_runtime();
         match suspects.iter_mut().find(|other| other.function == suspect.function) {
             Some(_) if is_fallback || !suspect.is_certain => {}
             Some(other) => {

@@ -9,6 +9,7 @@ use flamestore_model::frame::RuntimeWork;
 use super::hypothesis::{Hypothesis, SMALL_CHANGE};
 use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
 use crate::cause_site::{Site, callers_of_new_code};
+use crate::effects::runtime_share;
 use crate::function_shares::{FunctionShares, Key};
 use crate::grid::Grid;
 use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, Share};
@@ -48,6 +49,7 @@ impl Proposal<'_> {
             hypothesis.variance += self.scatter_beside(&hypothesis.suspect.keys);
             let is_known = || standing.iter().any(|other| self.are_nested(&hypothesis, other));
             if hypothesis.stands() && (hypothesis.is_fallback || !is_known()) {
+                hypothesis.suspect.has_runtime_stacks = self.are_runtime_stacks(&hypothesis.suspect.keys);
                 standing.push(hypothesis);
             }
         }
@@ -123,6 +125,12 @@ impl Proposal<'_> {
         self.grid.variance(&self.grid.timeline(keys), lag_ms, Some(after.scope.from_ms))
     }
 
+    fn are_runtime_stacks(&self, keys: &[Key]) -> bool {
+        let all = &self.contrast.shares.after;
+        let runtime_without = |keys| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
+        runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
+    }
+
     /// A function and its caller are one cause.
     fn are_nested(&self, a: &Hypothesis, b: &Hypothesis) -> bool {
         self.part_outside(&a.suspect.keys, &b.function).min(self.part_outside(&b.suspect.keys, &a.function)) < 0.5
@@ -161,6 +169,7 @@ impl Proposal<'_> {
             change,
             part: change * scale * totals.before / totals.after,
             site: Site { work: called_work(cause), ..Site::default() },
+            has_runtime_stacks: false,
             caller_change: 0.0,
             shares: contrast.shares_of(&function).map(|share| share.estimate(0.0)),
             is_certain: true,

@@ -538,7 +538,8 @@ fn a_fast_leak_is_reported_within_30_minutes_and_a_cache_that_is_full_ends() {
         let (service, name) = heap(|hours| 1.5 * hours.min(0.75), |plan| plan.extras[0].times[0].start = start);
         let asked = screened(&service, 5..start + 60).into_iter().filter(|minute| *minute > start).collect::<Vec<_>>();
         let minute = *asked.iter().find(|minute| **minute >= start + 25).unwrap();
-        assert!(minute <= start + 30 && asked.len() <= 5, "{asked:?}");
+        // The cache is full after 45 minutes.
+        assert!(minute <= start + 30 && asked.iter().all(|minute| *minute <= start + 45), "{asked:?}");
         let found = only(&service, 0..minute);
         assert_eq!((found.kind(), &found.function), (RegressionKind::Growth, &name));
         let state = |minute: usize| now(recheck(&service, service.measure(), &found, ms(start + minute)));
