@@ -141,6 +141,13 @@ fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
     let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
     assert_eq!(Vec::from_iter(steady.map(|row| &row["name"])), ["main.remember"], "{report}");
 
+    // A long range without a leak is followed by a search of its last hours, which have only the young process.
+    let without_leak = |minute: i64| stacks(minute).rsplit_once('\n').unwrap().0.to_owned();
+    past.push_each(&client, "calm.inuse_space", "version=1", -600..-480, |minute| without_leak(minute + 600));
+    past.push_each(&client, "calm.inuse_space", "version=2", 120..180, without_leak);
+    let report = past.get(&client, "growth", -600..180, "calm");
+    assert!(report["processes"] == 4 && report["rows"][0]["isSteady"] == false, "{report}");
+
     // The function now grows far beyond what load has made of it.
     past.push_each(&client, "leaky.inuse_space", "version=1", 0..120, stacks);
     let leaks = |minute: i64| format!("main.load {}\nmain.serve {}", 300 * MIB, (50 + 3 * (minute - 120)) * MIB);

@@ -67,11 +67,12 @@ pub async fn growth_report<H: History>(
     let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
 
     let mut first = None;
+    let mut all_levels = Vec::new();
     for choice in choices {
         let mut growth = Growth::default();
         if let Some(choice) = choice {
             let own = readings.by_ref().take(choice.lives.len()).collect();
-            growth = report_of(history, measure, choice, own).await?;
+            growth = report_of(history, measure, choice, own, &mut all_levels).await?;
         }
         if !growth.leaks.is_empty() {
             return Ok(growth);
@@ -124,12 +125,14 @@ fn cells_of(life: &ProcessLifetime) -> (&Fleet, Vec<HistoryScope>) {
     (&life.timeline, cells(&life.timeline, &life.scope))
 }
 
-/// `readings` has the [first cells](Choice::first_cells) of each life.
+/// `readings` has the [first cells](Choice::first_cells) of each life. `all_levels` gets the levels of each process that is read,
+/// and may have those of a longer range.
 async fn report_of<H: History>(
     history: &H,
     measure: ValueMeaning,
     Choice { fleet, ranked, lives, earlier }: Choice,
     readings: Vec<GaugeReadings>,
+    all_levels: &mut Vec<GaugeReadings>,
 ) -> Result<Growth, H::Error> {
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
     let mut lives = lives.into_iter().zip(readings);
@@ -140,7 +143,6 @@ async fn report_of<H: History>(
     let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole)));
     let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
-    let mut all_levels = Vec::new();
     let mut courses = BTreeMap::new();
     while let Some(found) = searches.try_next().await? {
         if let Some((process, levels)) = found {
