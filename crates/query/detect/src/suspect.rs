@@ -21,7 +21,7 @@ pub(crate) struct Suspect {
     /// The part of the second side that the change is.
     pub(crate) part: f64,
     pub(crate) site: Site,
-    /// Most of its stacks are the runtime's own, as those of a scheduler are.
+    /// Its function and most of its stacks are the runtime's own, as those of a scheduler are.
     pub(crate) has_runtime_stacks: bool,
     /// The change that the caller of `site` has at least, by its own growth or by that of the causes below it.
     /// 0 if that caller is too large to tell.

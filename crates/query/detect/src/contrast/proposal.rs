@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, MIN_CAUSE, Sides, StackSet, may_be_missed};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::RuntimeWork;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 
 use super::hypothesis::{Hypothesis, SMALL_CHANGE};
 use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
@@ -49,7 +49,7 @@ impl Proposal<'_> {
             hypothesis.variance += self.scatter_beside(&hypothesis.suspect.keys);
             let is_known = || standing.iter().any(|other| self.are_nested(&hypothesis, other));
             if hypothesis.stands() && (hypothesis.is_fallback || !is_known()) {
-                hypothesis.suspect.has_runtime_stacks = self.are_runtime_stacks(&hypothesis.suspect.keys);
+                hypothesis.suspect.has_runtime_stacks = self.has_runtime_stacks(&hypothesis.suspect);
                 standing.push(hypothesis);
             }
         }
@@ -125,10 +125,12 @@ impl Proposal<'_> {
         self.grid.variance(&self.grid.timeline(keys), lag_ms, Some(after.scope.from_ms))
     }
 
-    fn are_runtime_stacks(&self, keys: &[Key]) -> bool {
+    /// A function of the program can have mostly such stacks too, if it must help the garbage collector.
+    fn has_runtime_stacks(&self, Suspect { function, keys, .. }: &Suspect) -> bool {
+        let kind = Frame { name: function, ..Frame::default() }.origin(OwnCode::default()).kind;
         let all = &self.contrast.shares.after;
-        let runtime_without = |keys| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
-        runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
+        let runtime_without = |keys: &[Key]| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
+        kind == CodeKind::Runtime && runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
     }
 
     /// A function and its caller are one cause.
