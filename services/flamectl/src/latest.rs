@@ -2,7 +2,7 @@
 
 use std::collections::HashMap;
 
-use flamestore_model::{MillisRange, QuantityKind};
+use flamestore_model::MillisRange;
 use flamestore_proto::querier::v1::{QuantitySeries, SelectQuantitiesRequest, SelectQuantitiesResponse};
 
 use crate::client::Client;
@@ -24,7 +24,7 @@ pub(crate) struct Latest {
 impl Latest {
     /// Returns `None` for a rate, for a file, and if the server cannot tell.
     pub(crate) fn fetch(client: &Client, selection: &Selection, label: Option<&str>) -> Result<Option<Self>, Failure> {
-        if QuantityKind::of(&selection.profile_type) != QuantityKind::Level || selection.file.is_some() {
+        if !selection.profile_type.is_gauge() || selection.file.is_some() {
             return Ok(None);
         }
         let range = selection.range;

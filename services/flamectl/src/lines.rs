@@ -9,7 +9,6 @@ mod texts;
 use std::path::PathBuf;
 
 use clap::{Args, ColorChoice, ValueEnum};
-use flamestore_model::QuantityKind;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -164,7 +163,7 @@ pub(crate) fn run(client: &Client, args: &Lines, color: ColorChoice) -> Result<E
     match args.output {
         Form::Json => write_json(&mut out, &client.marked(response))?,
         Form::Table => {
-            if QuantityKind::of(&selection.profile_type) == QuantityKind::Level {
+            if selection.profile_type.is_gauge() {
                 let quantity = selection.functions(client, Weights::Time, Naming::Names)?.quantity;
                 query::note_sums(Weights::Time, quantity);
                 quantity.inspect(|quantity| report.scale_to(quantity.mean));

@@ -45,6 +45,10 @@ impl ProfileType {
     pub fn of(labels: &Labels) -> Option<Self> {
         labels.get(names::PROFILE_TYPE).and_then(|id| Self::parse(id).ok())
     }
+
+    pub fn is_gauge(&self) -> bool {
+        QuantityKind::of(self) == QuantityKind::Level
+    }
 }
 
 impl fmt::Display for ProfileType {

@@ -186,11 +186,11 @@ impl Traffic {
 
     /// Returns the number of all requests.
     pub(crate) fn number(&self) -> f64 {
-        self.requests.total * self.profiles.covered_seconds
+        self.rate() * self.profiles.covered_seconds
     }
 
     fn cost_of_each(&self) -> f64 {
-        self.costs.total / self.requests.total
+        self.costs.total / self.rate()
     }
 
     /// Returns the mean cost of the requests of the other endpoints.

@@ -2,7 +2,7 @@
 
 use flamestore_compare::{MIN_CAUSE, Sides};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::RuntimeWork;
+use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
 use flamestore_model::time::HOUR_MS;
 use flamestore_report::regressions::{RuntimeEffect, SAME_START_MS};
 
@@ -17,6 +17,10 @@ const MIN_CAUSE_OF_EFFECT: f64 = 0.2;
 const MIN_COMPILATION: f64 = 0.05;
 /// More JIT compilation that ends within this time is a warm-up.
 pub const MAX_WARM_UP_MS: i64 = HOUR_MS / 2;
+
+pub(crate) fn is_of_runtime(function: &str) -> bool {
+    Frame { name: function, ..Frame::default() }.origin(OwnCode::default()).kind == CodeKind::Runtime
+}
 
 /// Returns the share of a tree that is work of the runtime, and belongs to none of some keys. `shares` are those of the tree.
 pub(crate) fn runtime_share(tree: &Tree, is_runtime: &[bool], explained: &[Key], shares: &FunctionShares) -> Share {

@@ -3,13 +3,14 @@
 mod stored;
 
 use flamestore_compare::Sides;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork, label_of};
+use flamestore_model::frame::{RuntimeWork, label_of};
 use flamestore_report::regressions::{
     FindingIdentity, InstanceCount, MeasuredChange, RegressionKind, RuntimeEffect, ShareEstimate, Waiting,
 };
 use flamestore_report::traffic::TrafficChange;
 use serde::{Deserialize, Serialize};
 
+use crate::effects::is_of_runtime;
 use crate::history::HistoryScope;
 use stored::StoredFinding;
 
@@ -171,7 +172,6 @@ impl Finding {
 
     /// Without a deploy, the runtime's own threads change with the load, as a scheduler that wakes idle threads more often.
     fn is_step_of_scheduler(&self) -> bool {
-        let kind = Frame { name: &self.function, ..Frame::default() }.origin(OwnCode::default()).kind;
-        self.version.is_none() && self.work().is_none() && self.caller.is_none() && kind == CodeKind::Runtime
+        self.version.is_none() && self.work().is_none() && self.caller.is_none() && is_of_runtime(&self.function)
     }
 }

@@ -86,7 +86,7 @@ impl HistoryScope {
     }
 
     /// Returns the same profiles in another time range.
-    pub(crate) fn during(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
+    pub fn during(&self, from_ms: i64, until_ms: i64) -> HistoryScope {
         HistoryScope { from_ms, until_ms, ..self.clone() }
     }
 

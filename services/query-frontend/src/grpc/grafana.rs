@@ -30,7 +30,7 @@ const SUMS: &str = "sums of all snapshots: compare only the shares";
 const OVERLAPPING: &str = "estimate: this range's share of the longer profiles that overlap it";
 
 fn is_gauge(wanted: &CheckedSelect) -> bool {
-    QuantityKind::of(&wanted.profile_type) == QuantityKind::Level && wanted.word.is_none() && !wanted.has_ids()
+    wanted.profile_type.is_gauge() && wanted.word.is_none() && !wanted.has_ids()
 }
 
 pub(super) fn capabilities(client: &http::Extensions) -> Capabilities {

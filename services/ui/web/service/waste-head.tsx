@@ -12,10 +12,10 @@ export function WasteHead({ selection }: { selection: Selection }) {
   const { data } = useAdvice(selection.selector, isShown ? selection.range : undefined);
   const waste = data?.advice.find((one) => one.rule === rule && (one.caller ?? '') === fn);
   if (!isShown || !waste) return null;
-  const { headline, cause, note: remedy } = itemOfWaste(waste);
+  const { headline, cause } = itemOfWaste(waste);
   return (
     <p class="notice waste-head">
-      <b>{headline}.</b> {cause}. What to do: {remedy}
+      <b>{headline}.</b> {cause}. What to do: {waste.remedy}
     </p>
   );
 }

@@ -4,7 +4,7 @@ use flamestore_detect::{LeakSides, growth_report};
 use flamestore_model::frame::is_anonymous;
 use flamestore_model::labels::names::SERVICE_NAME;
 use flamestore_model::marks::Mark;
-use flamestore_model::{Fault, LabelQuery, LabelsWanted, QuantityKind, value_of};
+use flamestore_model::{Fault, LabelQuery, LabelsWanted, value_of};
 use flamestore_report::growth::GrowthReport;
 use serde::{Deserialize, Serialize};
 
@@ -25,7 +25,7 @@ impl Session {
         GrowthRequest { selection, limit }: GrowthRequest,
     ) -> Result<GrowthReport, Fault> {
         let profile_type = &selection.wanted.profile_type;
-        if QuantityKind::of(profile_type) != QuantityKind::Level {
+        if !profile_type.is_gauge() {
             return Err(Fault::invalid(format!(
                 "{profile_type} is a rate, and only gauges grow: use a type such as inuse_space"
             )));

@@ -9,7 +9,7 @@ use flamestore_detect::{
     Allocator, Detection, Finding, History, HistoryScope, InstanceSpan, InstanceTimelines, LoadPoint, Method,
     ValueMeaning, VersionSeries,
 };
-use flamestore_flamegraph::quantity::{Quantities, QuantityKind, QuantityOptions, QuantitySeries};
+use flamestore_flamegraph::quantity::{Quantities, QuantityOptions, QuantitySeries};
 use flamestore_flamegraph::{LibraryTotals, Tree, TreeLabels};
 use flamestore_model::kubernetes::{DIGEST_LABEL, TAG_LABEL, WORKLOAD_LABEL};
 use flamestore_model::labels::names;
@@ -296,7 +296,7 @@ impl StoredHistory<'_> {
     pub(super) fn measure(&self) -> ValueMeaning {
         let profile_type = &self.subject.profile_type;
         let measure = Measure::of(&profile_type.sample_unit);
-        let method = if QuantityKind::of(profile_type) == QuantityKind::Level {
+        let method = if profile_type.is_gauge() {
             Method::Growth
         } else if is_lock_time(profile_type) {
             Method::Locks

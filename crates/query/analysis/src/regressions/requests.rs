@@ -133,11 +133,7 @@ impl StoredHistory<'_> {
 /// Returns the parts of the sides of a finding in which its size was measured.
 fn measured_scopes(found: &Finding) -> Option<Sides<HistoryScope>> {
     let ranges = Sides::from(found.measured?.ranges?);
-    Some(Sides::from_fn(|side| HistoryScope {
-        from_ms: ranges[side].from_ms,
-        until_ms: ranges[side].until_ms,
-        ..found.scopes[side].clone()
-    }))
+    Some(Sides::from_fn(|side| found.scopes[side].during(ranges[side].from_ms, ranges[side].until_ms)))
 }
 
 impl Counted<'_> {

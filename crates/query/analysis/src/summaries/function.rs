@@ -19,8 +19,7 @@ use flamestore_model::{Fault, FramePatterns, Select, StackFilter, TimeRange};
 use futures::StreamExt;
 
 use super::borders::crossing_queries;
-use super::loads::whole_buckets;
-use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped};
+use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, Piece, Plan, Skipped, whole_buckets};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 

@@ -9,10 +9,12 @@ use flamestore_contract::{
 use flamestore_flamegraph::minutes::{MINUTES_OF_HOUR, StepEnds, StepValues};
 use flamestore_flamegraph::summary::SectionLoad;
 use flamestore_model::time::{HOUR_NANOS, MILLISECOND_NANOS, MINUTE_NANOS};
-use flamestore_model::{Fault, QuantityKind, Select, TimeRange};
+use flamestore_model::{Fault, ProfileType, Select, TimeRange};
 use futures::{StreamExt, TryFutureExt};
 
-use super::plan::{ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped};
+use super::plan::{
+    ChosenSection, Content, Needs, PARALLEL_OF_ONE_SERVICE, PartOf, Piece, Plan, Skipped, whole_buckets,
+};
 use crate::limits::TenantLimits;
 use crate::session::Session;
 
@@ -133,7 +135,7 @@ fn cuts_of(steps: Option<StepEnds>, select: &Select) -> Option<StepEnds> {
 }
 
 fn is_gauge(select: &Select) -> bool {
-    select.profile_type.as_ref().is_some_and(|it| QuantityKind::of(it) == QuantityKind::Level)
+    select.profile_type.as_ref().is_some_and(ProfileType::is_gauge)
 }
 
 /// Returns the part of an overlap for which a summary has the sums of all steps.
@@ -153,13 +155,6 @@ fn parallel_reads(needs: &Needs) -> usize {
         Some(_) => MINUTES_OF_HOUR,
     };
     PARALLEL_LOADS.min(PARALLEL_MINUTES / minutes.max(1))
-}
-
-pub(super) fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
-    TimeRange {
-        from_nanos: range.from_nanos + (-range.from_nanos).rem_euclid(bucket_nanos),
-        to_nanos: range.to_nanos - (range.to_nanos + 1).rem_euclid(bucket_nanos),
-    }
 }
 
 /// Returns `None` if a summary cannot be read. It is then in `skipped`.

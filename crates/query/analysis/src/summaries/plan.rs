@@ -227,6 +227,13 @@ pub(crate) fn profiles_from(summary: &FoundSummary, tenant: &TenantLimits) -> i6
     tenant.kept_from_nanos.max(summary.evicted_until_nanos.map_or(i64::MIN, |nanos| nanos.saturating_add(1)))
 }
 
+pub(super) fn whole_buckets(range: TimeRange, bucket_nanos: i64) -> TimeRange {
+    TimeRange {
+        from_nanos: range.from_nanos + (-range.from_nanos).rem_euclid(bucket_nanos),
+        to_nanos: range.to_nanos - (range.to_nanos + 1).rem_euclid(bucket_nanos),
+    }
+}
+
 fn joined(mut ranges: Vec<TimeRange>) -> Vec<TimeRange> {
     ranges.sort_unstable_by_key(|range| range.from_nanos);
     ranges.dedup_by(|next, last| {

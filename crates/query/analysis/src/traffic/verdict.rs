@@ -148,7 +148,7 @@ impl Changes<'_> {
     }
 
     fn of_requests_per_instance(self) -> f64 {
-        self.ratio(|side| side.requests.total) / self.of_instances()
+        self.ratio(Traffic::rate) / self.of_instances()
     }
 
     /// A saving in some functions adds nothing to it, because the split between them and the rest is uncertain.
@@ -173,7 +173,7 @@ impl Changes<'_> {
     fn has_mix_at(self, factor: f64) -> bool {
         let of_endpoint = |name: &str| self.ratio(|side| side.requests.of_endpoint(name));
         let ratios = self.large_endpoints().into_iter().map(of_endpoint).collect::<Vec<_>>();
-        ratios.into_iter().chain([self.ratio(|side| side.requests.total)]).all(|ratio| is_same(ratio / factor))
+        ratios.into_iter().chain([self.ratio(Traffic::rate)]).all(|ratio| is_same(ratio / factor))
     }
 
     /// Returns whether an instance has the same requests on both sides.
@@ -183,7 +183,7 @@ impl Changes<'_> {
 
     /// Runs are comparable if they have the same number of requests, the same rate, or, in a fixed time, the same total cost.
     fn are_comparable_runs(self) -> bool {
-        let of_rate = self.ratio(|side| side.requests.total);
+        let of_rate = self.ratio(Traffic::rate);
         let of_number = self.ratio(Traffic::number);
         let ratios = [of_rate, of_number, of_number * self.of_cost_of_each()];
         self.has_mix_at(of_rate) && ratios.into_iter().any(is_same)
@@ -191,7 +191,7 @@ impl Changes<'_> {
 
     pub(crate) fn describe(self, circumstances: Circumstances) -> TrafficChange {
         let is_of_runs = circumstances.is_of_runs;
-        let requests = self.0.map(|side| if is_of_runs { side.number() } else { side.requests.total });
+        let requests = self.0.map(|side| if is_of_runs { side.number() } else { side.rate() });
         let has_other_instances = self.of_instances().ln().abs() > MAX_INSTANCE_RATIO.ln();
         let is_work = is_work(&self.0.after.wanted.profile_type);
         let all_requests = if is_work { self.all_requests(circumstances) } else { None };
@@ -210,10 +210,10 @@ impl Changes<'_> {
     /// `of_all` is the reported ratio of all requests. For runs, it is that of their numbers. If requests cost more, an endpoint
     /// can also stand out by its cost.
     fn changed_endpoints(self, of_all: f64, has_costs: bool, cost_more: bool) -> Vec<EndpointChange> {
-        let scale = of_all / self.ratio(|side| side.requests.total);
+        let scale = of_all / self.ratio(Traffic::rate);
         let describe = |name: &str| {
             let own = self.ratio(|side| side.requests.of_endpoint(name));
-            let of_others = self.ratio(|side| side.requests.total - side.requests.of_endpoint(name));
+            let of_others = self.ratio(|side| side.rate() - side.requests.of_endpoint(name));
             let has_other_traffic = of_others.is_finite() && !is_same(own * scale) && !is_same(own / of_others);
             let Sides { before, after } = self.0.map(|side| side.cost_of_each_in(name).filter(|_| has_costs));
             let cost_of_each = before.zip(after).map(|(before, after)| after / before - 1.0);
@@ -261,8 +261,7 @@ impl Changes<'_> {
         let cost =
             |side: &Traffic| known.iter().map(|(name, each)| each * side.requests.of_endpoint(name)).sum::<f64>();
         let usual = cost(before) / requests(before);
-        let mean_cost =
-            |side: &Traffic| (cost(side) + usual * (side.requests.total - requests(side))) / side.requests.total;
+        let mean_cost = |side: &Traffic| (cost(side) + usual * (side.rate() - requests(side))) / side.rate();
         Some(self.ratio(mean_cost)).filter(|ratio| ratio.is_normal()).unwrap_or(1.0)
     }
 }

@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use flamestore_compare::{CauseStacks, Explanation, MAX_CALLER_SHARE, MIN_CAUSE, Sides, StackSet, may_be_missed};
 use flamestore_flamegraph::Tree;
-use flamestore_model::frame::{CodeKind, Frame, OwnCode, RuntimeWork};
+use flamestore_model::frame::RuntimeWork;
 
 use super::hypothesis::{Hypothesis, SMALL_CHANGE};
 use super::{Contrast, GROSS_RATIO, LOWER_LOAD, MAX_CAUSES};
 use crate::cause_site::{Site, callers_of_new_code};
-use crate::effects::runtime_share;
+use crate::effects::{is_of_runtime, runtime_share};
 use crate::function_shares::{FunctionShares, Key};
 use crate::grid::Grid;
 use crate::statistics::{CERTAIN_SCORE, LIKELY_SCORE, Share};
@@ -127,10 +127,9 @@ impl Proposal<'_> {
 
     /// A function of the program can have mostly such stacks too, if it must help the garbage collector.
     fn has_runtime_stacks(&self, Suspect { function, keys, .. }: &Suspect) -> bool {
-        let kind = Frame { name: function, ..Frame::default() }.origin(OwnCode::default()).kind;
         let all = &self.contrast.shares.after;
         let runtime_without = |keys: &[Key]| runtime_share(self.trees.after, &self.is_runtime.after, keys, all).value;
-        kind == CodeKind::Runtime && runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
+        is_of_runtime(function) && runtime_without(&[]) - runtime_without(keys) > all.share(keys).value / 2.0
     }
 
     /// A function and its caller are one cause.

@@ -102,7 +102,7 @@ impl SummaryReader {
         Ok(EncodedLoads { columns, sections, is_version1: self.is_version1(), minutes: None })
     }
 
-    /// The same with rows that end at some times of a day: sorted ones. All sections must have minutes.
+    /// Like [`Self::loads`], but divides the rows at `cuts`, which are sorted times of the day. All sections must have minutes.
     pub async fn cut_loads(
         &self,
         sections: Vec<Section>,
