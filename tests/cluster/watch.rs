@@ -298,6 +298,15 @@ fn stored_findings_keep_the_notices_that_version_0_6_adds() {
 }
 
 #[test]
+fn stored_findings_keep_the_file_and_the_measured_change_that_version_0_7_adds() {
+    let findings = current(&server_with_sample("1-with-requests.json").client()).unwrap();
+    let finding = &findings["regressions"][0];
+    assert_eq!(finding["file"], "main.go");
+    let percent = |field: &str| finding[field]["change"].as_f64().map(|change| (change * 100.0).round());
+    assert_eq!(["measured", "requests"].map(percent), [Some(24.0), Some(2.0)]);
+}
+
+#[test]
 fn alerts_have_the_tenant_header_that_the_alertmanager_of_mimir_needs() {
     let (runtime, (sender, received)) = (tokio::runtime::Runtime::new().unwrap(), std::sync::mpsc::channel());
     let listener = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();

@@ -471,6 +471,14 @@ mod tests {
     }
 
     #[test]
+    fn the_keys_of_version_0_7_are_read_and_written_again() {
+        let stored = include_str!("../../../../tests/golden/index/keys-of-0.7.json");
+        let snapshot: Snapshot = serde_json::from_str(stored).unwrap();
+        assert!(snapshot.summaries[0].is_detailed && snapshot.holes[0].is_accepted);
+        assert_eq!(serde_json::to_value(snapshot).unwrap(), stored.parse::<serde_json::Value>().unwrap());
+    }
+
+    #[test]
     fn snapshots_round_trip_and_damage_is_detected() {
         let s = filled();
         let bytes = s.to_bytes().unwrap();

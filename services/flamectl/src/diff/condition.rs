@@ -21,6 +21,7 @@ If the traffic differs too, and is no likely reason for that growth, the exit co
 Two runs can fit two readings, as with a benchmark of fixed time. If these disagree on a condition, the exit code is 9.
 For regression>N%, it is 9 too if other functions of a run save at least three times as much, or if the runs have a
 fixed time, no --requests, and the verdict does not rest on new or vanished code.
+It is also 9 if the verdict may come from a compiler in the runs, or rests only on Go's scheduler and the kernel.
 
 The other conditions compare plain sums, including noise. If the sides were not profiled equally long, use only pp.
 For a benchmark on a steady machine, add 'total>N%': it also fails if all functions are slower alike.

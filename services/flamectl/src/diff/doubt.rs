@@ -9,8 +9,8 @@ const OUTWEIGHS: f64 = 3.0;
 const SAME_TOTAL: f64 = 0.1;
 /// The starts of the names of compilers, which `go test` and `cargo test` start before the benchmark.
 const COMPILERS: [&str; 3] = ["cmd/compile/", "cmd/link/", "rustc_"];
-/// Other programs use these parts of the compiler too.
-const CRATES_OF_RUSTC: [&str; 2] = ["rustc_hash", "rustc_demangle"];
+/// Other programs use these libraries too.
+const CRATES_OF_RUSTC: [&str; 5] = ["rustc_hash", "rustc_demangle", "rustc_hex", "rustc_lexer", "rustc_serialize"];
 /// A compiler with this share of a run dilutes the changes of the benchmark.
 const LARGE_BUILD: f64 = 0.25;
 

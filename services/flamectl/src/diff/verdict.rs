@@ -151,7 +151,8 @@ fn with_all_requests(verdict: Verdict, condition: &Condition, report: &Report, a
         RequestVerdict::CostMore => {
             let mut found = verdict.found;
             found.extend((outcome == Outcome::Holds).then(|| "total".to_owned()));
-            let says = if report.is_of_runs() { format!("{says}. A slower machine looks the same") } else { says };
+            let fails_run = outcome == Outcome::Holds && report.is_of_runs();
+            let says = if fails_run { format!("{says}. A slower machine looks the same") } else { says };
             Verdict { outcome, found, says, ..verdict }
         }
         RequestVerdict::OtherTraffic if outcome != verdict.outcome => {

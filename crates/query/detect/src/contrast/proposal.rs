@@ -81,6 +81,7 @@ impl Proposal<'_> {
             hypothesis.variance = self.variance_over_time(&hypothesis.suspect.keys);
             if hypothesis.stands() && !is_runtime && !causes().any(|other| self.are_nested(&hypothesis, other)) {
                 hypothesis.suspect.is_certain = false;
+                hypothesis.suspect.has_runtime_stacks = self.has_runtime_stacks(&hypothesis.suspect);
                 return Some(hypothesis);
             }
         }
