@@ -6,10 +6,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -42,10 +42,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -65,10 +65,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 automountServiceAccountToken: false
@@ -81,10 +81,10 @@ metadata:
   name: profiles-pyroscope-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -107,10 +107,10 @@ metadata:
   name: profiles-pyroscope-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 data:
@@ -136,10 +136,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -161,10 +161,10 @@ metadata:
   name: profiles-pyroscope-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -195,10 +195,10 @@ metadata:
   name: profiles-pyroscope-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -224,10 +224,10 @@ metadata:
   name: profiles-read
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -250,10 +250,10 @@ metadata:
   name: profiles-write
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     prometheus.io/service-monitor: "false"
@@ -276,10 +276,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     app.kubernetes.io/component: all
@@ -319,7 +319,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: registry.example.com/flamestore:0.7.0-dev
+          image: registry.example.com/flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -412,10 +412,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
 spec:
@@ -440,10 +440,10 @@ metadata:
   name: profiles-pyroscope
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: pyroscope
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     team: "observability"
     release: prometheus
@@ -500,7 +500,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: registry.example.com/flamestore:0.7.0-dev
+      image: registry.example.com/flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -519,7 +519,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: registry.example.com/flamestore:0.7.0-dev
+      image: registry.example.com/flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

@@ -6,10 +6,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -48,10 +48,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -69,10 +69,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -90,10 +90,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -111,10 +111,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -132,10 +132,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -153,10 +153,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -175,10 +175,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 
@@ -190,10 +190,10 @@ metadata:
   name: profiles-flamestore-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -218,10 +218,10 @@ metadata:
   name: profiles-flamestore-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -235,10 +235,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -259,10 +259,10 @@ metadata:
   name: profiles-flamestore-compactor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
     # Prometheus finds each pod by the other Service.
@@ -290,10 +290,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -314,10 +314,10 @@ metadata:
   name: profiles-flamestore-distributor-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
     # Prometheus finds each pod by the other Service.
@@ -345,10 +345,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -369,10 +369,10 @@ metadata:
   name: profiles-flamestore-ingester-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
     # Prometheus finds each pod by the other Service.
@@ -400,10 +400,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -424,10 +424,10 @@ metadata:
   name: profiles-flamestore-querier-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
     # Prometheus finds each pod by the other Service.
@@ -455,10 +455,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -479,10 +479,10 @@ metadata:
   name: profiles-flamestore-query-frontend-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
     # Prometheus finds each pod by the other Service.
@@ -510,10 +510,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -534,10 +534,10 @@ metadata:
   name: profiles-flamestore-store-gateway-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
     # Prometheus finds each pod by the other Service.
@@ -565,10 +565,10 @@ metadata:
   name: profiles-flamestore-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -593,10 +593,10 @@ metadata:
   name: profiles-flamestore-distributor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: distributor
 spec:
@@ -634,7 +634,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: distributor
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -739,10 +739,10 @@ metadata:
   name: profiles-flamestore-querier
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: querier
 spec:
@@ -780,7 +780,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: querier
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -885,10 +885,10 @@ metadata:
   name: profiles-flamestore-query-frontend
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: query-frontend
 spec:
@@ -926,7 +926,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: query-frontend
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1031,10 +1031,10 @@ metadata:
   name: profiles-flamestore-compactor
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: compactor
 spec:
@@ -1071,7 +1071,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: compactor
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1185,10 +1185,10 @@ metadata:
   name: profiles-flamestore-ingester
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: ingester
 spec:
@@ -1225,7 +1225,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: ingester
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1339,10 +1339,10 @@ metadata:
   name: profiles-flamestore-store-gateway
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: store-gateway
 spec:
@@ -1379,7 +1379,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: store-gateway
-          image: flamestore:0.7.0-dev
+          image: flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -1494,10 +1494,10 @@ metadata:
   name: profiles-flamestore
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
   annotations:
     nginx.ingress.kubernetes.io/proxy-body-size: 256m
@@ -1617,7 +1617,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: flamestore:0.7.0-dev
+      image: flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -1636,7 +1636,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: flamestore:0.7.0-dev
+      image: flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false

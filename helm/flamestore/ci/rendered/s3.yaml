@@ -6,10 +6,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 spec:
   podSelector:
@@ -41,10 +41,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -63,10 +63,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 automountServiceAccountToken: false
 
@@ -78,10 +78,10 @@ metadata:
   name: profiles-config
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   config.yaml: |
@@ -106,10 +106,10 @@ metadata:
   name: profiles-overrides
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
 data:
   overrides.yaml: |
@@ -132,10 +132,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -156,10 +156,10 @@ metadata:
   name: profiles-headless
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
     # Prometheus finds each pod by the other Service.
@@ -187,10 +187,10 @@ metadata:
   name: profiles-memberlist
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     prometheus.io/service-monitor: "false"
 spec:
@@ -215,10 +215,10 @@ metadata:
   name: profiles
   namespace: observability
   labels:
-    helm.sh/chart: flamestore-0.7.0-dev
+    helm.sh/chart: flamestore-0.7.0
     app.kubernetes.io/name: flamestore
     app.kubernetes.io/instance: profiles
-    app.kubernetes.io/version: "0.7.0-dev"
+    app.kubernetes.io/version: "0.7.0"
     app.kubernetes.io/managed-by: Helm
     app.kubernetes.io/component: all
 spec:
@@ -255,7 +255,7 @@ spec:
       dnsPolicy: ClusterFirst
       containers:
         - name: flamestore
-          image: mirror.example.com/flamestore:0.7.0-dev
+          image: mirror.example.com/flamestore:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -372,7 +372,7 @@ spec:
       type: RuntimeDefault
   initContainers:
     - name: push
-      image: mirror.example.com/flamestore:0.7.0-dev
+      image: mirror.example.com/flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
@@ -391,7 +391,7 @@ spec:
           mountPath: /profile
   containers:
     - name: query
-      image: mirror.example.com/flamestore:0.7.0-dev
+      image: mirror.example.com/flamestore:0.7.0
       imagePullPolicy: IfNotPresent
       securityContext:
         allowPrivilegeEscalation: false
