@@ -19,6 +19,8 @@ const SHOWN_PARTS: usize = 3;
 const MIN_PERCENT: f64 = 0.1;
 /// If no function has this share of the CPU time, the parts of the program are shown in place of its functions.
 const LARGE_PERCENT: f64 = 5.0;
+/// If this share of the CPU time lacks its callers, it can belong to a large function.
+const MANY_CUT_PERCENT: f64 = 25.0;
 const SHOWN_CHARS: usize = 100;
 /// Stands for the stacks that have only the runtime, such as its collector and its compiler.
 const RUNTIME: &str = "[runtime]";
@@ -59,7 +61,7 @@ impl RecordingSummary {
             let Some(leaf) = row.stack.first() else { continue };
             let nanos = values[column];
             let add = |sum: &mut i64, counts: bool| *sum = sum.saturating_add(if counts { nanos } else { 0 });
-            add(&mut self.cut_nanos, row.stack.iter().any(|location| location.is(frames::TRUNCATED)));
+            add(&mut self.cut_nanos, row.stack.iter().any(|location| hides_callers(location)));
             if leaf.is(frames::NOT_SAMPLED) || leaf.is(frames::START_UP) {
                 add(&mut self.unsampled_nanos, true);
                 add(&mut self.cpu.nanos, true);
@@ -69,7 +71,9 @@ impl RecordingSummary {
             add(&mut self.unnamed_nanos, unnamed.is_some());
             let functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]);
             self.cpu_calls.add(functions.clone().rev().map(|function| function.label.as_str()), nanos);
-            self.cpu.add(unnamed.unwrap_or_else(|| credited(functions).to_owned()), nanos);
+            let is_below_java = row.stack.iter().any(|location| location.is(frames::JAVA_CODE));
+            let credited = credited(functions).unwrap_or(if is_below_java { frames::JAVA_CODE } else { RUNTIME });
+            self.cpu.add(unnamed.unwrap_or_else(|| credited.to_owned()), nanos);
         }
         self.cpu.forget_cheapest();
     }
@@ -115,7 +119,8 @@ impl RecordingSummary {
         let cpu = &self.cpu;
         let is_large = |(name, nanos): (&String, i64)| !name.starts_with('[') && cpu.percent(nanos) >= LARGE_PERCENT;
         let parts = self.cpu_calls.largest_parts(SHOWN_PARTS);
-        if parts.is_empty() || cpu.largest(SHOWN_FUNCTIONS).any(is_large) {
+        let may_hide_large = cpu.percent(self.cut_nanos) >= MANY_CUT_PERCENT;
+        if parts.is_empty() || may_hide_large || cpu.largest(SHOWN_FUNCTIONS).any(is_large) {
             return cpu.rows(MIN_PERCENT).collect();
         }
         let mut rows = Vec::from_iter(cpu.rows(LARGE_PERCENT));
@@ -170,6 +175,11 @@ impl FunctionTimes {
     }
 }
 
+/// perf cannot unwind Java code, so its stacks end there.
+fn hides_callers(location: &Location) -> bool {
+    location.is(frames::TRUNCATED) || location.is(frames::JAVA_CODE)
+}
+
 /// Returns what to show for code that has no name.
 fn name_of_unnamed(leaf: &Location) -> Option<String> {
     match leaf {
@@ -190,9 +200,9 @@ struct Function {
 }
 
 /// Returns the innermost function outside the standard library, or else the innermost one within it.
-fn credited<'a>(mut stack: impl Iterator<Item = &'a Function> + Clone) -> &'a str {
+fn credited<'a>(mut stack: impl Iterator<Item = &'a Function> + Clone) -> Option<&'a str> {
     let function = stack.clone().find(|function| !function.is_standard).or_else(|| stack.next());
-    function.map_or(RUNTIME, |function| &function.label)
+    function.map(|function| function.label.as_str())
 }
 
 fn functions_by_location(stacks: &Stacks) -> HashMap<*const Location, Vec<Function>> {
@@ -243,6 +253,25 @@ mod tests {
         summary.add(&stacks);
         let first = "10.00 s of CPU time: 30 % without a name, 10 % without a whole stack, 20 % not sampled";
         assert_eq!(summary.lines(), [first, " 50.0 % price", " 30.0 % [generated code]"]);
+    }
+
+    #[test]
+    fn a_native_call_without_its_java_callers_has_no_whole_stack_and_may_be_that_of_a_large_function() {
+        let mut stacks = Stacks::cpu();
+        let rows: [(&[&str], i64); 3] = [
+            (&[frames::KERNEL, frames::JAVA_CODE, frames::NATIVE_CODE], 95),
+            (&["com/acme/Shop.copy", "com/acme/Shop.main"], 3),
+            (&["com/acme/Shop.digest", "com/acme/Shop.main"], 2),
+        ];
+        for (names, tenths) in rows {
+            stacks.add(names.iter().map(|name| Location::named(name)).collect(), tenths * 100_000_000);
+        }
+        let mut summary = RecordingSummary::default();
+        summary.add(&stacks);
+        let first = "10.00 s of CPU time: 0 % without a name, 95 % without a whole stack, 0 % not sampled";
+        let functions = [" 95.0 % [Java code]", "  3.0 % com/acme/Shop.copy", "  2.0 % com/acme/Shop.digest"];
+        assert_eq!(summary.lines()[0], first);
+        assert_eq!(summary.lines()[1..], functions);
     }
 
     #[test]

@@ -77,8 +77,12 @@ pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Qu
             _ => frames::GENERATED_CODE,
         });
         let locations = locations(of_image, binaries, wanted);
-        for Sampled { trace, .. } in of_image {
+        for sample @ Sampled { trace, .. } in of_image {
             let mut stack: Vec<_> = trace.addresses.iter().map(|it| locations.get(it).unwrap_or(&unnamed)).collect();
+            // The stack ends at the first frame of Java, also if a map has its name.
+            if image.runtime == Runtime::Jvm && matches!(sample.frames().last(), Some(Leaf::Generated(_))) {
+                stack.push(&unnamed);
+            }
             stack.dedup_by(|a, b| Arc::ptr_eq(a, &unnamed) && Arc::ptr_eq(b, &unnamed));
             stack.extend(stack.is_empty().then_some(&unnamed));
             let root = trace.is_cut.then(|| Location::named(frames::TRUNCATED));
@@ -103,4 +107,25 @@ fn locations(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Quality) -> H
         }
     }
     found
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io::Write;
+
+    use super::*;
+
+    #[test]
+    fn the_callers_of_java_code_are_one_frame_also_if_a_map_names_that_code() {
+        let mut map = tempfile::tempfile().unwrap();
+        writeln!(map, "0x1000 0x100 Interpreter").unwrap();
+        let image = Image { runtime: Runtime::Jvm, has_generated_code: true, map: Some(map.into()), ..Image::new(1) };
+        let stack_at = |address: u64| {
+            let trace = Trace { thread: 1, addresses: vec![KERNEL, address], is_cut: false };
+            let sample = Sampled { image: &image, trace: &trace, nanos: 1 };
+            stacks_of(&[sample], &Binaries::new(std::env::temp_dir()), Quality::GoTable).remove(0)
+        };
+        assert_eq!(stack_at(0x1010), [frames::KERNEL, "Interpreter", frames::JAVA_CODE].map(Location::named));
+        assert_eq!(stack_at(0x2000), [frames::KERNEL, frames::JAVA_CODE].map(Location::named));
+    }
 }
