@@ -2283,8 +2283,9 @@ components:
         assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](findings.md#growth): a fall of the level. A cache that is emptied looks the same." }
         instances: { type: integer, format: int64, description: "The number of instances that were ranked by their totals." }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
+        mayBeLoad: { type: array, items: { type: string }, description: "The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another process has had about that level, and has given it back." }
         notJudged: { type: string, description: "The reason why the profiler cannot see a leak, if it cannot." }
-        perHour: { type: number, description: "The growth of the mean instance, in `unit`." }
+        perHour: { type: number, description: "The change of the mean process from its start to its end, in `unit`." }
         processes: { type: integer, format: int64, description: "The number of processes that were read. A restart begins another process. 0 means too little data." }
         profileType: { type: string }
         rows: { type: array, items: { $ref: "#/components/schemas/GrowthRow" }, description: "Steady rows first, and then the largest growth." }

@@ -140,6 +140,7 @@ fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
     let report = past.get(&client, "growth", 0..180, "shop");
     let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
     assert_eq!(Vec::from_iter(steady.map(|row| &row["name"])), ["main.remember"], "{report}");
+    assert_eq!(report["mayBeLoad"], json!(["main.serve"]));
 
     // A long range without a leak is followed by a search of its last hours, which have only the young process.
     let without_leak = |minute: i64| stacks(minute).rsplit_once('\n').unwrap().0.to_owned();
@@ -154,6 +155,36 @@ fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
     past.push_each(&client, "leaky.inuse_space", "version=2", 120..180, leaks);
     let report = past.get(&client, "growth", 0..180, "leaky");
     assert!(report["rows"][0]["name"] == "main.serve" && report["rows"][0]["isSteady"] == true, "{report}");
+}
+
+#[test]
+fn rising_load_that_is_spread_over_many_functions_is_no_leak_of_their_caller() {
+    let server = Server::start(&FLAGS);
+    let client = server.client();
+    let past = Past::start();
+    let spread = |mib: i64| {
+        let handlers = (0..20).map(|number| format!("main.serve;main.handler{number} {}\n", mib * MIB / 20));
+        format!("{}main.load {}", String::from_iter(handlers), 300 * MIB)
+    };
+    let listed = |service: &str, of_young_process: &dyn Fn(i64) -> String| {
+        let name = format!("{service}.inuse_space");
+        // The load rises for half an hour, and falls again.
+        past.push_each(&client, &name, "version=1", 0..120, |minute| spread(200 - 4 * (minute - 60).abs().min(30)));
+        past.push_each(&client, &name, "version=2", 120..180, |minute| of_young_process(minute - 120));
+        let report = past.get(&client, "growth", 0..180, service);
+        let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
+        json!({"steady": Vec::from_iter(steady.map(|row| &row["name"])), "mayBeLoad": report["mayBeLoad"]})
+    };
+    assert_eq!(listed("calm", &|age| spread(80 + 2 * age)), json!({"steady": [], "mayBeLoad": ["main.serve"]}));
+    // A leak below the earlier peak looks the same, so the answer is no all-clear.
+    let (ran, answer) = ask_clients(&server, &past, "calm", 180);
+    for text in [ran.text(), answer.as_str()] {
+        has(text, &["All steady growth may be load.", "may be load: main.serve."]);
+    }
+
+    assert_eq!(listed("large", &|age| spread(80 + 6 * age)), json!({"steady": ["main.serve"], "mayBeLoad": null}));
+    let beside_load = |age: i64| format!("{}\nmain.serve;main.remember {}", spread(80 + 2 * age), age * MIB / 2);
+    assert_eq!(listed("small", &beside_load), json!({"steady": ["main.remember"], "mayBeLoad": ["main.serve"]}));
 }
 
 #[test]

@@ -145,6 +145,21 @@ test('a leak is the first row, as an amount and with its growth', async ({ page,
   });
 });
 
+test('growth that an earlier process has given back may be load', async ({ page, server }) => {
+  // The load rises for an hour and falls for an hour. The second version sees only its rise.
+  const minute = (i: number) => {
+    const version = i < 120 ? 1 : 2;
+    const held = `main.load ${300 * 2 ** 20}\nmain.serve ${(110 - Math.abs((i % 120) - 60)) * 2 ** 20}`;
+    return every(MINUTE, T0 + i * MINUTE, MINUTE, `cycle.inuse_space{pod=p${version},version=${version}}`, held);
+  };
+  await send(server, times(180, minute));
+  await page.goto(address('explore', T0, 3 * HOUR, { query: query('cycle', '', HEAP) }));
+  await expect(page.getByRole('region', { name: 'Growth' }).locator('p')).toHaveText([
+    'All steady growth may be load in the 2 processes that were read.',
+    'Growing, but another process has given back as much, so it may be load: main.serve.',
+  ]);
+});
+
 test('a pod is compared with the pods that ran at the same time', async ({ page, server }) => {
   const at = T0 + 56 * MINUTE;
   await send(

@@ -11,8 +11,8 @@ use futures::{StreamExt, TryStreamExt};
 use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::leaks::{Process, is_unchanged, leaking};
-use crate::levels::{GaugeReadings, cells};
+use crate::leaks::{Leak, Process, is_unchanged, leaking};
+use crate::levels::{GaugeReadings, cells_of};
 use crate::lives::{Demands, Instance, ProcessLifetime, Ranker};
 use crate::places::AmountsByPlace;
 use crate::ramp::{Ramp, Trend};
@@ -21,6 +21,8 @@ use crate::ramp::{Ramp, Trend};
 const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
+/// Maximum number of functions that are named because their growth may be load.
+const MAX_LIKE_LOAD: usize = 3;
 /// Number of processes whose further stacks are read at a time.
 const PARALLEL_SEARCHES: usize = 4;
 
@@ -66,18 +68,23 @@ pub async fn growth_report<H: History>(
     let all_cells = Vec::from_iter(choices.iter().flatten().flat_map(Choice::first_cells));
     let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
 
+    let all_lives = Vec::from_iter(choices.iter().flatten().flat_map(|choice| choice.lives.clone()));
     let mut first = None;
     let mut all_levels = Vec::new();
     for choice in choices {
         let mut growth = Growth::default();
         if let Some(choice) = choice {
             let own = readings.by_ref().take(choice.lives.len()).collect();
-            growth = report_of(history, measure, choice, own, &mut all_levels).await?;
+            growth = report_of(history, measure, choice, own, &all_lives, &mut all_levels).await?;
         }
         if !growth.leaks.is_empty() {
             return Ok(growth);
         }
-        first.get_or_insert(growth);
+        match &mut first {
+            None => first = Some(growth),
+            Some(first) if first.report.may_be_load.is_empty() => first.report.may_be_load = growth.report.may_be_load,
+            Some(_) => {}
+        }
     }
     Ok(first.unwrap_or_default())
 }
@@ -121,17 +128,14 @@ impl Choice {
     }
 }
 
-fn cells_of(life: &ProcessLifetime) -> (&Fleet, Vec<HistoryScope>) {
-    (&life.timeline, cells(&life.timeline, &life.scope))
-}
-
-/// `readings` has the [first cells](Choice::first_cells) of each life. `all_levels` gets the levels of each process that is read,
-/// and may have those of a longer range.
+/// `readings` has the [first cells](Choice::first_cells) of each life. `all_levels` gets the levels of each process that is read.
+/// It and `all_lives` may also have the processes of another range.
 async fn report_of<H: History>(
     history: &H,
     measure: ValueMeaning,
     Choice { fleet, ranked, lives, earlier }: Choice,
     readings: Vec<GaugeReadings>,
+    all_lives: &[ProcessLifetime],
     all_levels: &mut Vec<GaugeReadings>,
 ) -> Result<Growth, H::Error> {
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
@@ -140,7 +144,7 @@ async fn report_of<H: History>(
     let changed = Vec::from_iter(changed.map(|(life, _)| life));
     let of_changed = GaugeReadings::read_each(history, None, &Vec::from_iter(changed.iter().map(cells_of))).await?;
     let lives = changed.into_iter().zip(of_changed).chain(lives);
-    let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole)));
+    let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole, all_lives)));
     let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
     let mut courses = BTreeMap::new();
@@ -153,7 +157,8 @@ async fn report_of<H: History>(
     }
     // A young process may have seen only rising load. The other ones show the fall too.
     for process in &mut processes {
-        process.leaks.retain(|leak| !all_levels.iter().any(|levels| leak.is_load_in(levels)));
+        let is_like_load = |leak: &mut Leak| all_levels.iter().any(|levels| leak.is_load_in(levels));
+        process.like_load.extend(process.leaks.extract_if(.., is_like_load));
     }
     if processes.is_empty() {
         return Ok(Growth::default());
@@ -234,6 +239,17 @@ fn summarise(ranked: &[Instance], processes: &[Process], rows: Vec<GrowthRow>) -
         per_hour: trend.slope() * HOUR_MS as f64,
         matched: rows.len(),
         rows,
+        may_be_load: largest_like_load(processes),
         ..GrowthReport::default()
     }
+}
+
+/// Returns the functions whose growth may be load in each process that has it.
+fn largest_like_load(processes: &[Process]) -> Vec<String> {
+    let mut all = Vec::from_iter(processes.iter().flat_map(|process| &process.like_load));
+    all.retain(|leak| leaking(processes, &leak.function).is_empty());
+    all.sort_by(|a, b| b.ramp.growth().total_cmp(&a.ramp.growth()));
+    let mut named = BTreeSet::new();
+    all.retain(|leak| named.insert(&leak.function));
+    all.into_iter().take(MAX_LIKE_LOAD).map(|leak| leak.function.clone()).collect()
 }

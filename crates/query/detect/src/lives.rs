@@ -234,7 +234,8 @@ impl<H: History> Ranker<'_, H> {
             steepness.is_fast |= of_life.is_fast;
             steepness.amount += of_life.amount;
             let points = timeline.whole.points.iter().filter(|it| (life.from_ms..life.until_ms).contains(&it.time_ms));
-            trend.add(Trend::of(points.map(|point| (point.time_ms as f64, point.per_instance()))));
+            let levels = Vec::from_iter(points.map(|point| (point.time_ms as f64, point.per_instance())));
+            trend.add(Trend::between_ends(&levels));
         }
         let scope = scope.during(scope.from_ms.max(timeline.whole.from_ms), timeline.whole.until_ms);
         Instance { span, scope, trend, steepness }

@@ -10,6 +10,8 @@ const MIN_PACE: f64 = 0.5;
 const STARTS: usize = 8;
 /// A rising load explains a part of a growth only if that divides the deviation from the fit by this.
 const MIN_GAIN_OF_LOAD: f64 = 2.0;
+/// The number of points that give the level at an end of a line.
+const END_POINTS: usize = 3;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ramp {
@@ -93,6 +95,12 @@ impl Trend {
         Trend::around(centre(points.clone()), points)
     }
 
+    /// Uses only the first and the last points. A line through all would give a whole daily cycle a slope.
+    pub(crate) fn between_ends(points: &[(f64, f64)]) -> Trend {
+        let count = END_POINTS.min(points.len() / 2);
+        Trend::of(points[..count].iter().chain(&points[points.len() - count..]).copied())
+    }
+
     fn around((mean_x, mean_y): (f64, f64), points: impl Iterator<Item = (f64, f64)>) -> Trend {
         let mut trend = Trend::default();
         for (x, y) in points {
@@ -172,6 +180,15 @@ mod tests {
         assert!(fit(&points(|time| if time < 12.0 { 50.0 } else { 90.0 })).is_none());
         assert!(fit(&points(|time| 1.0 - (-time / 8.0).exp())).is_none());
         assert!(fit(&points(|_| 50.0)).is_none());
+    }
+
+    #[test]
+    fn a_whole_cycle_adds_little_to_the_trend_between_its_ends() {
+        let level = |time: f64| 0.1 * time - 100.0 * (time / 200.0 * std::f64::consts::TAU).sin();
+        let day = Vec::from_iter((0..=200).map(f64::from).map(|time| (time, level(time))));
+        assert!((Trend::between_ends(&day).slope() - 0.1).abs() < 0.04);
+        assert!(Trend::of(day.into_iter()).slope() > 1.0);
+        assert_eq!(Trend::between_ends(&[]).slope(), 0.0);
     }
 
     #[test]

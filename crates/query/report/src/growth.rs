@@ -28,12 +28,16 @@ pub struct GrowthReport {
     /// The reason why the profiler cannot see a leak, if it cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_judged: Option<String>,
-    /// The growth of the mean instance, in `unit`.
+    /// The change of the mean process from its start to its end, in `unit`.
     pub per_hour: f64,
     /// The number of rows before `limit`.
     pub matched: usize,
     /// Steady rows first, and then the largest growth.
     pub rows: Vec<GrowthRow>,
+    /// The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another
+    /// process has had about that level, and has given it back.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub may_be_load: Vec<String>,
 }
 
 /// The stacks with the same innermost own function.
@@ -138,9 +142,19 @@ impl GrowthReport {
             return vec![format!("Not judged. {reason}")];
         }
         let has_leak = self.leak().is_some();
-        let verdict = if has_leak { "The steady rows may be leaks." } else { "No function grows steadily." };
+        let verdict = if has_leak {
+            "The steady rows may be leaks, or follow a rising load."
+        } else if self.may_be_load.is_empty() {
+            "No function grows steadily."
+        } else {
+            "All steady growth may be load."
+        };
         let whole = self.hourly(self.per_hour);
         let mut notes = vec![format!("{verdict} Values are those of one process; the mean one changes by {whole}.")];
+        if !self.may_be_load.is_empty() {
+            let names = self.may_be_load.join(", ");
+            notes.push(format!("Growing, but another process has given back as much, so it may be load: {names}."));
+        }
         if has_leak && self.assumed_restarts > 0 {
             notes.push("Sudden falls count as restarts. If the program empties a cache, this is no leak.".to_owned());
         }

@@ -516,9 +516,14 @@ export interface GrowthReport {
   instances: number;
   /** The number of rows before `limit`. */
   matched: number;
+  /**
+   * The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another
+   * process has had about that level, and has given it back.
+   */
+  mayBeLoad?: string[];
   /** The reason why the profiler cannot see a leak, if it cannot. */
   notJudged?: string;
-  /** The growth of the mean instance, in `unit`. */
+  /** The change of the mean process from its start to its end, in `unit`. */
   perHour: number;
   /** The number of processes that were read. A restart begins another process. 0 means too little data. */
   processes: number;

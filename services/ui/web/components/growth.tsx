@@ -27,12 +27,13 @@ function describeGrowth(row: GrowthRow): string {
 }
 
 function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: GrowthReport }) {
-  const { seconds, processes, perHour, rows, notJudged } = growth;
+  const { seconds, processes, perHour, rows, notJudged, mayBeLoad } = growth;
   if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
   const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
   if (steady.length === 0) {
     const read = processes === 1 ? 'the process that was' : `the ${processes} processes that were`;
-    return <p class="quiet">{notJudged || `No function grows steadily in ${read} read.`}</p>;
+    const verdict = mayBeLoad ? 'All steady growth may be load' : 'No function grows steadily';
+    return <p class="quiet">{notJudged || `${verdict} in ${read} read.`}</p>;
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   const sizeOf = (row: GrowthRow) =>
@@ -77,6 +78,12 @@ export function GrowthByFunction({ selection, unit, leaks }: Props) {
         Growth <span class="quiet explanation">within each process, without restarts</span>
       </h3>
       <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} leaks={leaks} />}</Answer>
+      {growth.data?.mayBeLoad && (
+        <p class="quiet">
+          Growing, but another process has given back as much, so it may be load:{' '}
+          {growth.data.mayBeLoad.map((label) => shortName(label)).join(', ')}.
+        </p>
+      )}
       {growth.data && growth.data.assumedRestarts > 0 && growth.data.rows.some((row) => row.isSteady) && (
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}
