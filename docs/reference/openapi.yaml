@@ -2283,12 +2283,11 @@ components:
         assumedRestarts: { type: integer, format: int64, description: "The number of processes that start with [an assumed restart](findings.md#growth): a fall of the level. A cache that is emptied looks the same." }
         instances: { type: integer, format: int64, description: "The number of instances that were ranked by their totals." }
         matched: { type: integer, format: int64, description: "The number of rows before `limit`." }
-        mayBeLoad: { type: array, items: { type: string }, description: "The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another process has had about that level, and has given it back." }
         notJudged: { type: string, description: "The reason why the profiler cannot see a leak, if it cannot." }
-        perHour: { type: number, description: "The change of the mean process from its start to its end, in `unit`." }
+        perHour: { type: number, description: "The change of the mean process in an hour, in `unit`. It is measured between the ends that each process has in the range." }
         processes: { type: integer, format: int64, description: "The number of processes that were read. A restart begins another process. 0 means too little data." }
         profileType: { type: string }
-        rows: { type: array, items: { $ref: "#/components/schemas/GrowthRow" }, description: "Steady rows first, and then the largest growth." }
+        rows: { type: array, items: { $ref: "#/components/schemas/GrowthRow" }, description: "Steady rows first, then those that may be load, and then the largest growth." }
         seconds: { type: number, description: "The time of these processes together." }
         unit: { type: string }
         unreadInstances: { type: integer, format: int64, description: "The number of these instances whose stacks were not searched." }
@@ -2303,6 +2302,7 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if a steady growth is confined to a few. Only the first five rows have them." }
         isSteady: { type: boolean, description: "The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process." }
         level: { type: number, description: "The level at the end of the latest process." }
+        mayBeLoad: { type: boolean, description: "The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false." }
         name: { type: string, description: "The own function, or its call of a library that has most of its growth. The own function is then the `caller`." }
         perHour: { type: number, description: "The growth in one process." }
         processes: { type: integer, format: int64, description: "The number of processes that the growth is of: those that have the function, or those in which it grows steadily." }

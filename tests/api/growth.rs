@@ -2,7 +2,7 @@
 
 use flamestore_tests::Server;
 use flamestore_tests::history::{FLAGS, Past};
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::api::mcp::{call, has};
 use crate::flamectl::{Ran, run};
@@ -14,6 +14,12 @@ fn ask_clients(server: &Server, past: &Past, service: &str, minutes: i64) -> (Ra
     let [from, until] = [0, minutes].map(|minute| past.time_ms(minute).to_string());
     let ran = run(server, &["growth", service, "--from", &from, "--until", &until]);
     (ran, call(&server.client(), "growth", json!({"service": service, "from": from, "until": until})))
+}
+
+/// Returns the names of the rows in which a flag is set.
+fn names_with<'a>(flag: &str, report: &'a Value) -> Vec<&'a str> {
+    let rows = report["rows"].as_array().unwrap().iter().filter(|row| row[flag] == true);
+    rows.map(|row| row["name"].as_str().unwrap()).collect()
 }
 
 #[test]
@@ -138,9 +144,8 @@ fn a_young_process_that_has_seen_only_rising_load_has_no_leak() {
     past.push_each(&client, "shop.inuse_space", "version=1", 0..120, stacks);
     past.push_each(&client, "shop.inuse_space", "version=2", 120..180, stacks);
     let report = past.get(&client, "growth", 0..180, "shop");
-    let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
-    assert_eq!(Vec::from_iter(steady.map(|row| &row["name"])), ["main.remember"], "{report}");
-    assert_eq!(report["mayBeLoad"], json!(["main.serve"]));
+    assert_eq!(names_with("isSteady", &report), ["main.remember"], "{report}");
+    assert_eq!(names_with("mayBeLoad", &report), ["main.serve"], "{report}");
 
     // A long range without a leak is followed by a search of its last hours, which have only the young process.
     let without_leak = |minute: i64| stacks(minute).rsplit_once('\n').unwrap().0.to_owned();
@@ -172,18 +177,17 @@ fn rising_load_that_is_spread_over_many_functions_is_no_leak_of_their_caller() {
         past.push_each(&client, &name, "version=1", 0..120, |minute| spread(200 - 4 * (minute - 60).abs().min(30)));
         past.push_each(&client, &name, "version=2", 120..180, |minute| of_young_process(minute - 120));
         let report = past.get(&client, "growth", 0..180, service);
-        let steady = report["rows"].as_array().unwrap().iter().filter(|row| row["isSteady"] == true);
-        json!({"steady": Vec::from_iter(steady.map(|row| &row["name"])), "mayBeLoad": report["mayBeLoad"]})
+        json!({"steady": names_with("isSteady", &report), "mayBeLoad": names_with("mayBeLoad", &report)})
     };
     assert_eq!(listed("calm", &|age| spread(80 + 2 * age)), json!({"steady": [], "mayBeLoad": ["main.serve"]}));
     // A leak below the earlier peak looks the same, so the answer is no all-clear.
     let (ran, answer) = ask_clients(&server, &past, "calm", 180);
     for text in [ran.text(), answer.as_str()] {
-        has(text, &["All steady growth may be load.", "may be load: main.serve."]);
+        has(text, &["All steady growth may be load.", "+120 MiB/h", " load? ", "has fallen again"]);
     }
 
-    assert_eq!(listed("large", &|age| spread(80 + 6 * age)), json!({"steady": ["main.serve"], "mayBeLoad": null}));
-    let beside_load = |age: i64| format!("{}\nmain.serve;main.remember {}", spread(80 + 2 * age), age * MIB / 2);
+    assert_eq!(listed("large", &|age| spread(80 + 6 * age)), json!({"steady": ["main.serve"], "mayBeLoad": []}));
+    let beside_load = |age: i64| format!("{}\nmain.remember {}", spread(80 + 2 * age), (100 + age / 2) * MIB);
     assert_eq!(listed("small", &beside_load), json!({"steady": ["main.remember"], "mayBeLoad": ["main.serve"]}));
 }
 

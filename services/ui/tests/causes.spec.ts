@@ -154,10 +154,8 @@ test('growth that an earlier process has given back may be load', async ({ page,
   };
   await send(server, times(180, minute));
   await page.goto(address('explore', T0, 3 * HOUR, { query: query('cycle', '', HEAP) }));
-  await expect(page.getByRole('region', { name: 'Growth' }).locator('p')).toHaveText([
-    'All steady growth may be load in the 2 processes that were read.',
-    'Growing, but another process has given back as much, so it may be load: main.serve.',
-  ]);
+  const row = page.getByRole('region', { name: 'Growth' }).getByRole('listitem').first();
+  await expect(row).toHaveText(/^main\.serve.*may be load: it has been about as high before\+60(\.0)? MiB\/h$/);
 });
 
 test('a pod is compared with the pods that ran at the same time', async ({ page, server }) => {

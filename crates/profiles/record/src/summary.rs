@@ -19,8 +19,6 @@ const SHOWN_PARTS: usize = 3;
 const MIN_PERCENT: f64 = 0.1;
 /// If no function has this share of the CPU time, the parts of the program are shown in place of its functions.
 const LARGE_PERCENT: f64 = 5.0;
-/// If this share of the CPU time lacks its callers, it can belong to a large function.
-const MANY_CUT_PERCENT: f64 = 25.0;
 const SHOWN_CHARS: usize = 100;
 /// Stands for the stacks that have only the runtime, such as its collector and its compiler.
 const RUNTIME: &str = "[runtime]";
@@ -119,12 +117,13 @@ impl RecordingSummary {
         let cpu = &self.cpu;
         let is_large = |(name, nanos): (&String, i64)| !name.starts_with('[') && cpu.percent(nanos) >= LARGE_PERCENT;
         let parts = self.cpu_calls.largest_parts(SHOWN_PARTS);
-        let may_hide_large = cpu.percent(self.cut_nanos) >= MANY_CUT_PERCENT;
-        if parts.is_empty() || may_hide_large || cpu.largest(SHOWN_FUNCTIONS).any(is_large) {
+        if parts.is_empty() || cpu.largest(SHOWN_FUNCTIONS).any(is_large) {
             return cpu.rows(MIN_PERCENT).collect();
         }
         let mut rows = Vec::from_iter(cpu.rows(LARGE_PERCENT));
-        rows.push("no function is large; these parts are the largest, with all that they call:".to_owned());
+        let has_unknown_java = cpu.own_nanos.get(frames::JAVA_CODE).is_some_and(|it| cpu.percent(*it) >= LARGE_PERCENT);
+        let scope = if has_unknown_java { format!("outside {}, ", frames::JAVA_CODE) } else { String::new() };
+        rows.push(format!("{scope}no function is large; these parts are the largest, with all that they call:"));
         rows.extend(parts.into_iter().map(|(name, nanos)| cpu.row(name, nanos)));
         rows
     }
@@ -175,7 +174,7 @@ impl FunctionTimes {
     }
 }
 
-/// perf cannot unwind Java code, so its stacks end there.
+/// Returns whether a frame stands for unknown callers: those beyond a cut, or those in Java, which perf cannot unwind.
 fn hides_callers(location: &Location) -> bool {
     location.is(frames::TRUNCATED) || location.is(frames::JAVA_CODE)
 }
@@ -269,9 +268,9 @@ mod tests {
         let mut summary = RecordingSummary::default();
         summary.add(&stacks);
         let first = "10.00 s of CPU time: 0 % without a name, 95 % without a whole stack, 0 % not sampled";
-        let functions = [" 95.0 % [Java code]", "  3.0 % com/acme/Shop.copy", "  2.0 % com/acme/Shop.digest"];
-        assert_eq!(summary.lines()[0], first);
-        assert_eq!(summary.lines()[1..], functions);
+        let lines = summary.lines();
+        assert_eq!(lines[..2], [first, " 95.0 % [Java code]"]);
+        assert!(lines[2].starts_with("outside [Java code], no function is large;"), "{lines:?}");
     }
 
     #[test]

@@ -12,7 +12,7 @@ use crate::extent::extent;
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope, ValueMeaning};
 use crate::leaks::{Leak, Process, is_unchanged, leaking};
-use crate::levels::{GaugeReadings, cells_of};
+use crate::levels::{GaugeReadings, cells};
 use crate::lives::{Demands, Instance, ProcessLifetime, Ranker};
 use crate::places::AmountsByPlace;
 use crate::ramp::{Ramp, Trend};
@@ -21,8 +21,6 @@ use crate::ramp::{Ramp, Trend};
 const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
-/// Maximum number of functions that are named because their growth may be load.
-const MAX_LIKE_LOAD: usize = 3;
 /// Number of processes whose further stacks are read at a time.
 const PARALLEL_SEARCHES: usize = 4;
 
@@ -33,6 +31,14 @@ struct Course {
     processes: usize,
     latest_level: f64,
     call: Option<String>,
+}
+
+/// A process whose stacks were read.
+struct Searched {
+    life: ProcessLifetime,
+    /// In `levels`, this function holds all stacks that pass through it.
+    common_caller: Option<String>,
+    levels: GaugeReadings,
 }
 
 #[derive(Default)]
@@ -68,25 +74,21 @@ pub async fn growth_report<H: History>(
     let all_cells = Vec::from_iter(choices.iter().flatten().flat_map(Choice::first_cells));
     let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
 
-    let all_lives = Vec::from_iter(choices.iter().flatten().flat_map(|choice| choice.lives.clone()));
-    let mut first = None;
-    let mut all_levels = Vec::new();
+    let mut without_leaks = Vec::new();
+    let mut searched = Vec::new();
     for choice in choices {
         let mut growth = Growth::default();
         if let Some(choice) = choice {
             let own = readings.by_ref().take(choice.lives.len()).collect();
-            growth = report_of(history, measure, choice, own, &all_lives, &mut all_levels).await?;
+            growth = report_of(history, measure, choice, own, &mut searched).await?;
         }
         if !growth.leaks.is_empty() {
             return Ok(growth);
         }
-        match &mut first {
-            None => first = Some(growth),
-            Some(first) if first.report.may_be_load.is_empty() => first.report.may_be_load = growth.report.may_be_load,
-            Some(_) => {}
-        }
+        without_leaks.push(growth);
     }
-    Ok(first.unwrap_or_default())
+    let chosen = without_leaks.iter().position(|growth| growth.report.has_growth_like_load()).unwrap_or(0);
+    Ok(without_leaks.swap_remove(chosen))
 }
 
 /// The processes whose stacks are read for a range.
@@ -128,15 +130,18 @@ impl Choice {
     }
 }
 
-/// `readings` has the [first cells](Choice::first_cells) of each life. `all_levels` gets the levels of each process that is read.
-/// It and `all_lives` may also have the processes of another range.
+fn cells_of(life: &ProcessLifetime) -> (&Fleet, Vec<HistoryScope>) {
+    (&life.timeline, cells(&life.timeline, &life.scope))
+}
+
+/// `readings` has the [first cells](Choice::first_cells) of each life. `searched` gets each process that is read, and may have
+/// those of a longer range.
 async fn report_of<H: History>(
     history: &H,
     measure: ValueMeaning,
     Choice { fleet, ranked, lives, earlier }: Choice,
     readings: Vec<GaugeReadings>,
-    all_lives: &[ProcessLifetime],
-    all_levels: &mut Vec<GaugeReadings>,
+    searched: &mut Vec<Searched>,
 ) -> Result<Growth, H::Error> {
     let ranker = Ranker { history, measure, fleet: &fleet, demands: Demands::REPORT };
     let mut lives = lives.into_iter().zip(readings);
@@ -144,27 +149,30 @@ async fn report_of<H: History>(
     let changed = Vec::from_iter(changed.map(|(life, _)| life));
     let of_changed = GaugeReadings::read_each(history, None, &Vec::from_iter(changed.iter().map(cells_of))).await?;
     let lives = changed.into_iter().zip(of_changed).chain(lives);
-    let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole, all_lives)));
+    let searches = Vec::from_iter(lives.map(|(life, whole)| Process::of(&ranker, life, whole)));
     let mut searches = futures::stream::iter(searches).buffered(PARALLEL_SEARCHES);
     let mut processes = Vec::new();
     let mut courses = BTreeMap::new();
     while let Some(found) = searches.try_next().await? {
         if let Some((process, levels)) = found {
             add_courses(&mut courses, &levels);
+            searched.push(Searched {
+                life: process.life.clone(),
+                common_caller: process.common_caller.clone(),
+                levels,
+            });
             processes.push(process);
-            all_levels.push(levels);
         }
-    }
-    // A young process may have seen only rising load. The other ones show the fall too.
-    for process in &mut processes {
-        let is_like_load = |leak: &mut Leak| all_levels.iter().any(|levels| leak.is_load_in(levels));
-        process.like_load.extend(process.leaks.extract_if(.., is_like_load));
     }
     if processes.is_empty() {
         return Ok(Growth::default());
     }
-    let mut rows: Vec<GrowthRow> = courses.into_iter().map(|(name, course)| row(name, course, &processes)).collect();
-    rows.sort_by(|a, b| b.is_steady.cmp(&a.is_steady).then(b.per_hour.total_cmp(&a.per_hour)));
+    let like_load = take_leaks_like_load(history, &mut processes, searched).await?;
+    let mut rows = Vec::from_iter(courses.into_iter().map(|(name, course)| row(name, course, &processes, &like_load)));
+    rows.sort_by(|a, b| {
+        let by_trend = (b.is_steady, b.may_be_load).cmp(&(a.is_steady, a.may_be_load));
+        by_trend.then(b.per_hour.total_cmp(&a.per_hour))
+    });
     let mut leaks = Vec::new();
     for (at, row) in rows.iter_mut().take(MAX_LOCATED).enumerate() {
         let latest = leaking(&processes, row.caller.as_deref().unwrap_or(&row.name)).pop();
@@ -181,19 +189,42 @@ async fn report_of<H: History>(
     Ok(Growth { report: summarise(&ranked, &processes, rows), leaks })
 }
 
+/// Takes the leaks that may be load out of the processes. A young process may have seen only the rise of the load, while the
+/// other ones show its fall too.
+async fn take_leaks_like_load<H: History>(
+    history: &H,
+    processes: &mut [Process],
+    searched: &[Searched],
+) -> Result<Vec<Leak>, H::Error> {
+    // The other processes have the stacks of a common caller at many places, so they are read again with that caller.
+    let mut joined = Vec::new();
+    for caller in BTreeSet::from_iter(processes.iter().filter_map(|process| process.common_caller.as_deref())) {
+        let others = searched.iter().filter(|other| other.common_caller.as_deref() != Some(caller));
+        let cells = Vec::from_iter(others.map(|other| cells_of(&other.life)));
+        joined.extend(GaugeReadings::read_each(history, Some(caller), &cells).await?);
+    }
+    let all_levels = Vec::from_iter(searched.iter().map(|other| &other.levels).chain(&joined));
+    let may_be_load = |leak: &mut Leak| all_levels.iter().any(|levels| leak.may_be_load_in(levels));
+    Ok(processes.iter_mut().flat_map(|process| process.leaks.extract_if(.., may_be_load)).collect())
+}
+
 fn add_courses(courses: &mut BTreeMap<String, Course>, levels: &GaugeReadings) {
     let Some(last) = levels.0.last() else { return };
     for function in last.places.functions() {
         let course = courses.entry(function.to_owned()).or_default();
-        course.trend.add(Trend::of(levels.of(function).into_iter()));
+        course.trend.add(Trend::between_ends(&levels.of(function)));
         course.processes += 1;
         course.latest_level = last.places.amount(function);
         course.call = last.places.neighbour(function, &AmountsByPlace::default()).call;
     }
 }
 
-fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
-    let leaks = leaking(processes, &function);
+fn row(function: String, course: Course, processes: &[Process], like_load: &[Leak]) -> GrowthRow {
+    let mut leaks = Vec::from_iter(leaking(processes, &function).into_iter().map(|(_, leak)| leak));
+    let is_steady = !leaks.is_empty();
+    if !is_steady {
+        leaks.extend(like_load.iter().filter(|leak| leak.function == function));
+    }
     let mut row = GrowthRow {
         file: None,
         caller_file: None,
@@ -203,12 +234,13 @@ fn row(function: String, course: Course, processes: &[Process]) -> GrowthRow {
         per_hour: course.trend.slope() * HOUR_MS as f64,
         processes: course.processes,
         level: course.latest_level,
-        is_steady: !leaks.is_empty(),
+        is_steady,
+        may_be_load: !is_steady && !leaks.is_empty(),
         instance_names: Vec::new(),
     };
     let mut call = course.call;
-    if let Some((_, latest)) = leaks.last() {
-        row.per_hour = leaks.iter().map(|(_, leak)| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR_MS as f64;
+    if let Some(latest) = leaks.last() {
+        row.per_hour = leaks.iter().map(|leak| leak.ramp.slope).sum::<f64>() / leaks.len() as f64 * HOUR_MS as f64;
         row.processes = leaks.len();
         row.level = latest.after.held;
         call.clone_from(&latest.neighbour.call);
@@ -239,17 +271,6 @@ fn summarise(ranked: &[Instance], processes: &[Process], rows: Vec<GrowthRow>) -
         per_hour: trend.slope() * HOUR_MS as f64,
         matched: rows.len(),
         rows,
-        may_be_load: largest_like_load(processes),
         ..GrowthReport::default()
     }
-}
-
-/// Returns the functions whose growth may be load in each process that has it.
-fn largest_like_load(processes: &[Process]) -> Vec<String> {
-    let mut all = Vec::from_iter(processes.iter().flat_map(|process| &process.like_load));
-    all.retain(|leak| leaking(processes, &leak.function).is_empty());
-    all.sort_by(|a, b| b.ramp.growth().total_cmp(&a.ramp.growth()));
-    let mut named = BTreeSet::new();
-    all.retain(|leak| named.insert(&leak.function));
-    all.into_iter().take(MAX_LIKE_LOAD).map(|leak| leak.function.clone()).collect()
 }

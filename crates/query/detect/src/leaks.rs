@@ -2,15 +2,13 @@
 //!
 //! A restart frees the memory, so the mean of a fleet can be flat. The search therefore follows single processes.
 
-use std::cmp::Reverse;
-
 use flamestore_compare::heap_period;
 
 use crate::history::{History, HistoryScope, ValueMeaning};
-use crate::levels::{GaugeReading, GaugeReadings, cells_of};
+use crate::levels::{GaugeReading, GaugeReadings};
 use crate::lives::{Demands, MIN_FAST_LIFE_MS, MIN_LIFE_MS, ProcessLifetime, Ranker, ends, fast_growth};
 use crate::places::Neighbour;
-use crate::ramp::{Ramp, gives_back};
+use crate::ramp::{Ramp, peak_before_fall};
 use crate::spread::{MOST, common_caller};
 use crate::statistics::median;
 
@@ -22,8 +20,6 @@ const MIN_OUTGROWTH: f64 = 1.25;
 const MIN_FLAT_CELLS: usize = 3;
 /// A place with this part of a spread growth belongs to it, also if it grows unevenly, as when a compiler inlines it at times.
 const MIN_PART: f64 = 0.1;
-/// Maximum number of other lives that are read again, to tell the growth of a common caller from load.
-const MAX_COMPARED_LIVES: usize = 3;
 
 /// A life whose stacks were read.
 pub(crate) struct Process {
@@ -31,8 +27,6 @@ pub(crate) struct Process {
     /// This function holds all stacks that pass through it.
     pub(crate) common_caller: Option<String>,
     pub(crate) leaks: Vec<Leak>,
-    /// Growth that another process has given back, so that it may be load.
-    pub(crate) like_load: Vec<Leak>,
     /// The functions whose growth counts as that of their common caller.
     pub(crate) parts: Vec<String>,
 }
@@ -66,16 +60,14 @@ impl Process {
         life: ProcessLifetime,
     ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
         let whole = GaugeReadings::read(ranker.history, None, &life.timeline, &life.scope).await?;
-        Process::of(ranker, life, whole, &[]).await
+        Process::of(ranker, life, whole).await
     }
 
-    /// The same if the [cells](crate::levels::cells) of the whole life are read already. A growth has no common caller if one of
-    /// `other_lives` shows that it may be load.
+    /// The same if the [cells](crate::levels::cells) of the whole life are read already.
     pub(crate) async fn of<H: History>(
         ranker: &Ranker<'_, H>,
         life: ProcessLifetime,
         mut whole: GaugeReadings,
-        other_lives: &[ProcessLifetime],
     ) -> Result<Option<(Process, GaugeReadings)>, H::Error> {
         if !Ramp::has_enough(whole.0.len()) {
             return Ok(None);
@@ -92,55 +84,37 @@ impl Process {
             let has_own_place = leaks.iter().any(|leak| last.places.is_own_code(&leak.function));
             candidate = caller.filter(|it| it.is_own || !has_own_place).map(|it| it.function);
         }
-        let mut like_load = Vec::new();
         let mut parts = Vec::new();
         let mut common_caller = None;
         if let Some(caller) = candidate {
             let joined = GaugeReadings::read(ranker.history, Some(&caller), &life.timeline, &life.scope).await?;
-            let mut found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
-            match found.iter().position(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
-                Some(at) if is_spread_load(ranker.history, &found[at], &life, other_lives).await? => {
-                    like_load.push(found.swap_remove(at));
-                }
-                Some(at) => {
-                    parts.extend(leaks.into_iter().map(|leak| leak.function));
-                    parts.extend(joined_places(&whole, &joined, MIN_PART * found[at].ramp.growth()));
-                    parts.retain(|part| found.iter().all(|leak| leak.function != *part));
-                    leaks = found;
-                    whole = joined;
-                    common_caller = Some(caller);
-                }
-                None => {}
+            let found = leaks_of_life(ranker, Some(&caller), &life, &joined).await?;
+            if let Some(spread) = found.iter().find(|leak| leak.function == caller && leak.ramp.growth() > min_spread) {
+                parts.extend(leaks.into_iter().map(|leak| leak.function));
+                parts.extend(joined_places(&whole, &joined, MIN_PART * spread.ramp.growth()));
+                parts.retain(|part| found.iter().all(|leak| leak.function != *part));
+                leaks = found;
+                whole = joined;
+                common_caller = Some(caller);
             }
         }
-        Ok(Some((Process { life, common_caller, leaks, like_load, parts }, whole)))
+        Ok(Some((Process { life, common_caller, leaks, parts }, whole)))
     }
 }
 
 impl Leak {
-    /// Returns whether its function has had about the same level in a process, and has given it back there.
-    pub(crate) fn is_load_in(&self, levels: &GaugeReadings) -> bool {
-        let peak = levels.of(&self.function).into_iter().map(|(_, level)| level).fold(0.0, f64::max);
-        self.after.held <= MIN_OUTGROWTH * peak && self.is_given_back(levels)
+    /// Returns whether its function has had about the same level in a process, and has then given it back there.
+    pub(crate) fn may_be_load_in(&self, levels: &GaugeReadings) -> bool {
+        self.peak_given_back(levels).is_some_and(|peak| self.after.held <= MIN_OUTGROWTH * peak)
     }
 
     pub(crate) fn is_given_back(&self, levels: &GaugeReadings) -> bool {
-        gives_back(&levels.of(&self.function), self.ramp.growth())
+        self.peak_given_back(levels).is_some()
     }
-}
 
-/// Returns whether the growth of a common caller may be load. A life may have seen only its rise, and a longer one the fall too.
-async fn is_spread_load<H: History>(
-    history: &H,
-    spread: &Leak,
-    life: &ProcessLifetime,
-    other_lives: &[ProcessLifetime],
-) -> Result<bool, H::Error> {
-    let mut longer = Vec::from_iter(other_lives.iter().filter(|other| other.scope.length() > life.scope.length()));
-    longer.sort_by_key(|other| Reverse(other.scope.length()));
-    let cells = Vec::from_iter(longer.into_iter().take(MAX_COMPARED_LIVES).map(cells_of));
-    let all_levels = GaugeReadings::read_each(history, Some(&spread.function), &cells).await?;
-    Ok(all_levels.iter().any(|levels| spread.is_load_in(levels)))
+    fn peak_given_back(&self, levels: &GaugeReadings) -> Option<f64> {
+        peak_before_fall(&levels.of(&self.function), self.ramp.growth())
+    }
 }
 
 /// Returns the places that have gained an amount, and that a common caller has taken over.

@@ -5,7 +5,6 @@ use flamestore_model::time::MINUTE_MS;
 
 use crate::fleet::Fleet;
 use crate::history::{History, HistoryScope};
-use crate::lives::ProcessLifetime;
 use crate::places::AmountsByPlace;
 use crate::reader::by_function;
 
@@ -38,11 +37,6 @@ pub(crate) fn cells(timeline: &Fleet, scope: &HistoryScope) -> Vec<HistoryScope>
     let count = steps.min(CELLS);
     let limit = |n: i64| scope.from_ms + steps * n / count * step_ms;
     (0..count).map(|n| scope.during(limit(n), limit(n + 1))).collect()
-}
-
-/// Returns the cells of a whole life, as [`GaugeReadings::read_each`] takes them.
-pub(crate) fn cells_of(life: &ProcessLifetime) -> (&Fleet, Vec<HistoryScope>) {
-    (&life.timeline, cells(&life.timeline, &life.scope))
 }
 
 impl GaugeReadings {

@@ -10,8 +10,8 @@ const MIN_PACE: f64 = 0.5;
 const STARTS: usize = 8;
 /// A rising load explains a part of a growth only if that divides the deviation from the fit by this.
 const MIN_GAIN_OF_LOAD: f64 = 2.0;
-/// The number of points that give the level at an end of a line.
-const END_POINTS: usize = 3;
+/// The level at an end of a line is that of one in so many of its points.
+const POINTS_FOR_AN_END: usize = 20;
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Ramp {
@@ -91,14 +91,11 @@ pub(crate) struct Trend {
 }
 
 impl Trend {
-    pub(crate) fn of(points: impl Iterator<Item = (f64, f64)> + Clone) -> Trend {
-        Trend::around(centre(points.clone()), points)
-    }
-
     /// Uses only the first and the last points. A line through all would give a whole daily cycle a slope.
     pub(crate) fn between_ends(points: &[(f64, f64)]) -> Trend {
-        let count = END_POINTS.min(points.len() / 2);
-        Trend::of(points[..count].iter().chain(&points[points.len() - count..]).copied())
+        let count = points.len().div_ceil(POINTS_FOR_AN_END);
+        let ends = points[..count].iter().chain(&points[points.len() - count..]).copied();
+        Trend::around(centre(ends.clone()), ends)
     }
 
     fn around((mean_x, mean_y): (f64, f64), points: impl Iterator<Item = (f64, f64)>) -> Trend {
@@ -132,12 +129,14 @@ fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
     (y - slope * x, slope)
 }
 
-/// Returns whether a level falls gradually by a good part of a growth. Load does that, and restarts do it at once.
-pub(crate) fn gives_back(points: &[(f64, f64)], growth: f64) -> bool {
-    points.windows(4).any(|points| {
+/// Returns the highest level before the last gradual fall by a good part of a growth, if there is such a fall. Load falls
+/// gradually, and a restart at once.
+pub(crate) fn peak_before_fall(points: &[(f64, f64)], growth: f64) -> Option<f64> {
+    let start = points.windows(4).rposition(|points| {
         let fall = points[0].1 - points[3].1;
         fall >= 0.3 * growth && points.windows(2).all(|pair| pair[0].1 - pair[1].1 >= 0.15 * fall)
-    })
+    })?;
+    points[..=start].iter().map(|(_, level)| *level).reduce(f64::max)
 }
 
 #[cfg(test)]
@@ -186,14 +185,20 @@ mod tests {
     fn a_whole_cycle_adds_little_to_the_trend_between_its_ends() {
         let level = |time: f64| 0.1 * time - 100.0 * (time / 200.0 * std::f64::consts::TAU).sin();
         let day = Vec::from_iter((0..=200).map(f64::from).map(|time| (time, level(time))));
-        assert!((Trend::between_ends(&day).slope() - 0.1).abs() < 0.04);
-        assert!(Trend::of(day.into_iter()).slope() > 1.0);
+        assert!((0.1..0.3).contains(&Trend::between_ends(&day).slope()));
+        assert!(line(day.into_iter()).1 > 1.0);
         assert_eq!(Trend::between_ends(&[]).slope(), 0.0);
     }
 
     #[test]
     fn load_gives_memory_back_and_a_restart_does_not() {
-        assert!(gives_back(&points(|time| (time / 3.0).sin()), 2.0));
-        assert!(!gives_back(&points(|time| time % 10.0), 9.0));
+        assert!(peak_before_fall(&points(|time| (time / 3.0).sin()), 2.0).is_some());
+        assert_eq!(peak_before_fall(&points(|time| time % 10.0), 9.0), None);
+    }
+
+    #[test]
+    fn a_leak_after_a_fall_is_no_peak_of_the_load() {
+        let level = points(|time| if time < 10.0 { 250.0 - 50.0 * time.min(3.0) } else { 100.0 + 40.0 * (time - 9.0) });
+        assert_eq!(peak_before_fall(&level, 400.0), Some(250.0));
     }
 }

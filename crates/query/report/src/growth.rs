@@ -28,16 +28,12 @@ pub struct GrowthReport {
     /// The reason why the profiler cannot see a leak, if it cannot.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub not_judged: Option<String>,
-    /// The change of the mean process from its start to its end, in `unit`.
+    /// The change of the mean process in an hour, in `unit`. It is measured between the ends that each process has in the range.
     pub per_hour: f64,
     /// The number of rows before `limit`.
     pub matched: usize,
-    /// Steady rows first, and then the largest growth.
+    /// Steady rows first, then those that may be load, and then the largest growth.
     pub rows: Vec<GrowthRow>,
-    /// The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another
-    /// process has had about that level, and has given it back.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub may_be_load: Vec<String>,
 }
 
 /// The stacks with the same innermost own function.
@@ -67,6 +63,9 @@ pub struct GrowthRow {
     pub level: f64,
     /// The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process.
     pub is_steady: bool,
+    /// The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub may_be_load: bool,
     /// The instances, if a steady growth is confined to a few. Only the first five rows have them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub instance_names: Vec<String>,
@@ -78,6 +77,16 @@ impl GrowthRow {
         match &self.caller {
             Some(caller) => label_of(caller, self.caller_file.as_deref()),
             None => label_of(&self.name, self.file.as_deref()),
+        }
+    }
+
+    fn trend(&self) -> &'static str {
+        if self.is_steady {
+            "steady"
+        } else if self.may_be_load {
+            "load?"
+        } else {
+            "-"
         }
     }
 
@@ -107,7 +116,7 @@ impl GrowthReport {
     fn cells_of(&self, row: &GrowthRow) -> [String; 5] {
         [
             self.hourly(row.per_hour),
-            if row.is_steady { "steady" } else { "-" }.to_owned(),
+            row.trend().to_owned(),
             Measure::of(&self.unit).show_mean(row.level),
             format!("{}/{}", row.processes, self.processes),
             row.place(),
@@ -124,6 +133,10 @@ impl GrowthReport {
     /// Returns the largest steady growth.
     pub fn leak(&self) -> Option<&GrowthRow> {
         self.rows.iter().find(|row| row.is_steady)
+    }
+
+    pub fn has_growth_like_load(&self) -> bool {
+        self.rows.iter().any(|row| row.may_be_load)
     }
 
     /// Returns the reason if the absence of steady rows is no all-clear.
@@ -144,16 +157,17 @@ impl GrowthReport {
         let has_leak = self.leak().is_some();
         let verdict = if has_leak {
             "The steady rows may be leaks, or follow a rising load."
-        } else if self.may_be_load.is_empty() {
-            "No function grows steadily."
-        } else {
+        } else if self.has_growth_like_load() {
             "All steady growth may be load."
+        } else {
+            "No function grows steadily."
         };
         let whole = self.hourly(self.per_hour);
         let mut notes = vec![format!("{verdict} Values are those of one process; the mean one changes by {whole}.")];
-        if !self.may_be_load.is_empty() {
-            let names = self.may_be_load.join(", ");
-            notes.push(format!("Growing, but another process has given back as much, so it may be load: {names}."));
+        if self.has_growth_like_load() {
+            notes.push(
+                "A row with \"load?\" grows, but has been about as high before, and has fallen again.".to_owned(),
+            );
         }
         if has_leak && self.assumed_restarts > 0 {
             notes.push("Sudden falls count as restarts. If the program empties a cache, this is no leak.".to_owned());

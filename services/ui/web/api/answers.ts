@@ -516,19 +516,14 @@ export interface GrowthReport {
   instances: number;
   /** The number of rows before `limit`. */
   matched: number;
-  /**
-   * The labels of up to three functions that grow steadily, the largest growth first, but that have no steady row: another
-   * process has had about that level, and has given it back.
-   */
-  mayBeLoad?: string[];
   /** The reason why the profiler cannot see a leak, if it cannot. */
   notJudged?: string;
-  /** The change of the mean process from its start to its end, in `unit`. */
+  /** The change of the mean process in an hour, in `unit`. It is measured between the ends that each process has in the range. */
   perHour: number;
   /** The number of processes that were read. A restart begins another process. 0 means too little data. */
   processes: number;
   profileType: string;
-  /** Steady rows first, and then the largest growth. */
+  /** Steady rows first, then those that may be load, and then the largest growth. */
   rows: GrowthRow[];
   /** The time of these processes together. */
   seconds: number;
@@ -551,6 +546,8 @@ export interface GrowthRow {
   isSteady: boolean;
   /** The level at the end of the latest process. */
   level: number;
+  /** The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false. */
+  mayBeLoad?: boolean;
   /** The own function, or its call of a library that has most of its growth. The own function is then the `caller`. */
   name: string;
   /** The growth in one process. */

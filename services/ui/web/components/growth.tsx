@@ -27,13 +27,12 @@ function describeGrowth(row: GrowthRow): string {
 }
 
 function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: GrowthReport }) {
-  const { seconds, processes, perHour, rows, notJudged, mayBeLoad } = growth;
+  const { seconds, processes, perHour, rows, notJudged } = growth;
   if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
-  const steady = rows.filter((row) => row.isSteady && row.perHour > 0).slice(0, MOST_FUNCTIONS);
+  const steady = rows.filter((row) => (row.isSteady || row.mayBeLoad) && row.perHour > 0).slice(0, MOST_FUNCTIONS);
   if (steady.length === 0) {
     const read = processes === 1 ? 'the process that was' : `the ${processes} processes that were`;
-    const verdict = mayBeLoad ? 'All steady growth may be load' : 'No function grows steadily';
-    return <p class="quiet">{notJudged || `${verdict} in ${read} read.`}</p>;
+    return <p class="quiet">{notJudged || `No function grows steadily in ${read} read.`}</p>;
   }
   const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
   const sizeOf = (row: GrowthRow) =>
@@ -51,8 +50,9 @@ function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Grow
                 in {row.processes} of {processes} processes
               </span>
             )}
+            {row.mayBeLoad && <span class="change-note">may be load: it has been about as high before</span>}
           </span>
-          <b class="numeric grew">{sizeOf(row)}</b>
+          <b class={row.isSteady ? 'numeric grew' : 'numeric'}>{sizeOf(row)}</b>
         </li>
       ))}
       <li class="quiet">
@@ -78,12 +78,6 @@ export function GrowthByFunction({ selection, unit, leaks }: Props) {
         Growth <span class="quiet explanation">within each process, without restarts</span>
       </h3>
       <Answer of={growth}>{(data) => <Rows growth={data} unit={unit} leaks={leaks} />}</Answer>
-      {growth.data?.mayBeLoad && (
-        <p class="quiet">
-          Growing, but another process has given back as much, so it may be load:{' '}
-          {growth.data.mayBeLoad.map((label) => shortName(label)).join(', ')}.
-        </p>
-      )}
       {growth.data && growth.data.assumedRestarts > 0 && growth.data.rows.some((row) => row.isSteady) && (
         <p class="quiet">Sudden falls count as restarts. If the program empties a cache, this is no leak.</p>
       )}

@@ -79,7 +79,7 @@ pub(crate) fn stacks_of(samples: &[Sampled<'_>], binaries: &Binaries, wanted: Qu
         let locations = locations(of_image, binaries, wanted);
         for sample @ Sampled { trace, .. } in of_image {
             let mut stack: Vec<_> = trace.addresses.iter().map(|it| locations.get(it).unwrap_or(&unnamed)).collect();
-            // The stack ends at the first frame of Java, also if a map has its name.
+            // The stack ends at the first frame of Java. If a map has named that, its unknown callers need a frame.
             if image.runtime == Runtime::Jvm && matches!(sample.frames().last(), Some(Leaf::Generated(_))) {
                 stack.push(&unnamed);
             }
