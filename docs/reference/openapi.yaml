@@ -2302,10 +2302,10 @@ components:
         instanceNames: { type: array, items: { type: string }, description: "The instances, if a steady growth is confined to a few. Only the first five rows have them." }
         isSteady: { type: boolean, description: "The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process." }
         level: { type: number, description: "The level at the end of the latest process." }
-        mayBeLoad: { type: boolean, description: "The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false." }
+        mayBeLoad: { type: boolean, description: "The level grows in the same way, but has also fallen from about that level in a process of the range. `isSteady` is then false." }
         name: { type: string, description: "The own function, or its call of a library that has most of its growth. The own function is then the `caller`." }
-        perHour: { type: number, description: "The growth in one process." }
-        processes: { type: integer, format: int64, description: "The number of processes that the growth is of: those that have the function, or those in which it grows steadily." }
+        perHour: { type: number, description: "The growth in one process. Unless the row is steady or may be load, it is measured between the ends of the process." }
+        processes: { type: integer, format: int64, description: "The number of processes that the growth is of: those that have the function, or those in which it grows steadily or like load." }
         source: { $ref: "#/components/schemas/SourcePosition", description: "The line that has most of a steady growth, if the own function has no name. Only the first five rows have it." }
     InstanceCount:
       type: object

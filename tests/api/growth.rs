@@ -183,7 +183,8 @@ fn rising_load_that_is_spread_over_many_functions_is_no_leak_of_their_caller() {
     // A leak below the earlier peak looks the same, so the answer is no all-clear.
     let (ran, answer) = ask_clients(&server, &past, "calm", 180);
     for text in [ran.text(), answer.as_str()] {
-        has(text, &["All steady growth may be load.", "+120 MiB/h", " load? ", "has fallen again"]);
+        has(text, &["+120 MiB/h load?", "main.serve"]);
+        has(text, &["may be load or leaks.", "has also fallen"]);
     }
 
     assert_eq!(listed("large", &|age| spread(80 + 6 * age)), json!({"steady": ["main.serve"], "mayBeLoad": []}));

@@ -155,7 +155,7 @@ test('growth that an earlier process has given back may be load', async ({ page,
   await send(server, times(180, minute));
   await page.goto(address('explore', T0, 3 * HOUR, { query: query('cycle', '', HEAP) }));
   const row = page.getByRole('region', { name: 'Growth' }).getByRole('listitem').first();
-  await expect(row).toHaveText(/^main\.serve.*may be load: it has been about as high before\+60(\.0)? MiB\/h$/);
+  await expect(row).toHaveText(/^main\.serve.*may be load: it has also fallen from this level\+60(\.0)? MiB\/h$/);
 });
 
 test('a pod is compared with the pods that ran at the same time', async ({ page, server }) => {

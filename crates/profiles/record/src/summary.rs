@@ -35,6 +35,8 @@ pub struct RecordingSummary {
     /// The parts of the CPU time that are not fully known.
     unnamed_nanos: i64,
     cut_nanos: i64,
+    /// The part of `cut_nanos` whose callers are Java code, which perf cannot unwind.
+    below_java_nanos: i64,
     unsampled_nanos: i64,
     /// The time of the profiles of all types. Its end is excluded.
     pub time: Option<TimeRange>,
@@ -59,7 +61,10 @@ impl RecordingSummary {
             let Some(leaf) = row.stack.first() else { continue };
             let nanos = values[column];
             let add = |sum: &mut i64, counts: bool| *sum = sum.saturating_add(if counts { nanos } else { 0 });
-            add(&mut self.cut_nanos, row.stack.iter().any(|location| hides_callers(location)));
+            let has_frame = |name: &str| row.stack.iter().any(|location| location.is(name));
+            let is_below_java = has_frame(frames::JAVA_CODE);
+            add(&mut self.below_java_nanos, is_below_java);
+            add(&mut self.cut_nanos, is_below_java || has_frame(frames::TRUNCATED));
             if leaf.is(frames::NOT_SAMPLED) || leaf.is(frames::START_UP) {
                 add(&mut self.unsampled_nanos, true);
                 add(&mut self.cpu.nanos, true);
@@ -69,7 +74,6 @@ impl RecordingSummary {
             add(&mut self.unnamed_nanos, unnamed.is_some());
             let functions = row.stack.iter().flat_map(|location| &functions[&Arc::as_ptr(location)]);
             self.cpu_calls.add(functions.clone().rev().map(|function| function.label.as_str()), nanos);
-            let is_below_java = row.stack.iter().any(|location| location.is(frames::JAVA_CODE));
             let credited = credited(functions).unwrap_or(if is_below_java { frames::JAVA_CODE } else { RUNTIME });
             self.cpu.add(unnamed.unwrap_or_else(|| credited.to_owned()), nanos);
         }
@@ -121,7 +125,7 @@ impl RecordingSummary {
             return cpu.rows(MIN_PERCENT).collect();
         }
         let mut rows = Vec::from_iter(cpu.rows(LARGE_PERCENT));
-        let has_unknown_java = cpu.own_nanos.get(frames::JAVA_CODE).is_some_and(|it| cpu.percent(*it) >= LARGE_PERCENT);
+        let has_unknown_java = cpu.percent(self.below_java_nanos) >= LARGE_PERCENT;
         let scope = if has_unknown_java { format!("outside {}, ", frames::JAVA_CODE) } else { String::new() };
         rows.push(format!("{scope}no function is large; these parts are the largest, with all that they call:"));
         rows.extend(parts.into_iter().map(|(name, nanos)| cpu.row(name, nanos)));
@@ -172,11 +176,6 @@ impl FunctionTimes {
     fn row(&self, name: &str, nanos: i64) -> String {
         format!("{:5.1} % {name}", self.percent(nanos))
     }
-}
-
-/// Returns whether a frame stands for unknown callers: those beyond a cut, or those in Java, which perf cannot unwind.
-fn hides_callers(location: &Location) -> bool {
-    location.is(frames::TRUNCATED) || location.is(frames::JAVA_CODE)
 }
 
 /// Returns what to show for code that has no name.

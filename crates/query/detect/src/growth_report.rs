@@ -21,6 +21,8 @@ use crate::ramp::{Ramp, Trend};
 const RECENT_MS: i64 = 6 * HOUR_MS;
 /// Maximum number of rows whose instances are searched.
 const MAX_LOCATED: usize = 5;
+/// Maximum number of common callers with which the other processes are read again. Further ones stay steady.
+const MAX_COMMON_CALLERS: usize = 3;
 /// Number of processes whose further stacks are read at a time.
 const PARALLEL_SEARCHES: usize = 4;
 
@@ -74,7 +76,7 @@ pub async fn growth_report<H: History>(
     let all_cells = Vec::from_iter(choices.iter().flatten().flat_map(Choice::first_cells));
     let mut readings = GaugeReadings::read_each(history, None, &all_cells).await?.into_iter();
 
-    let mut without_leaks = Vec::new();
+    let mut first = None;
     let mut searched = Vec::new();
     for choice in choices {
         let mut growth = Growth::default();
@@ -85,10 +87,9 @@ pub async fn growth_report<H: History>(
         if !growth.leaks.is_empty() {
             return Ok(growth);
         }
-        without_leaks.push(growth);
+        first.get_or_insert(growth);
     }
-    let chosen = without_leaks.iter().position(|growth| growth.report.has_growth_like_load()).unwrap_or(0);
-    Ok(without_leaks.swap_remove(chosen))
+    Ok(first.unwrap_or_default())
 }
 
 /// The processes whose stacks are read for a range.
@@ -198,7 +199,8 @@ async fn take_leaks_like_load<H: History>(
 ) -> Result<Vec<Leak>, H::Error> {
     // The other processes have the stacks of a common caller at many places, so they are read again with that caller.
     let mut joined = Vec::new();
-    for caller in BTreeSet::from_iter(processes.iter().filter_map(|process| process.common_caller.as_deref())) {
+    let callers = BTreeSet::from_iter(processes.iter().filter_map(|process| process.common_caller.as_deref()));
+    for caller in callers.into_iter().take(MAX_COMMON_CALLERS) {
         let others = searched.iter().filter(|other| other.common_caller.as_deref() != Some(caller));
         let cells = Vec::from_iter(others.map(|other| cells_of(&other.life)));
         joined.extend(GaugeReadings::read_each(history, Some(caller), &cells).await?);

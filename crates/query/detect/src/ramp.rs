@@ -10,7 +10,7 @@ const MIN_PACE: f64 = 0.5;
 const STARTS: usize = 8;
 /// A rising load explains a part of a growth only if that divides the deviation from the fit by this.
 const MIN_GAIN_OF_LOAD: f64 = 2.0;
-/// The level at an end of a line is that of one in so many of its points.
+/// Each end of a line has one twentieth of its points.
 const POINTS_FOR_AN_END: usize = 20;
 
 #[derive(Debug, Clone, Copy)]

@@ -54,16 +54,16 @@ pub struct GrowthRow {
     /// The line that has most of a steady growth, if the own function has no name. Only the first five rows have it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub source: Option<SourcePosition>,
-    /// The growth in one process.
+    /// The growth in one process. Unless the row is steady or may be load, it is measured between the ends of the process.
     pub per_hour: f64,
     /// The number of processes that the growth is of: those that have the function, or those in which it grows
-    /// steadily.
+    /// steadily or like load.
     pub processes: usize,
     /// The level at the end of the latest process.
     pub level: f64,
     /// The level grows throughout, beyond its scatter, and by at least 20 samples and 0.5 % of the value of a process.
     pub is_steady: bool,
-    /// The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false.
+    /// The level grows in the same way, but has also fallen from about that level in a process of the range. `isSteady` is then false.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_be_load: bool,
     /// The instances, if a steady growth is confined to a few. Only the first five rows have them.
@@ -135,10 +135,6 @@ impl GrowthReport {
         self.rows.iter().find(|row| row.is_steady)
     }
 
-    pub fn has_growth_like_load(&self) -> bool {
-        self.rows.iter().any(|row| row.may_be_load)
-    }
-
     /// Returns the reason if the absence of steady rows is no all-clear.
     pub fn why_not_judged(&self) -> Option<&str> {
         match &self.not_judged {
@@ -155,19 +151,18 @@ impl GrowthReport {
             return vec![format!("Not judged. {reason}")];
         }
         let has_leak = self.leak().is_some();
+        let has_load = self.rows.iter().any(|row| row.may_be_load);
         let verdict = if has_leak {
             "The steady rows may be leaks, or follow a rising load."
-        } else if self.has_growth_like_load() {
-            "All steady growth may be load."
+        } else if has_load {
+            "The rows with \"load?\" may be load or leaks."
         } else {
             "No function grows steadily."
         };
         let whole = self.hourly(self.per_hour);
         let mut notes = vec![format!("{verdict} Values are those of one process; the mean one changes by {whole}.")];
-        if self.has_growth_like_load() {
-            notes.push(
-                "A row with \"load?\" grows, but has been about as high before, and has fallen again.".to_owned(),
-            );
+        if has_load {
+            notes.push("With \"load?\", a function grows, but has also fallen from about that level.".to_owned());
         }
         if has_leak && self.assumed_restarts > 0 {
             notes.push("Sudden falls count as restarts. If the program empties a cache, this is no leak.".to_owned());

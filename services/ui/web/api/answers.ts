@@ -546,15 +546,15 @@ export interface GrowthRow {
   isSteady: boolean;
   /** The level at the end of the latest process. */
   level: number;
-  /** The level grows in the same way, but it has been about as high before, and has fallen again. `isSteady` is then false. */
+  /** The level grows in the same way, but has also fallen from about that level in a process of the range. `isSteady` is then false. */
   mayBeLoad?: boolean;
   /** The own function, or its call of a library that has most of its growth. The own function is then the `caller`. */
   name: string;
-  /** The growth in one process. */
+  /** The growth in one process. Unless the row is steady or may be load, it is measured between the ends of the process. */
   perHour: number;
   /**
    * The number of processes that the growth is of: those that have the function, or those in which it grows
-   * steadily.
+   * steadily or like load.
    */
   processes: number;
   /** The line that has most of a steady growth, if the own function has no name. Only the first five rows have it. */

@@ -28,19 +28,20 @@ function describeGrowth(row: GrowthRow): string {
 
 function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: GrowthReport }) {
   const { seconds, processes, perHour, rows, notJudged } = growth;
-  if (seconds === 0) return <p class="quiet">{notJudged || 'No process ran long enough in this range to tell.'}</p>;
-  const steady = rows.filter((row) => (row.isSteady || row.mayBeLoad) && row.perHour > 0).slice(0, MOST_FUNCTIONS);
-  if (steady.length === 0) {
+  if (notJudged && !rows.some((row) => row.isSteady)) return <p class="quiet">{notJudged}</p>;
+  if (seconds === 0) return <p class="quiet">No process ran long enough in this range to tell.</p>;
+  const growing = rows.filter((row) => (row.isSteady || row.mayBeLoad) && row.perHour > 0).slice(0, MOST_FUNCTIONS);
+  if (growing.length === 0) {
     const read = processes === 1 ? 'the process that was' : `the ${processes} processes that were`;
-    return <p class="quiet">{notJudged || `No function grows steadily in ${read} read.`}</p>;
+    return <p class="quiet">No function grows steadily in {read} read.</p>;
   }
-  const common = columnUnit(unit, [perHour, ...steady.map((row) => row.perHour)]);
+  const common = columnUnit(unit, [perHour, ...growing.map((row) => row.perHour)]);
   const sizeOf = (row: GrowthRow) =>
     leaks.find((leak) => ownLabel(leak.function, leak) === ownLabel(row.name, row))?.size?.text ||
     `${formatSigned(row.perHour, common)}/h`;
   return (
     <ul>
-      {steady.map((row) => (
+      {growing.map((row) => (
         <li key={`${row.name} ${ownLabel(row.name, row)}`}>
           <span>
             <FunctionLink name={ownLabel(row.name, row)} />
@@ -50,13 +51,13 @@ function Rows({ growth, unit, leaks }: Omit<Props, 'selection'> & { growth: Grow
                 in {row.processes} of {processes} processes
               </span>
             )}
-            {row.mayBeLoad && <span class="change-note">may be load: it has been about as high before</span>}
+            {row.mayBeLoad && <span class="change-note">may be load: it has also fallen from this level</span>}
           </span>
           <b class={row.isSteady ? 'numeric grew' : 'numeric'}>{sizeOf(row)}</b>
         </li>
       ))}
       <li class="quiet">
-        <span>{steady.some((row) => row.processes < processes) ? 'the mean process' : 'the whole process'}</span>
+        <span>{growing.some((row) => row.processes < processes) ? 'the mean process' : 'the whole process'}</span>
         <span class="numeric">{formatSigned(perHour, common)}/h</span>
       </li>
     </ul>
