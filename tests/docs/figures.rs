@@ -20,7 +20,7 @@ const ROWS: [(&str, &str, usize); 4] = [
 
 /// The words with a figure in the text around the table, each with the page that has the same words.
 const QUOTES: [(&str, &str); 5] = [
-    ("version 0.6.0", PERFORMANCE),
+    ("version 0.7.0", PERFORMANCE),
     ("Pyroscope 1.18.2", PERFORMANCE),
     ("about 21 kB", PERFORMANCE),
     ("at 100 a second", PERFORMANCE),
