@@ -21,7 +21,7 @@ pyroscope:
       log_copy: sync
     limits:
       retention_period: 30d
-      # For each tenant. 100 services send about 5.2 MiB a second, or 78 MiB if all their pods push at the same moment.
+      # For each tenant. 100 services send about 2.8 MiB a second, or 42 MiB if all their pods push at the same moment.
       ingestion_rate_mb: 10
       ingestion_burst_size_mb: 100
 

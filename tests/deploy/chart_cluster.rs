@@ -12,7 +12,7 @@ const VALUES: &str = "helm/flamestore/values-cluster.yaml";
 const ROLES: [&str; 6] = ["compactor", "distributor", "ingester", "querier", "query-frontend", "store-gateway"];
 /// The fleet of the README, and what it sends.
 const SERVICES: u64 = 100;
-const PUSHED_MIB_PER_SECOND: f64 = 5.2;
+const PUSHED_MIB_PER_SECOND: f64 = 2.8;
 
 fn guide() -> String {
     let page = read("docs/operations/cluster.md");
