@@ -1,6 +1,4 @@
 //! The limits of each tenant: a snapshot that a reload swaps and every request reads.
-//!
-//! Hot: `benches/limits.rs`.
 
 use std::collections::HashMap;
 use std::sync::Arc;

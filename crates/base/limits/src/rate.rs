@@ -1,8 +1,6 @@
 //! Bytes a second by tenant: a token bucket each, in bounded memory.
 //!
 //! Each distributor has the whole bucket of a tenant, and also takes from it what the others report as admitted.
-//!
-//! Hot: `benches/limits.rs`.
 
 use std::collections::HashMap;
 use std::sync::Arc;
