@@ -33,7 +33,8 @@ pub(crate) use replacements::MIN_PART;
 const WORK: usize = 50_000_000;
 const MIN_ROUNDS: usize = 16;
 const MAX_ROUNDS: usize = 200;
-/// Smaller relative changes of a key are no causes, however many samples show them.
+/// Smaller relative changes of a key are no causes, however many samples show them. A day of a large service would
+/// otherwise show a function that went from 40.0 to 40.2 cores.
 const MIN_CHANGE: f64 = 0.01;
 /// The squared z-score by which a call must beat a whole function, which is the simpler explanation.
 const CALL_PENALTY: f64 = 4.0;
@@ -43,15 +44,19 @@ const TIE: f64 = 8.0;
 pub(crate) const STEADY_COST: f64 = 0.05;
 /// A change of a cost that a steady one cannot be mistaken for, if it is also [`STEADIER`] times as large.
 const GROSS_COST: f64 = 0.25;
-/// A figure has stayed if it has changed by this factor less than another.
+/// A figure has stayed if it has changed by this factor less than another. If a run takes 30 % longer while the stacks
+/// beside one function take 5 % longer, these have kept their amount, and the function is the cause.
 pub const STEADIER: f64 = 3.0;
 /// A smaller part of the baseline does not show the change that all functions share.
 const MIN_REFERENCE: f64 = 0.15;
 /// The size of the constant reference, in baselines.
 const CONSTANT_REFERENCE: f64 = 100.0;
-/// The number of functions of a change whose self values are compared for that.
+/// The number of the largest changes of self values that an attribution keeps. They show whether work has only moved:
+/// if a new caller gains time in `malloc` and `memcpy`, and an old one loses as much in the same two, neither is a
+/// cause.
 const MAX_LEAVES: usize = 64;
-/// A caller with more of the baseline says too little about a change of its callees.
+/// A caller with more of the baseline says too little about a change of its callees. `main` has every change, so it is
+/// never named as the caller that may have made one.
 pub const MAX_CALLER_SHARE: f64 = 0.5;
 /// The number of callers that are searched for one that both sides have.
 const MAX_DEPTH: usize = 8;

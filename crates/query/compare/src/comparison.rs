@@ -20,8 +20,10 @@ use flamestore_report::{
     Amount, Amounts, Breakdown, Call, CauseCost, Conclusion, CostChange, OtherReading, Row, RowKind,
 };
 
-/// A cause changes the cost of an instance by at least this part. Waiting and levels have no such floor, because idle threads
-/// or constant memory can be nearly all of them.
+/// A cause changes the cost of an instance by at least this part. Enough samples make even a function that adds 0.1 %
+/// significant, and such rows would bury the real cause. The floor is dropped if the smaller changes add up to
+/// `LARGE_CHANGE`, as when ten handlers each add 0.6 %. Waiting and levels have no such floor, because idle threads or
+/// constant memory can be nearly all of them.
 pub const MIN_CAUSE: f64 = 0.007;
 /// A function changed like a cause if their changes differ by at most this part.
 const ALIKE: f64 = 0.1;
@@ -29,7 +31,8 @@ const ALIKE: f64 = 0.1;
 const NEAR_MISS: f64 = 0.6;
 /// At least this part of the change of a cause must show in its measured cost. Otherwise only the other stacks changed.
 const MIN_MEASURED: f64 = 0.25;
-/// More time without a stack than this part of the baseline is work, such as that of short processes.
+/// The frames `[not sampled]` and `[start-up]` of a recording grow on a busy machine, which is no regression. They are
+/// causes only if they add this part of the baseline. That much is work, such as that of many short processes.
 const MAX_MISSED: f64 = 0.5;
 /// Maximum number of other possible causes that are not folded into a cause.
 const MAX_RIVALS: usize = 2;

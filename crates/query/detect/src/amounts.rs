@@ -29,7 +29,8 @@ use crate::reader::Reader;
 use crate::statistics::{MAX_PART_OF_RISE, Share};
 use crate::timeline::Timeline;
 
-/// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock.
+/// A place waits this many times as long as before. Twice the traffic gives four times the collisions at a lock, and
+/// must be no finding.
 const MIN_WAIT_FACTOR: f64 = 5.0;
 /// Amounts vary with the load, so a rise of one and its end must last this long. A baseline needs half of it.
 pub(crate) const LASTING_MS: i64 = 8 * MINUTE_MS;

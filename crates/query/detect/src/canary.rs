@@ -13,7 +13,8 @@ use crate::history::{History, HistoryScope};
 use crate::reader::Reader;
 use crate::statistics::CLEAR_SCORE;
 
-/// Machines and processes of equal code differ by less.
+/// A version that is slower in all functions must cost this much more. Machines and processes of equal code differ by
+/// less, so a canary that needs 10 % more may only run on an older node.
 pub const MIN_CHANGE: f64 = 0.2;
 /// The relative deviation between instances that is assumed even if none is measured.
 const MIN_DEVIATION: f64 = 0.03;

@@ -34,11 +34,13 @@ use proposal::Proposal;
 pub(crate) const MIN_DEVIATION: f64 = 0.012;
 /// If the load of an instance falls below this part, work that does not depend on load gets a larger share.
 pub(crate) const LOWER_LOAD: f64 = 0.85;
-/// A side with fewer samples is not compared.
+/// A side with fewer samples is not compared. A service with fewer samples in an hour, such as one that uses less than
+/// 2 s of CPU time at 100 Hz, is not judged.
 pub(crate) const MIN_SAMPLES: f64 = 200.0;
 /// Maximum number of tested causes.
 const MAX_CAUSES: usize = 8;
-/// No function differs by this factor between processes of equal code.
+/// No function differs by this factor between processes of equal code. A function that is slower in only some new
+/// instances looks like their variation, unless its share grows by half in all of them together.
 const GROSS_RATIO: f64 = 1.5;
 /// A runtime that spends this much more on compiling is warming up.
 const WARMING_UP: f64 = 0.01;

@@ -10,7 +10,8 @@ use crate::reader::Reader;
 use crate::suspect::Suspect;
 use crate::timeline::Timeline;
 
-/// A rise that is over sooner is a spike or a job, unless a rollback ends it.
+/// A rise that is over sooner is a spike or a job, unless a rollback ends it. So a weekly job of two hours is no
+/// regression once it has ended, while one of five hours remains one.
 pub(crate) const MIN_DURATION_MS: i64 = 4 * HOUR_MS;
 /// The precision of the times. The sides of a step leave out this much around it.
 pub(crate) const PRECISION_MS: i64 = 5 * MINUTE_MS;

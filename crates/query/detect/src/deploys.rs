@@ -21,8 +21,10 @@ use crate::window::{SIDE_MS, Windows};
 pub const MAX_DEPLOYS: usize = 150;
 /// A version is judged when it has run this long, or as long as its predecessor.
 pub(crate) const MIN_AGE_MS: i64 = 5 * MINUTE_MS;
-/// A process is still warming up at this age, so only large changes count.
+/// A process is still warming up until this age, so only large changes count.
 const WARM_AGE_MS: i64 = 20 * MINUTE_MS;
+/// The least change during the warm-up. A function that adds 10 % to a new version is reported after [`MIN_AGE_MS`].
+/// One that adds 2 % may only fill a cache, and is reported if it still does after [`WARM_AGE_MS`].
 const MIN_EARLY_CHANGE: f64 = 0.04;
 /// The number of slices of a new version that must all show a change.
 const SLICES: i64 = 3;

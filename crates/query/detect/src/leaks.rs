@@ -12,9 +12,11 @@ use crate::ramp::{Ramp, peak_before_fall};
 use crate::spread::{MOST, common_caller};
 use crate::statistics::median;
 
-/// A leak has grown by this many samples. A few long-lived objects can arrive evenly by chance.
+/// A leak has grown by this many samples: 10 MiB in samples of 512 KiB, or 20 of a gauge that counts, such as
+/// goroutines. A few long-lived objects can arrive evenly by chance, and would look like a steady growth.
 const MIN_SAMPLES: f64 = 20.0;
-/// A function grows faster than the rest of its process by at least this factor. Load makes all of them grow.
+/// For a finding, a function grows faster than the rest of its process by at least this factor. If the morning's
+/// traffic adds 30 % to all memory, a function that has also gained 30 % is no leak.
 const MIN_OUTGROWTH: f64 = 1.25;
 /// A leak that is found only in the last part of a life begins after this many cells of that part.
 const MIN_FLAT_CELLS: usize = 3;
@@ -103,7 +105,10 @@ impl Process {
 }
 
 impl Leak {
-    /// Returns whether its function has had about the same level in a process, and has then given it back there.
+    /// Returns whether its function has had four fifths of its level in a process, and has then given it back there. A
+    /// pod that starts in the morning sees only the rise of the load. If yesterday's pod reached the same level at noon
+    /// and fell in the evening, the list marks the function as `mayBeLoad`. A real leak below that peak gets the same
+    /// mark.
     pub(crate) fn may_be_load_in(&self, levels: &GaugeReadings) -> bool {
         self.peak_given_back(levels).is_some_and(|peak| self.after.held <= MIN_OUTGROWTH * peak)
     }
@@ -165,8 +170,9 @@ fn min_amount(measure: ValueMeaning) -> f64 {
     MIN_SAMPLES * measure.unit_bytes.map_or(1.0, |bytes| heap_period(bytes, measure.period))
 }
 
-/// Returns whether neither the total of a life nor any place has changed by half of the smallest leak, from its first cell to its
-/// last. A fall counts too, because less load can hide a leak.
+/// Returns whether neither the total of a life nor any place has changed by half of the smallest leak, from its first
+/// cell to its last. A fall counts too, because less load can hide a leak. The list of growth skips such a life if it
+/// ended before the last day.
 pub(crate) fn is_unchanged(ends: &GaugeReadings, measure: ValueMeaning, demands: Demands) -> bool {
     let [first, last] = &ends.0[..] else { return false };
     let max_change = min_amount(measure).max(demands.min_growth * first.value) / 2.0;
@@ -242,6 +248,8 @@ fn grows_steadily(levels: &GaugeReadings, function: &str) -> bool {
     Ramp::fit(&points, &constant_load).is_some()
 }
 
+/// Several functions that grow at the same relative pace look like a rising load. So they give a finding only once they
+/// have doubled.
 fn doubles(levels: &GaugeReadings, function: &str) -> bool {
     matches!(levels.of(function)[..], [(_, first), .., (_, last)] if last >= 2.0 * first)
 }

@@ -12,16 +12,24 @@ use crate::levels::resolution;
 use crate::ramp::Trend;
 use crate::restarts::{restarts, sudden_falls};
 
-/// A shorter life cannot tell a leak from warming up.
+/// A slow leak needs a process that lives this long. In a younger one, caches and pools that still fill look like a
+/// leak.
 pub(crate) const MIN_LIFE_MS: i64 = 2 * HOUR_MS;
-/// A fast leak needs only this time. It has added this part of the level of its process, and this many samples.
+/// A fast leak needs only this time, because its process may run out of memory before [`MIN_LIFE_MS`].
 pub(crate) const MIN_FAST_LIFE_MS: i64 = 25 * MINUTE_MS;
+/// A fast leak has added this part of the heap of its process. So 100 MiB more are fast in a process of 200 MiB, and
+/// have to wait for [`MIN_LIFE_MS`] in one of 2 GiB.
 const MIN_FAST_GROWTH: f64 = 0.4;
+/// A fast leak has also added this many samples: 64 MiB in samples of 512 KiB, or 128 goroutines or threads. So a
+/// process that goes from 20 to 40 MiB while it warms up has no fast leak.
 const MIN_FAST_SAMPLES: f64 = 128.0;
 /// Maximum number of spans in which the previous life is searched.
 const MAX_SEARCHED_RUNS: usize = 4;
-/// Maximum number of lives that cover the time, the latest first, and that of the steepest instances beside them.
+/// Maximum number of lives that cover the time, the latest first. With many deploys, that is one process of each of the
+/// latest ten versions.
 const MAX_LIVES: usize = 10;
+/// The number of the steepest other instances that are read too. They show a leak in a pod that was not chosen to cover
+/// its time.
 const FURTHER_INSTANCES: usize = 2;
 /// Maximum number of points by which an instance is ranked.
 const RANKED_POINTS: i64 = 200;
@@ -42,6 +50,8 @@ pub(crate) struct Demands {
 }
 
 impl Demands {
+    /// A finding raises an alert, so its leak must add 5 % to its process. 20 MiB more in a heap of 1 GiB are only a
+    /// row of the list of growth.
     pub(crate) const FINDING: Demands = Demands {
         min_life: MIN_LIFE_MS,
         max_remaining: 0.5,
@@ -49,7 +59,8 @@ impl Demands {
         is_for_alerts: true,
         max_spans: MAX_LIVES,
     };
-    /// A person who looks at one service also wants to see a growth that is still short or small, or many versions ago.
+    /// A person who looks at one service also wants to see a growth that is still short or small, or many versions ago:
+    /// a process of seven minutes, 0.5 % of its heap, and up to 64 versions.
     pub(crate) const REPORT: Demands =
         Demands { min_life: 7 * MINUTE_MS, max_remaining: 0.9, min_growth: 0.005, is_for_alerts: false, max_spans: 64 };
     /// A short life can show a leak that is known from another one.

@@ -1,6 +1,6 @@
 //! Fits a level that is flat at first, and then grows steadily until its end.
 
-/// Minimum number of points on a ramp.
+/// Minimum number of points on a ramp. With the point before them, a process needs seven profiles to show a leak.
 const MIN_POINTS: usize = 6;
 /// The growth is at least this many times the deviation from the fit.
 const MIN_SCORE: f64 = 10.0;
@@ -129,8 +129,9 @@ fn line(points: impl Iterator<Item = (f64, f64)> + Clone) -> (f64, f64) {
     (y - slope * x, slope)
 }
 
-/// Returns the highest level before the last gradual fall by a good part of a growth, if there is such a fall. Load falls
-/// gradually, and a restart at once.
+/// Returns the highest level before the last gradual fall by 30 % of a growth, if there is such a fall. Memory that
+/// follows the load falls over several points in the evening, while a restart frees it at once. So each of three steps
+/// must have 15 % of the fall.
 pub(crate) fn peak_before_fall(points: &[(f64, f64)], growth: f64) -> Option<f64> {
     let start = points.windows(4).rposition(|points| {
         let fall = points[0].1 - points[3].1;

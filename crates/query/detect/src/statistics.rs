@@ -2,10 +2,13 @@
 
 use flamestore_report::regressions::ShareEstimate;
 
-/// The standard deviations of a difference that is likely, of one that is clear, and of one that is certain enough for a finding
-/// about one of thousands of functions.
+/// The standard deviations of a difference that is likely.
 pub(crate) const LIKELY_SCORE: f64 = 3.0;
+/// The standard deviations of a difference that is clear, such as that between the whole costs of two versions.
 pub(crate) const CLEAR_SCORE: f64 = 4.0;
+/// The standard deviations of a difference that is certain enough for a finding about one of thousands of functions.
+/// They include the scatter of the other functions between two builds. So after an upgrade of the runtime that moves
+/// most functions by 10 %, one of them must grow by more than 50 %.
 pub(crate) const CERTAIN_SCORE: f64 = 5.0;
 /// A value with less than this part of a rise is at its old level.
 pub(crate) const MAX_PART_OF_RISE: f64 = 0.25;

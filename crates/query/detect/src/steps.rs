@@ -25,7 +25,7 @@ pub(crate) const MAX_COMPARED: usize = 12;
 const MAX_LOCATED_TOGETHER: usize = 8;
 /// More than three cells are a side only if they have at most this many samples, as those of an idle service do.
 const MAX_WIDE_SAMPLES: f64 = 20_000.0;
-/// A rise that still holds is a regression at this age. Before, it may be a spike.
+/// A rise that still holds is a regression at this age. Before, it may be a spike or a job, and is at most a notice.
 pub(crate) const MIN_AGE_MS: i64 = 45 * MINUTE_MS;
 
 /// A rise of a key within some cells.

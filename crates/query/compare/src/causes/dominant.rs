@@ -13,7 +13,9 @@ const MAX_DOMINANT: usize = 3;
 const MIN_PART_OF_CHANGE: f64 = 0.9;
 /// A stack has changed with the level if its relative change is at least this part of that of the level.
 const MIN_FOLLOWED: f64 = 0.25;
-/// Fewer samples that have not followed cannot tell a function from its callers.
+/// The usual search compares each function with the stacks that have kept their level, and needs this many samples of
+/// them. If a heap of 80 samples gains 40 in one function, shares cannot tell that function from its callers, so it is
+/// compared with a constant level instead.
 const MIN_STEADY_SAMPLES: f64 = 100.0;
 /// The waiting of own code explains a change if it has at least this part of the change of the other threads.
 const MIN_PART_OF_PLACES: f64 = 0.25;

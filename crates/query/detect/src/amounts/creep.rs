@@ -8,7 +8,8 @@ use crate::function_shares::Key;
 use crate::grid::Grid;
 use crate::history::HistoryScope;
 
-/// The share of a place on the last day, against that on the first. Whole days have the same mix of requests.
+/// The share of a place on the last day, against that on the first. A query over a growing table that goes from 5 to
+/// 12 % is a creep, while one from 1 to 3 % or from 30 to 36 % is none. Whole days have the same mix of requests.
 const DEMAND: Demand = Demand { factor: 2.0, added: 0.05 };
 /// A shorter history has no days between its ends.
 const MIN_DAYS: i64 = 4;

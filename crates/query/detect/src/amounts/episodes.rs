@@ -19,11 +19,16 @@ use crate::steps::MAX_COMPARED;
 use crate::timeline::{Point, Timeline, progress};
 use crate::window::SIDE_MS;
 
-/// Longer waiting adds at least this many threads to an instance.
+/// Longer waiting adds at least this many threads to an instance. A call that runs once a second gives a notice if it
+/// goes from 20 to 200 ms, but not from 2 to 20 ms.
 const MIN_THREADS: f64 = 0.1;
-/// An episode of a share. Smaller and shorter ones are the ordinary variation of a service.
+/// An episode adds this much to the share of a function. A rise from 1 to 4 % is the ordinary variation of a service,
+/// although its factor is large.
 pub(crate) const MIN_SHARE: f64 = 0.1;
+/// An episode multiplies the share by this factor. A handler that goes from 30 to 45 % for a while has only another mix
+/// of requests, although it gains more than [`MIN_SHARE`].
 const MIN_SHARE_FACTOR: f64 = 3.0;
+/// An episode lasts this long, so that a job of a few minutes gives no notice.
 const LASTING_SHARE_MS: i64 = 15 * MINUTE_MS;
 /// The times are selected by functions with their callees. These include more than the place that rose, so they grow by less.
 pub(crate) const MIN_FACTOR_OF_PART: f64 = 2.0;

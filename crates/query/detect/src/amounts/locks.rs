@@ -18,7 +18,8 @@ use crate::statistics::quantile;
 use crate::steps::MAX_COMPARED;
 use crate::timeline::{Point, Timeline};
 
-/// A rise adds at least this many waiting threads to an instance.
+/// A rise adds at least this many waiting threads to an instance. A lock whose waiting goes from 1 to 10 ms in a second
+/// has the factor of a finding, but adds only 0.009 threads.
 const MIN_THREADS: f64 = 0.05;
 
 /// Returns the largest lasting rises of the total of an instance.

@@ -19,8 +19,12 @@ use crate::suspect::Suspect;
 const MAX_INSTANCES: usize = 5;
 /// Maximum number of instances that are read to count the affected ones. Beyond it, the number is an estimate.
 const MAX_COUNTED_INSTANCES: usize = 40;
-/// A change in one process must be larger than this, and than this multiple of the differences between old processes.
+/// A change in one process must add more than this part to its cost. Its JIT compiler or its garbage collector can make
+/// a function take 1 % more than in other processes of equal code, and a single new pod must not give a finding for
+/// that.
 const PROCESS_CHANGE: f64 = 0.015;
+/// The change must also be this multiple of the largest difference between old processes. If they differ by 2 % of
+/// their cost in some function, a single new pod needs 3 %. With [`MAX_JUMP`], it needs at most 3.75 %.
 const JUMP_MARGIN: f64 = 1.5;
 /// An instance with fewer samples does not show small differences.
 const SAMPLES_FOR_JUMPS: f64 = 15_000.0;

@@ -20,7 +20,8 @@ use crate::suspect::Suspect;
 const MUCH_LOWER_COST: f64 = 0.5;
 /// An earlier load counts as equally low up to this factor.
 const SAME_LOAD: f64 = 1.05;
-/// An instance costs clearly more after a deploy if its cost has grown by this part.
+/// An instance costs clearly more after a deploy if its cost has grown by this part. If so many functions have changed
+/// that none exceeds their scatter, such a deploy still gets a notice for its largest place.
 const CLEARLY_MORE: f64 = 0.1;
 /// A place has far more than its share of that if it has this part of it beyond its share.
 const MIN_PART_OF_INCREASE: f64 = 0.25;

@@ -4,6 +4,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::function_shares::{FunctionShares, Key};
 
+/// The number of the largest functions whose shares are remembered, which keeps the state of a service at a few
+/// kilobytes. A smaller function is noticed when it exceeds the smallest of them. Below that, its change waits for the
+/// next full analysis.
 const MAX_FUNCTIONS: usize = 128;
 /// Shares are stored as multiples of this.
 const UNIT: f64 = 1.0 / u16::MAX as f64;
