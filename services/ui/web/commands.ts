@@ -1,7 +1,7 @@
 /** Commands for a shell that ask what a page asks. They name the tenant, and read secrets from the environment. */
 
 import { type Selection, selectMerge } from './api/querier';
-import { quoted } from './shell';
+import { option, quoted } from './shell';
 import { identity, tenant } from './state/session';
 
 export const server = () => new URL('./', document.baseURI).href.replace(/\/$/, '');
@@ -47,7 +47,7 @@ export function curl(selection: Selection, baseline?: Selection): string {
 }
 
 function flamectlFor(tenantId: string): string {
-  return `flamectl --url ${quoted(server())}${tenantId && ` --tenant ${quoted(tenantId)}`}`;
+  return `flamectl --url ${quoted(server())}${tenantId && ` ${option('--tenant', tenantId)}`}`;
 }
 
 export const recordCommand = () => `${flamectlFor(tenant.value)} record --service my-app -- python3 app.py`;
@@ -56,11 +56,11 @@ export function flamectl(selection: Selection, baseline?: Selection): string {
   const { type, selector, range } = selection;
   const asked = baseline
     ? [
-        `diff ${quoted(baseline.selector)} ${quoted(selector)} --type ${quoted(type)}`,
+        `diff ${quoted(baseline.selector)} ${quoted(selector)} ${option('--type', type)}`,
         `--left-from ${baseline.range.start} --left-until ${baseline.range.end}`,
         `--right-from ${range.start} --right-until ${range.end}`,
       ]
-    : [`query ${quoted(selector)} --type ${quoted(type)} --from ${range.start} --until ${range.end}`];
+    : [`query ${quoted(selector)} ${option('--type', type)} --from ${range.start} --until ${range.end}`];
   return [flamectlFor(tenant.value), ...asked].join(' ');
 }
 

@@ -17,7 +17,7 @@ function curl(login: boolean): Snippet {
     "printf 'main;work 30\\nmain;idle 5\\n' | curl -sS --data-binary @-",
     login && '-u "$WRITER_NAME:$WRITER_TOKEN"',
     tenant.value && `-H ${quoted(`X-Scope-OrgID: ${tenant.value}`)}`,
-    `"${server()}/ingest?name=demo.cpu&format=folded&from=now-10s&until=now"`,
+    quoted(`${server()}/ingest?name=demo.cpu&format=folded&from=now-10s&until=now`),
   ];
   return { instruction: 'Send one profile, to try it:', code: words.filter(Boolean).join(' ') };
 }

@@ -22,6 +22,21 @@ test.each(['yesterday', 'now-', 'now-5x', '12', '2026-13-01', ''])('%j is no tim
   expect(parseTime(text, NOW, true)).toBeUndefined();
 });
 
+test.each([
+  'now-1,5h',
+  'now-1 5h',
+  'now-1h30M',
+  '260131',
+  '2026013112',
+  '2601311200',
+  '0131261200',
+  '202601311200',
+  '20260131120007',
+  '2026-02-30',
+])('%j is refused and not misread', (text) => {
+  expect(parseTime(text, NOW, true)).toBeUndefined();
+});
+
 test('a fixed range is kept exactly', () => {
   expect(resolve({ from: String(NOW - 100_500), until: String(NOW) }, NOW)).toMatchObject({
     start: NOW - 100_500,

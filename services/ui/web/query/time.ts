@@ -20,6 +20,8 @@ export const DAY = 86_400_000;
 /** `1h30m` in milliseconds; `undefined` if it is no duration. */
 export function parseDuration(text: string): number | undefined {
   if (!/^(\d+(\.\d+)?(ms|min|mon|[smhdwMy]))+$/.test(text)) return undefined;
+  // Beside hours or seconds, as in `1h30M`, `M` is meant as minutes.
+  if (text.includes('M') && /\d(h|s|m(?!on))/.test(text)) return undefined;
   let total = 0;
   for (const [, amount, unit] of text.matchAll(/(\d+(?:\.\d+)?)(ms|min|mon|[smhdwMy])/g)) {
     total += Number(amount) * (UNIT_MS[unit ?? ''] ?? Number.NaN);
@@ -80,14 +82,26 @@ export function parseTime(text: string, now: number, utc = false): number | unde
     if (distance === undefined) return undefined;
     return sign === '-' ? base - distance : base + distance;
   }
-  if (/^\d{9,11}$/.test(trimmed)) return Number(trimmed) * 1000;
-  if (/^\d{12,14}$/.test(trimmed)) return Number(trimmed);
-  if (/^\d{16}$/.test(trimmed)) return Math.floor(Number(trimmed) / 1000);
-  if (/^\d{19}$/.test(trimmed)) return Number(trimmed.slice(0, 13));
+  if (/^\d+$/.test(trimmed)) return sinceEpoch(trimmed, now);
   const date = DATE.exec(trimmed);
-  if (!date) return undefined;
+  if (!date || !isDay(date[1] ?? '')) return undefined;
   const ms = Date.parse(`${date[1]}T${date[2] ?? '00:00'}${date[3]?.replace(' ', '+') ?? (utc ? 'Z' : '')}`);
   return Number.isNaN(ms) ? undefined : ms;
+}
+
+/**
+ * Reads seconds, milliseconds, microseconds or nanoseconds from September 2001 on. Other digits are more likely a date, as are
+ * `202701081940` and `2027010819`, which would be seconds in 2034.
+ */
+function sinceEpoch(digits: string, now: number): number | undefined {
+  if (![10, 13, 16, 19].includes(digits.length) || digits.startsWith('0')) return undefined;
+  const ms = Number(digits.slice(0, 13).padEnd(13, '0'));
+  return digits.length === 13 || ms < now + 365 * DAY ? ms : undefined;
+}
+
+/** Browsers read 30 February as a day in March. */
+function isDay(text: string): boolean {
+  return new Date(text).toJSON()?.startsWith(text) ?? false;
 }
 
 /** A date without a zone gets the offset of the zone that it is read in. Every other text is the same everywhere. */
