@@ -1,5 +1,6 @@
 //! Explains empty results: the range is older than the server returns.
 
+use flamestore_model::time::MILLISECOND_NANOS;
 use serde_json::Value;
 
 use flamestore_model::MillisRange;
@@ -9,14 +10,13 @@ use crate::failure::Failure;
 use crate::times;
 
 const LIMITS: &str = "/api/v1/tenant_limits";
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Returns the failure for a query without results. It names a possible reason.
 pub(crate) fn nothing(client: &Client, what: &str, range: MillisRange) -> Failure {
     let found = format!("there are no profiles of {what} from {range}");
     // The limits are unknown if the server does not have this endpoint or if the query has several tenants.
     let limits = client.get(LIMITS).ok().and_then(|text| serde_json::from_str(&text).ok());
-    let hidden = limits.and_then(|limits| hidden(&limits, range, times::now_nanos() / NANOS_PER_MILLI));
+    let hidden = limits.and_then(|limits| hidden(&limits, range, times::now_nanos() / MILLISECOND_NANOS));
     Failure::nothing(hidden.map_or(found.clone(), |why| format!("{found}; {why}")))
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use clap::{Args, ColorChoice};
 use flamestore_model::MillisRange;
 use flamestore_model::short_types::UncountedServices;
+use flamestore_model::time::MILLISECOND_NANOS;
 
 use crate::answer::Functions;
 use crate::client::Client;
@@ -22,7 +23,6 @@ use crate::{profile_type, selector};
 /// Moves the cursor to the top left corner and clears the rest of the screen. This causes less flicker than clearing
 /// the screen first.
 const HOME: &str = "\x1b[H\x1b[J";
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Show the functions with the largest values continuously, until Ctrl-C.
 ///
@@ -101,7 +101,7 @@ pub(crate) fn run(client: &Client, args: &Watch, color: ColorChoice) -> Result<E
 }
 
 fn look(client: &Client, wanted: &Wanted, args: &Watch) -> Result<(Functions, Vec<UncountedServices>), Failure> {
-    let now_ms = times::now_nanos() / NANOS_PER_MILLI;
+    let now_ms = times::now_nanos() / MILLISECOND_NANOS;
     let until_now = MillisRange { from_ms: now_ms, until_ms: now_ms };
     let range = MillisRange { from_ms: until_now.back_by(args.window).from_ms, until_ms: now_ms };
     let (selection, left_out) = Selection::without_warning(client, wanted.clone(), range.back_by(wanted.back))?;

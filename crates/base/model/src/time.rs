@@ -7,10 +7,14 @@ use serde::{Deserialize, Serialize};
 
 use crate::time_text::rfc3339;
 
+pub const MINUTE_SECONDS: i64 = 60;
+pub const HOUR_SECONDS: i64 = 60 * MINUTE_SECONDS;
+pub const DAY_SECONDS: i64 = 24 * HOUR_SECONDS;
 pub const MINUTE_MS: i64 = 60_000;
 pub const HOUR_MS: i64 = 60 * MINUTE_MS;
 pub const DAY_MS: i64 = 24 * HOUR_MS;
-pub const MILLISECOND_NANOS: i64 = 1_000_000;
+pub const MICROSECOND_NANOS: i64 = 1_000;
+pub const MILLISECOND_NANOS: i64 = 1_000 * MICROSECOND_NANOS;
 pub const SECOND_NANOS: i64 = 1_000 * MILLISECOND_NANOS;
 pub const MINUTE_NANOS: i64 = 60 * SECOND_NANOS;
 pub const HOUR_NANOS: i64 = 60 * MINUTE_NANOS;

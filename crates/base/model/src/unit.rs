@@ -1,5 +1,7 @@
 //! The units of profile values.
 
+use crate::time::{DAY_NANOS, HOUR_NANOS, MINUTE_NANOS, SECOND_NANOS};
+
 /// The meaning of the value 1 in a profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Unit {
@@ -14,17 +16,16 @@ impl Unit {
     /// Reads the units of pprof and their aliases, in any case, singular or plural. As in pprof, a kilobyte has 1,024
     /// bytes, and an unknown unit is a count.
     pub fn parse(name: &str) -> Unit {
-        const SECOND: i64 = 1_000_000_000;
         let name = name.trim().to_lowercase();
         match name.strip_suffix('s').filter(|singular| singular.chars().count() > 1).unwrap_or(&name) {
             "ns" | "nanosecond" => Unit::Time(1),
             // The micro sign, and the Greek letter.
             "us" | "\u{b5}s" | "\u{3bc}s" | "microsecond" => Unit::Time(1_000),
             "ms" | "millisecond" => Unit::Time(1_000_000),
-            "s" | "sec" | "second" => Unit::Time(SECOND),
-            "min" | "minute" => Unit::Time(60 * SECOND),
-            "hr" | "hour" => Unit::Time(3600 * SECOND),
-            "day" => Unit::Time(86_400 * SECOND),
+            "s" | "sec" | "second" => Unit::Time(SECOND_NANOS),
+            "min" | "minute" => Unit::Time(MINUTE_NANOS),
+            "hr" | "hour" => Unit::Time(HOUR_NANOS),
+            "day" => Unit::Time(DAY_NANOS),
             "b" | "byte" => Unit::Bytes(1),
             "kb" | "kib" | "kbyte" | "kilobyte" => Unit::Bytes(1 << 10),
             "mb" | "mib" | "mbyte" | "megabyte" => Unit::Bytes(1 << 20),

@@ -1,5 +1,7 @@
 //! The timeline of the legacy render response, with a value for each step. Steps without data are zero.
 
+use flamestore_model::time::{DAY_SECONDS, HOUR_SECONDS, MINUTE_SECONDS};
+
 /// Maximum number of steps of a timeline. With the step of [`render_step_seconds`], a range has fewer than 2,200 steps
 /// unless it is decades long.
 pub const MAX_STEPS: i64 = 50_000;
@@ -8,32 +10,28 @@ pub const MAX_STEPS: i64 = 50_000;
 const STEPS: i64 = 1_500;
 const MIN_STEP_MS: i64 = 15_000;
 
-const MINUTE: i64 = 60;
-const HOUR: i64 = 60 * MINUTE;
-const DAY: i64 = 24 * HOUR;
-
 /// (maximum step in milliseconds, rounded step in seconds)
 const ROUNDED: &[(i64, i64)] = &[
     (17_500, 15),
     (25_000, 20),
     (45_000, 30),
-    (90_000, MINUTE),
-    (210_000, 2 * MINUTE),
-    (450_000, 5 * MINUTE),
-    (750_000, 10 * MINUTE),
-    (1_050_000, 15 * MINUTE),
-    (1_500_000, 20 * MINUTE),
-    (45 * MINUTE * 1000, 30 * MINUTE),
-    (90 * MINUTE * 1000, HOUR),
-    (150 * MINUTE * 1000, 2 * HOUR),
-    (270 * MINUTE * 1000, 3 * HOUR),
-    (9 * HOUR * 1000, 6 * HOUR),
-    (24 * HOUR * 1000, 12 * HOUR),
-    (7 * DAY * 1000, DAY),
-    (21 * DAY * 1000, 7 * DAY),
-    (42 * DAY * 1000, 30 * DAY),
+    (90_000, MINUTE_SECONDS),
+    (210_000, 2 * MINUTE_SECONDS),
+    (450_000, 5 * MINUTE_SECONDS),
+    (750_000, 10 * MINUTE_SECONDS),
+    (1_050_000, 15 * MINUTE_SECONDS),
+    (1_500_000, 20 * MINUTE_SECONDS),
+    (45 * MINUTE_SECONDS * 1000, 30 * MINUTE_SECONDS),
+    (90 * MINUTE_SECONDS * 1000, HOUR_SECONDS),
+    (150 * MINUTE_SECONDS * 1000, 2 * HOUR_SECONDS),
+    (270 * MINUTE_SECONDS * 1000, 3 * HOUR_SECONDS),
+    (9 * HOUR_SECONDS * 1000, 6 * HOUR_SECONDS),
+    (24 * HOUR_SECONDS * 1000, 12 * HOUR_SECONDS),
+    (7 * DAY_SECONDS * 1000, DAY_SECONDS),
+    (21 * DAY_SECONDS * 1000, 7 * DAY_SECONDS),
+    (42 * DAY_SECONDS * 1000, 30 * DAY_SECONDS),
 ];
-const LONGEST: i64 = 365 * DAY;
+const LONGEST: i64 = 365 * DAY_SECONDS;
 
 /// Returns the timeline step for a range in seconds. This is a round number near 1/1500 of the range, and at least 15
 /// s.

@@ -1,14 +1,15 @@
 //! The endpoint that received a profile, and the replacement of implausible times.
 
-const NANOS_PER_SECOND: i64 = 1_000_000_000;
+use flamestore_model::time::SECOND_NANOS;
+
 /// 1971-01-01T00:00:00Z. Earlier times on `/ingest` are from clients whose clock is missing or not set.
-const YEAR_1971_NANOS: i64 = 365 * 24 * 3600 * NANOS_PER_SECOND;
+const YEAR_1971_NANOS: i64 = 365 * 24 * 3600 * SECOND_NANOS;
 /// 2000-01-01T00:00:00Z, the earliest plausible time of an OTLP profile. If a client sends seconds, milliseconds or
 /// microseconds instead of nanoseconds, the time is earlier.
-pub const EARLIEST_OTLP_NANOS: i64 = 946_684_800 * NANOS_PER_SECOND;
+pub const EARLIEST_OTLP_NANOS: i64 = 946_684_800 * SECOND_NANOS;
 /// Maximum time by which an OTLP profile may be ahead of the server's clock: one day. Errors by a wrong time zone or
 /// daylight saving time are smaller.
-pub const MAX_OTLP_AHEAD_NANOS: i64 = 24 * 3600 * NANOS_PER_SECOND;
+pub const MAX_OTLP_AHEAD_NANOS: i64 = 24 * 3600 * SECOND_NANOS;
 
 /// The endpoint that received a profile.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -57,7 +58,7 @@ impl Arrival {
     /// be whole seconds, so those of a short one show nothing.
     pub fn starts_at(self, time_nanos: i64) -> bool {
         let Arrival::Ingest { from_nanos, duration_nanos } = self else { return false };
-        duration_nanos > 2 * NANOS_PER_SECOND && time_nanos.saturating_sub(from_nanos) < duration_nanos / 2
+        duration_nanos > 2 * SECOND_NANOS && time_nanos.saturating_sub(from_nanos) < duration_nanos / 2
     }
 
     /// Returns the time of a profile, and the reason if it is not the time in the file. The arguments are the time in

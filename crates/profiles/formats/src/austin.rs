@@ -8,13 +8,12 @@
 //! | `full` | `microseconds,idle,bytes`; before version 3, `microseconds allocated released` |
 
 use flamestore_model::Fault;
+use flamestore_model::time::MICROSECOND_NANOS;
 
 use crate::ingest::{Lasted, Upload};
 use crate::ingested::Ingested;
 use crate::stacks::Stacks;
 use crate::suffix::{self, TreeType};
-
-const NANOS_PER_MICRO: i64 = 1_000;
 
 /// Returns whether text starts with Austin's header, or with its frames for process and thread.
 pub(crate) fn is_start(text: &[u8]) -> bool {
@@ -64,11 +63,11 @@ pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Resu
         match metrics {
             // A negative change is released memory, which is no allocation.
             Metrics::One(bytes) if is_memory => add(&mut allocated, bytes),
-            Metrics::One(micros) if mode == Some("cpu") => add(&mut cpu, micros.saturating_mul(NANOS_PER_MICRO)),
-            Metrics::One(micros) => add(&mut wall, micros.saturating_mul(NANOS_PER_MICRO)),
+            Metrics::One(micros) if mode == Some("cpu") => add(&mut cpu, micros.saturating_mul(MICROSECOND_NANOS)),
+            Metrics::One(micros) => add(&mut wall, micros.saturating_mul(MICROSECOND_NANOS)),
             Metrics::Full { micros, is_running, bytes } => {
                 is_full = true;
-                let nanos = micros.saturating_mul(NANOS_PER_MICRO);
+                let nanos = micros.saturating_mul(MICROSECOND_NANOS);
                 add(&mut wall, nanos);
                 add(&mut cpu, if is_running { nanos } else { 0 });
                 add(&mut allocated, bytes);
@@ -76,7 +75,7 @@ pub(crate) fn read(upload: &Upload<'_>, text: &[u8], out: &mut Ingested) -> Resu
         }
     }
     let micros = header("# duration:").and_then(|micros| micros.parse::<i64>().ok()).unwrap_or(0);
-    let lasted = Lasted::Exactly(micros.saturating_mul(NANOS_PER_MICRO));
+    let lasted = Lasted::Exactly(micros.saturating_mul(MICROSECOND_NANOS));
     for (stacks, own) in [
         (wall, suffix::wall(upload.period_nanos)),
         (cpu, suffix::cpu(upload.period_nanos)),

@@ -4,6 +4,7 @@ use bytes::Bytes;
 use flamestore_model::labels::names;
 use flamestore_model::marks::Mark;
 use flamestore_model::senders::{ASSUMED_LABEL, INTERVAL_LABEL};
+use flamestore_model::time::SECOND_NANOS;
 use flamestore_model::{Fault, Kind, Unit, time_text};
 
 use crate::app_name::AppName;
@@ -34,7 +35,6 @@ pub(crate) const SERVICE_NAME: &str = names::SERVICE_NAME;
 pub const DEFAULT_PERIOD_NANOS: i64 = 10_000_000;
 /// The default of Python's `profiling.sampling`.
 const PYTHON_PERIOD_NANOS: i64 = 1_000_000;
-const NANOS_PER_SECOND: f64 = 1e9;
 /// No machine has so many cores.
 const MAX_CORES: i64 = 2_000;
 /// A program can have more, but then its upload must state the rate.
@@ -429,7 +429,7 @@ impl Upload<'_> {
             "the numbers are too large for samples: they would keep {threads} threads busy for {} s. If they are times, name their \
              unit, as in units=nanoseconds (flamectl: --units nanoseconds). If they are cycles of perf, send what \
              `perf script` prints. If they are samples, send the right sampleRate, from and until",
-            self.duration_nanos as f64 / NANOS_PER_SECOND
+            self.duration_nanos as f64 / SECOND_NANOS as f64
         )))
     }
 

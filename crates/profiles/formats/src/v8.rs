@@ -8,6 +8,7 @@ mod nested;
 
 use flamestore_model::Fault;
 use flamestore_model::frame::synthetic;
+use flamestore_model::time::{MICROSECOND_NANOS, MILLISECOND_NANOS, SECOND_NANOS};
 use hashbrown::HashMap;
 use serde::Deserialize;
 use serde_json::value::RawValue;
@@ -22,8 +23,6 @@ use crate::stacks::{NodeId, StackFrame, Stacks};
 use crate::suffix::Clock;
 use crate::v8::nested::NestedNode;
 
-const NANOS_PER_MICRO: f64 = 1e3;
-const NANOS_PER_MILLI: f64 = 1e6;
 /// The default sampling interval of V8.
 const DEFAULT_PERIOD_NANOS: i64 = 1_000_000;
 /// The frame of samples that were taken while the thread waited for events.
@@ -34,7 +33,6 @@ const PROGRAM: &str = "(program)";
 const MAX_PERIODS_PER_SAMPLE: f64 = 10.0;
 /// Fewer samples do not tell their period.
 const MIN_SAMPLES_FOR_PERIOD: usize = 30;
-const MICROS_PER_SECOND: f64 = 1e6;
 /// The name of the root node, which is not a function.
 const ROOT: &str = "(root)";
 /// Maximum stack depth. V8 records at most 255 frames.
@@ -154,8 +152,8 @@ impl<'a> CpuProfile<'a> {
             })
             .collect();
         self.is_rounded = self.start_time.0.fract() == 0.0 && self.end_time.0.fract() == 0.0;
-        self.start_time.0 *= MICROS_PER_SECOND;
-        self.end_time.0 *= MICROS_PER_SECOND;
+        self.start_time.0 *= (SECOND_NANOS / MICROSECOND_NANOS) as f64;
+        self.end_time.0 *= (SECOND_NANOS / MICROSECOND_NANOS) as f64;
         Ok(callers)
     }
 
@@ -216,18 +214,19 @@ impl<'a> CpuProfile<'a> {
         };
         let start = self.start_time.0;
         let end = self.end_time.0;
-        let nanos = |micros: f64| (micros * NANOS_PER_MICRO).round() as i64;
+        let nanos = |micros: f64| (micros * MICROSECOND_NANOS as f64).round() as i64;
         let mut fraction = Fraction::default();
         let samples = self.timed_samples();
         let Some(((_, first), (_, last))) = samples.first().zip(samples.last()) else {
             let lasted = Lasted::Exactly(nanos(end - start));
             if self.nodes.iter().any(|node| node.self_time.0 > 0.0) {
-                let of_node = |node: &CpuNode<'_>| fraction.whole(node.self_time.0.max(0.0) * NANOS_PER_MILLI);
+                let of_node = |node: &CpuNode<'_>| fraction.whole(node.self_time.0.max(0.0) * MILLISECOND_NANOS as f64);
                 return (self.nodes.iter().map(of_node).collect(), lasted, Assumed::default());
             }
             let hits = self.hits(at);
             let all: f64 = hits.iter().map(|hits| *hits as f64).sum();
-            let of_hit = if end > start { (end - start) * NANOS_PER_MICRO / all.max(1.0) } else { period_nanos as f64 };
+            let of_hit =
+                if end > start { (end - start) * MICROSECOND_NANOS as f64 / all.max(1.0) } else { period_nanos as f64 };
             let values = hits.iter().map(|hits| fraction.whole(*hits as f64 * of_hit)).collect();
             return (values, lasted, assumed_if(end <= start));
         };
@@ -237,7 +236,7 @@ impl<'a> CpuProfile<'a> {
             (end, Lasted::Exactly(nanos(end - start)))
         } else {
             let usual = match samples.len() {
-                1 => period_nanos as f64 / NANOS_PER_MICRO,
+                1 => period_nanos as f64 / MICROSECOND_NANOS as f64,
                 count => (last - first) / (count - 1) as f64,
             };
             (last + usual, Lasted::Exactly(nanos(last + usual - first)))
@@ -248,10 +247,10 @@ impl<'a> CpuProfile<'a> {
         for ((id, time), next) in samples.iter().zip(ends) {
             let gap = next - time;
             let micros = period.filter(|period| gap > MAX_PERIODS_PER_SAMPLE * period).unwrap_or(gap);
-            let idle_millis = (gap - micros) * NANOS_PER_MICRO / NANOS_PER_MILLI;
+            let idle_millis = (gap - micros) * MICROSECOND_NANOS as f64 / MILLISECOND_NANOS as f64;
             notes.idle_millis = notes.idle_millis.saturating_add(idle_millis.round() as u64);
             let value = &mut values[at.get(id).copied().unwrap_or(self.nodes.len())];
-            *value = value.saturating_add(fraction.whole(micros * NANOS_PER_MICRO));
+            *value = value.saturating_add(fraction.whole(micros * MICROSECOND_NANOS as f64));
         }
         (values, lasted, assumed_if(!has_end && samples.len() == 1))
     }

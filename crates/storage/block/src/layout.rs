@@ -9,6 +9,7 @@ use parquet::schema::parser::parse_message_type;
 use parquet::schema::types::TypePtr;
 
 use flamestore_flamegraph::summary::SectionScope;
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, TimeRange};
 
 use crate::refusal::unwritable;
@@ -22,8 +23,6 @@ pub const FLUSHED_VERSION: u32 = 1;
 
 /// The first version in which the rows of a profile type can be sorted by hour.
 pub const BY_HOUR_SINCE: u32 = 2;
-
-pub(crate) const HOUR_NANOS: i64 = 3_600_000_000_000;
 
 /// Maximum number of hours of a profile type that is sorted by hour. A merge keeps pages of each.
 pub(crate) const MAX_HOURS: usize = 50;

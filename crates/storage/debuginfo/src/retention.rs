@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use flamestore_limits::Limits;
+use flamestore_model::time::DAY_MS;
 use flamestore_model::{BuildId, Fault, FaultId};
 
 use crate::catalog::{Catalog, Pending, Stored};
 use crate::millis;
 
-const DAY_MS: i64 = 86_400_000;
 /// An upload that has not succeeded is forgotten after this time.
 const KEEP_PENDING_MS: i64 = DAY_MS;
 

@@ -5,6 +5,7 @@ use flamestore_block::meta::meta_key;
 use flamestore_block::upload::committed;
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Snapshot, View};
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{Fault, TenantId, TimeRange};
 use futures::{StreamExt, TryStreamExt};
 
@@ -15,7 +16,6 @@ use crate::times;
 
 /// Number of `meta.json` files that are read concurrently.
 pub(crate) const MAX_PARALLEL_METAS: usize = 8;
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Filters for blocks.
 #[derive(Debug, Args)]
@@ -46,7 +46,7 @@ impl FilterArgs {
         let now = times::now_nanos();
         let read = |text: &Option<String>, option: &str| -> Result<_, Failure> {
             let time = text.as_ref().map(|text| times::parse_time(text, now).map_err(|e| e.at(option)));
-            Ok(time.transpose()?.map(|nanos| nanos.div_euclid(NANOS_PER_MILLI)))
+            Ok(time.transpose()?.map(|nanos| nanos.div_euclid(MILLISECOND_NANOS)))
         };
         Ok(Filter {
             from_ms: read(&self.from, "--from")?,

@@ -6,6 +6,7 @@ use std::io::Write;
 use clap::Args;
 use flamestore_block::read::ParquetLayout;
 use flamestore_model::measure::{Measure, percent};
+use flamestore_model::time::MILLISECOND_NANOS;
 use serde_json::json;
 
 use crate::blocks::find::{self, Found};
@@ -15,8 +16,6 @@ use crate::failure::{Exit, Failure};
 use crate::output::Output;
 use crate::series::write_json;
 use crate::times;
-
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// Show the content of a block: origin, services, and files with their columns, encodings and sizes.
 ///
@@ -67,7 +66,7 @@ pub(crate) fn run(store: &Store, args: &Inspect) -> Result<Exit, Failure> {
 
 fn describe(out: &mut impl Write, found: &Found, files: &[(String, Option<ParquetLayout>)]) -> Result<(), Failure> {
     let meta = &found.meta;
-    let time = |nanos: i64| times::shown(nanos.div_euclid(NANOS_PER_MILLI));
+    let time = |nanos: i64| times::shown(nanos.div_euclid(MILLISECOND_NANOS));
     let (bytes, marks) = (Measure::BYTES.show(signed(meta.stats.bytes)), marks(&found.row));
     writeln!(out, "block     {} of tenant {}, format version {}", meta.ulid, meta.tenant, meta.version)?;
     writeln!(out, "state     {}", if marks.is_empty() { found.row.state.as_str() } else { &marks })?;

@@ -3,11 +3,10 @@
 use flamestore_block::{Meta, Ulid};
 use flamestore_index::{Dead, Lost, Snapshot};
 use flamestore_model::Fault;
+use flamestore_model::time::MILLISECOND_NANOS;
 use serde::{Deserialize, Serialize};
 
 use crate::blocks::store::told;
-
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// State of a block.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,8 +94,8 @@ impl Row {
             quarantined: snapshot.quarantined.iter().find(|q| q.ulid == meta.ulid).map(|q| q.fault.clone()),
             deletions: snapshot.deletions_of(meta.ulid).map(|d| d.id.to_string()).collect(),
             level: Some(meta.level),
-            min_time_ms: Some(meta.min_time_nanos.div_euclid(NANOS_PER_MILLI)),
-            max_time_ms: Some(meta.max_time_nanos.div_euclid(NANOS_PER_MILLI)),
+            min_time_ms: Some(meta.min_time_nanos.div_euclid(MILLISECOND_NANOS)),
+            max_time_ms: Some(meta.max_time_nanos.div_euclid(MILLISECOND_NANOS)),
             services: meta.datasets.iter().map(|d| d.service_name.clone()).collect(),
             profile_types,
             series: Some(meta.stats.series),
@@ -119,8 +118,8 @@ impl Row {
         Row {
             why: Some(lost.fault.clone()),
             level: Some(lost.level),
-            min_time_ms: Some(lost.min_time_nanos.div_euclid(NANOS_PER_MILLI)),
-            max_time_ms: Some(lost.max_time_nanos.div_euclid(NANOS_PER_MILLI)),
+            min_time_ms: Some(lost.min_time_nanos.div_euclid(MILLISECOND_NANOS)),
+            max_time_ms: Some(lost.max_time_nanos.div_euclid(MILLISECOND_NANOS)),
             profiles: Some(lost.profiles),
             bytes: Some(lost.bytes),
             ..Row::bare(tenant, lost.ulid, State::Lost)

@@ -1,6 +1,7 @@
 //! Builds the request for a file.
 
 use flamestore_formats::Format;
+use flamestore_model::time::MILLISECOND_NANOS;
 use form_urlencoded::Serializer;
 
 use crate::failure::Failure;
@@ -9,7 +10,6 @@ use crate::push::{Push, body};
 use crate::times;
 
 const OTLP_PATH: &str = "/v1development/profiles";
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// The request for a file.
 #[derive(Debug, PartialEq, Eq)]
@@ -88,7 +88,7 @@ pub(crate) fn build(
     let (from_nanos, until_nanos) = (time("--from", &args.from)?, time("--until", &args.until)?);
     for (key, nanos) in [("from", from_nanos), ("until", until_nanos)] {
         if let Some(nanos) = nanos {
-            query.append_pair(key, &(nanos / NANOS_PER_MILLI).to_string());
+            query.append_pair(key, &(nanos / MILLISECOND_NANOS).to_string());
         }
     }
     let rate = args.sample_rate.map(|hz| hz.to_string());

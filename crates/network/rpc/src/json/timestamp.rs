@@ -1,22 +1,21 @@
 //! Converts the JSON form of `google.protobuf.Timestamp`, an RFC 3339 time in UTC.
 
 use chrono::{DateTime, SecondsFormat, Utc};
-
-const SECOND: u32 = 1_000_000_000;
+use flamestore_model::time::SECOND_NANOS;
 
 /// Parses a time such as `2026-08-21T10:00:00Z`, with an optional fraction or offset. Returns `None` if it is invalid.
 pub(super) fn parse(text: &str) -> Option<(i64, u32)> {
     let time = DateTime::parse_from_rfc3339(text).ok()?;
     // chrono counts a leap second in the nanoseconds. Here it is the first second of the next minute.
     let nanos = time.timestamp_subsec_nanos();
-    Some((time.timestamp() + i64::from(nanos / SECOND), nanos % SECOND))
+    Some((time.timestamp() + i64::from(nanos / SECOND_NANOS as u32), nanos % SECOND_NANOS as u32))
 }
 
 /// Appends a time. Fractions have 3, 6 or 9 digits, or none.
 pub(super) fn print(seconds: i64, nanos: u32, out: &mut Vec<u8>) {
     // Valid protobuf times are far within these limits.
     let seconds = seconds.clamp(DateTime::<Utc>::MIN_UTC.timestamp(), DateTime::<Utc>::MAX_UTC.timestamp());
-    let time = DateTime::from_timestamp(seconds, nanos.min(SECOND - 1)).unwrap_or_default();
+    let time = DateTime::from_timestamp(seconds, nanos.min(SECOND_NANOS as u32 - 1)).unwrap_or_default();
     out.extend_from_slice(time.to_rfc3339_opts(SecondsFormat::AutoSi, true).as_bytes());
 }
 

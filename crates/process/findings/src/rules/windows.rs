@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use flamestore_model::time::MILLISECOND_NANOS;
 use flamestore_model::{TenantId, TimeRange};
 use serde::{Deserialize, Serialize};
 
 /// Maximum number of windows in one query.
 const MAX_WINDOWS: i64 = 10;
-const NANOS_PER_MILLI: i64 = 1_000_000;
 
 /// The stored progress of a tenant. docs/internals/findings-format.md describes the format.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -90,12 +90,12 @@ pub(super) struct Windows {
 impl Windows {
     pub(super) fn range(&self) -> TimeRange {
         let end_ms = self.ends_ms.last().unwrap_or(&self.start_ms);
-        TimeRange { from_nanos: self.start_ms * NANOS_PER_MILLI + 1, to_nanos: end_ms * NANOS_PER_MILLI }
+        TimeRange { from_nanos: self.start_ms * MILLISECOND_NANOS + 1, to_nanos: end_ms * MILLISECOND_NANOS }
     }
 
     /// Returns the last time of each window.
     pub(super) fn ends_nanos(&self) -> Vec<i64> {
-        self.ends_ms.iter().map(|end_ms| end_ms * NANOS_PER_MILLI).collect()
+        self.ends_ms.iter().map(|end_ms| end_ms * MILLISECOND_NANOS).collect()
     }
 }
 

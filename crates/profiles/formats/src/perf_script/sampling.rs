@@ -4,12 +4,12 @@
 //! `perf script --header`, from the request, and from the distance between samples. These give the total, which is divided
 //! by the periods: perf starts a process with tiny ones, and adjusts them to reach its frequency.
 
+use flamestore_model::time::SECOND_NANOS;
+
 use super::{MAX_EVENTS, NAMELESS, header, may_be_header, record};
 use crate::gaps::Gaps;
 use crate::ingest::DEFAULT_PERIOD_NANOS;
 use crate::stacks::is_idle_task;
-
-const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// The quantity that samples are stored as.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -188,7 +188,7 @@ impl<'a> Sampling<'a> {
         let sampled = self.sampled.iter().find(|known| known.event == event);
         let observed = || sampled?.gaps.period_nanos(requested_nanos);
         let otherwise = match rate {
-            Some(Rate::Hertz(hertz)) => (NANOS_PER_SECOND / hertz).max(1),
+            Some(Rate::Hertz(hertz)) => (SECOND_NANOS / hertz).max(1),
             Some(Rate::Every(nanos)) => nanos,
             None => observed().or(requested_nanos).unwrap_or(DEFAULT_PERIOD_NANOS),
         };

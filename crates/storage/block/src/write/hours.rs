@@ -5,9 +5,10 @@
 
 mod spool;
 
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, TimeRange};
 
-use crate::layout::{HOUR_NANOS, MAX_HOURS, hour_count, hour_of};
+use crate::layout::{MAX_HOURS, hour_count, hour_of};
 use crate::write::series::changed;
 pub(crate) use spool::Spool;
 

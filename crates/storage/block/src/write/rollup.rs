@@ -9,9 +9,10 @@ mod sink;
 mod sums;
 
 use flamestore_model::Fault;
+use flamestore_model::time::HOUR_NANOS;
 use parquet::data_type::ByteArray;
 
-use crate::layout::{HOUR_NANOS, Resolution, Table, hour_of};
+use crate::layout::{Resolution, Table, hour_of};
 use crate::meta::DatasetRows;
 use crate::write::hours::Place;
 use crate::write::input::ProfileInput;

@@ -6,8 +6,8 @@
 use std::ops::Range;
 
 use flamestore_model::TimeRange;
+use flamestore_model::time::HOUR_NANOS;
 
-pub(super) const HOUR_NANOS: i64 = 3_600_000_000_000;
 /// Window lengths from 64 days to 6 hours. Each is four times the next.
 const WINDOWS: [i64; 5] = [1536 * HOUR_NANOS, 384 * HOUR_NANOS, 96 * HOUR_NANOS, 24 * HOUR_NANOS, 6 * HOUR_NANOS];
 /// Time after the end of a window in which its blocks may still change, because of late profiles and compaction.

@@ -12,11 +12,10 @@ use flamestore_flamegraph::budget;
 use flamestore_head::DatasetHead;
 use flamestore_memory::{Budget, Reservation, Scratch};
 use flamestore_model::labels::names;
+use flamestore_model::time::HOUR_NANOS;
 use flamestore_model::{Fault, FaultId, Select, StackFilter, TimeRange};
 use flamestore_stacks::native::AddedNames;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-
-use crate::select::groups::HOUR_NANOS;
 
 /// Maximum number of parts into which the time range of one service of one block is divided.
 const MAX_PERIODS: usize = 256;
