@@ -4,7 +4,7 @@ on:
   push:
     branches: [main]
   pull_request:
-  # The nightly run is `.ci/run full`.
+  # The nightly run is `.ci/run full`, and the upgrade from the previous release.
   schedule:
     - cron: "47 2 * * *"
   workflow_dispatch:
@@ -70,6 +70,8 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          # The step `upgrade` builds the previous release.
+          fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
@@ -96,4 +98,6 @@ jobs:
       - run: .ci/run
         if: env.STEPS == 'gate'
       - run: .ci/run full
+        if: env.STEPS == 'full'
+      - run: .ci/run upgrade
         if: env.STEPS == 'full'
